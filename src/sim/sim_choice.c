@@ -25,7 +25,7 @@ static bool choice_set(struct sim_choice *choice, const char *name, const char *
     return knob >= 0 && sim_override(&choice->overrides, knob, value);
 }
 
-/* Returns the number of words in the first option, or 0 if it is wrong. */
+/* Parses the first option. Returns the number of its words, or 0 if it is wrong. */
 static unsigned choice_parse_option(struct sim_choice *choice, char *const *words)
 {
     size_t size = strcspn(words[0], "=");
@@ -60,7 +60,7 @@ const char *sim_choice_parse(struct sim_choice *choice, char *const *words)
     return NULL;
 }
 
-/* Underscores in the name become dashes. */
+/* Appends " --name value". Underscores in the name become dashes. */
 static void choice_append(char *text, const char *name, const char *value)
 {
     size_t used = strlen(text);

@@ -18,15 +18,15 @@ struct sim_choice {
 
 /*
  * Reads a NULL-terminated list of untrusted words: --seed, --scenario, --calm, --registers, --etcd
- * and knobs. A value is the next word, or follows "=". Returns NULL, or the first option that is
- * wrong.
+ * and the options of sim_options.h. A value is the next word, or follows "=". Returns NULL, or the
+ * first option that is wrong.
  */
 const char *sim_choice_parse(struct sim_choice *choice, char *const *words);
 
-/* Writes those words, with spaces between them. */
+/* Writes the choice as the words that sim_choice_parse() reads, with spaces between them. */
 void sim_choice_print(const struct sim_choice *choice, char text[SIM_CHOICE_TEXT_BYTES]);
 
-/* Returns NULL if the choice names no scenario, or an unknown one. */
+/* Returns the choice's scenario, or NULL if it names none or an unknown one. */
 const struct sim_scenario *sim_choice_scenario(const struct sim_choice *choice);
 
 /* Fills in all options but wire_ops. Returns NULL, or the reason why the run is impossible. */

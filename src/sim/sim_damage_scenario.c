@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_damage_scenario.c -- every subset of damaged (node, record) pairs, one for each seed.
+/* sim_damage_scenario.c -- a scenario that damages records in the nodes' journals, in another
+ * combination for each seed.
  *
  * Bit record * nodes + (node - 1) of the seed damages that record at that node. So the seeds below
  * 2 ^ (records * nodes) are all subsets. Record 0 is the vote for a register; the others are votes in the log,

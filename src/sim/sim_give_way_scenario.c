@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_give_way_scenario.c -- heartbeats pass, and commands do not. A leader must give way if that helps, and only then. */
+/* sim_give_way_scenario.c -- scenarios in which heartbeats pass a link, but commands do not. A
+ * leader must give up the lead if that helps, and only then. */
 #include "sim_scenario_inside.h"
 
 #define NODE(id) (1u << (id))
@@ -21,7 +22,8 @@ void scenario_prepare_small_packets(struct sim_options *options)
     options->value_bytes = 20 * PACKET_BYTES_MAX;
 }
 
-/* A size_max of 0 removes the limit. */
+/* Limits the size of the packets that the node sends, or receives. A size_max of 0 removes the
+ * limit. */
 static void limit_packets(struct sim_run *run, unsigned node, enum direction direction,
                           uint32_t size_max)
 {
@@ -34,7 +36,7 @@ static void limit_packets(struct sim_run *run, unsigned node, enum direction dir
             ->weather.size_max = size_max;
 }
 
-/* Returns the leader. */
+/* Runs until the cluster has a steady leader, and returns it. */
 static unsigned script_settle(struct sim_run *run)
 {
     unsigned everyone = sim_cluster_everyone(&run->cluster), leader;
@@ -75,7 +77,8 @@ static void expect_no_election(struct sim_run *run, uint64_t ns, const char *whe
                        "no election %s", when);
 }
 
-/* Most commands are large, so the second client cannot be served so often by chance. */
+/* Expects that the second client completes ten operations in five seconds, without an election.
+ * Most commands are large, so that cannot happen by chance. */
 static void expect_writes(struct sim_run *run, const char *when)
 {
     uint64_t completed = run->workload.clients[2].completed;
@@ -84,7 +87,8 @@ static void expect_writes(struct sim_run *run, const char *when)
     sim_run_expect(run, run->workload.clients[2].completed >= completed + 10, "writes %s", when);
 }
 
-/* All clients use one follower, so no second member has a command of its own that is stuck. */
+/* Makes the leader's links lose large packets, and expects that it gives up the lead. All clients
+ * use one follower, so no second member has a command of its own that is stuck. */
 static void script_leader_loses_large(struct sim_run *run, enum direction direction)
 {
     unsigned leader = script_start(run);
@@ -179,7 +183,7 @@ static void limit_bandwidth(struct sim_run *run, uint64_t bytes_per_second)
             run->cluster.network.links[from][to].weather.bandwidth = bytes_per_second;
 }
 
-/* The largest commands take most of a minute on each link. */
+/* Expects no election on links so slow that the largest commands take most of a minute. */
 void scenario_script_crawling_links(struct sim_run *run)
 {
     unsigned leader = script_start(run);

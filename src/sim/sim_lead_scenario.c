@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_lead_scenario.c -- two sites and a third voter: node 1 should lead, and node 3 only if no other can. */
+/* sim_lead_scenario.c -- scenarios with two sites and a third voter. Node 1 should lead, and node 3
+ * only if no other can. */
 #include "sim_scenario_inside.h"
 
 #define NODE(id) (1u << (id))
@@ -26,7 +27,8 @@ static void script_await_leader(struct sim_run *run, unsigned set, unsigned lead
     sim_run_expect(run, sim_cluster_leader(&run->cluster, set) == leader, "%s", expected);
 }
 
-/* The first roster takes a ballot of its own. */
+/* Starts the clients, and waits until node 1 leads. It lets some time pass first, because the first
+ * roster takes a ballot of its own. */
 static void script_begin(struct sim_run *run, unsigned set)
 {
     workload_start(&run->workload, set);

@@ -53,7 +53,7 @@ static void script_drain(struct sim_run *run, unsigned set)
     sim_run_for(run, run->options.election);
 }
 
-/* Runs until the change is complete or refused. */
+/* Asks a node for the change, and runs until it is complete or refused. */
 static void script_change(struct sim_run *run, unsigned asked, const struct roster_change *change,
                           enum roster_refusal expected)
 {
@@ -162,7 +162,8 @@ void scenario_script_wiped_alone(struct sim_run *run)
     struct sim_node *wiped = &run->cluster.nodes[2];
 
     script_begin(run);
-    script_set(run, 1, FIRST_THREE); /* with majorities, which the founders' settings do not know */
+    /* This sets majority quorums, which differ from those in the founders' settings. */
+    script_set(run, 1, FIRST_THREE);
     sim_node_crash(wiped, false);
     sim_member_wipe(wiped);
     network_cut_both(&run->cluster.network, 2, 1, NETWORK_CUT_SCRIPT);
@@ -209,7 +210,8 @@ void scenario_script_foreign_folder(struct sim_run *run)
 void scenario_prepare_old_folder(struct sim_options *options)
 {
     scenario_prepare_roster(options);
-    options->old_copy = options->seconds; /* no such fault comes, but the numbers are random */
+    /* No such fault happens in a scenario, but the option makes the engines' numbers random. */
+    options->old_copy = options->seconds;
     options->value_bytes = 1;
     if (options->seed % 2 == 0)
         options->checkpoint_bytes = options->segment_bytes = UINT64_C(16) * 1024;
@@ -235,8 +237,8 @@ static void script_expect_repair(struct sim_run *run, struct sim_node *node, uns
     sim_run_expect(run, run->cluster.counts.repairs == 1, "that the next start repairs the node");
 }
 
-/* The seed selects: whether the later state has a start of its own, whether the peers restart, and how often
- * the copy starts while they are frozen. */
+/* Node 3 returns on an old copy of its disk. The seed selects whether the later state has a start
+ * of its own, whether the peers restart, and how often the copy starts while they are frozen. */
 void scenario_script_old_folder(struct sim_run *run)
 {
     struct sim_node *nodes = run->cluster.nodes, *node = &nodes[3];
@@ -260,7 +262,8 @@ void scenario_script_old_folder(struct sim_run *run)
     script_expect_repair(run, node, FIRST_THREE);
 }
 
-/* Node 1 has missed the later state, and is the first to answer the copy. */
+/* Node 3 returns on an old copy of its disk. Node 1 has missed the later state, and is the first to
+ * answer it. */
 void scenario_script_late_witness(struct sim_run *run)
 {
     struct sim_node *nodes = run->cluster.nodes, *node = &nodes[3];
@@ -269,7 +272,8 @@ void scenario_script_late_witness(struct sim_run *run)
     sim_node_crash(&nodes[1], false);
     script_serve(run, NODE(2) | NODE(3));
     sim_member_copy(node);
-    /* Mostly no greeting comes in this time. A decision proves that the node has voted. */
+    /* Wait for a few decisions, which prove that the node has voted since the copy. Usually no
+     * greeting comes in this time. */
     for (decree_slot slot = run->cluster.agreement.highest + 3;
          !run->world.stopped && engine_applied(nodes[2].engine) < slot;)
         sim_run_for(run, run->options.heartbeat / 4);
@@ -289,7 +293,8 @@ void scenario_prepare_no_witness(struct sim_options *options)
     options->clients = 10;
 }
 
-/* The copy reaches only a follower that has never met its later start, and that passes requests on. */
+/* An old copy of a node's disk reaches only one follower, which has never seen the node's later
+ * start, and which forwards its requests. */
 void scenario_script_no_witness(struct sim_run *run)
 {
     struct sim_cluster *cluster = &run->cluster;
@@ -401,7 +406,7 @@ void scenario_script_late_founder(struct sim_run *run)
     sim_run_expect(run, cluster->transfers > 0, "that node 3 loads a checkpoint");
 }
 
-/* Node 4 joins before the first cut, so it loads no checkpoint. It never hears node 3. */
+/* Node 4 joins before any journal is cut, so it loads no checkpoint. It never hears node 3. */
 void scenario_script_unheard_member(struct sim_run *run)
 {
     struct roster_change change;
@@ -474,7 +479,8 @@ void scenario_script_all_others_replaced(struct sim_run *run)
     script_serve(run, NODE(3) | NODE(4) | NODE(5));
 }
 
-/* Node 3 hears of no change. By its roster it has a quorum with node 2, beside that of the new members. */
+/* Node 3 hears of no change of members. By its old roster it has a quorum with node 2, beside the
+ * quorum of the new members. */
 void scenario_script_stale_roster(struct sim_run *run)
 {
     unsigned stayed = NODE(2) | NODE(3), added = NODE(4) | NODE(5) | NODE(6);
@@ -495,7 +501,8 @@ void scenario_script_stale_roster(struct sim_run *run)
     sim_run_for(run, 6 * run->options.election);
 }
 
-/* The survivor has all decisions, so the checkers can demand that nothing is lost. */
+/* Node 1 makes a new cluster, as after `decree recover`. The survivor has all decisions, so the
+ * checkers can demand that nothing is lost. */
 void scenario_script_recovery(struct sim_run *run)
 {
     struct sim_cluster *cluster = &run->cluster;

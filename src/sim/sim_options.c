@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_options.c -- ranges from which a seed draws, and the words of the command line.
+/* sim_options.c -- draws a run's options from its seed, and parses their values on the command
+ * line.
  *
  * Counts are drawn small on purpose: a log of 16 slots in memory is full at once and forces peers
  * to read the journal.
@@ -18,7 +19,7 @@
 #include "sim_wire.h"
 #include "world.h"
 
-/* With this limit, sums of a few values fit into 64 bits. */
+/* No option may exceed this, so that sums of a few values fit into 64 bits. */
 #define KNOB_VALUE_MAX 1e18
 #define MS SIM_MILLISECOND
 /* With --etcd, a segment has room for this many of the largest values. */
@@ -50,7 +51,7 @@ static uint64_t *knob_value(struct sim_options *options, size_t knob)
     return (uint64_t *)(void *)((char *)options + knobs[knob].offset);
 }
 
-/* Underscores of the table are dashes on the command line. */
+/* Compares a name in the table with one on the command line, where underscores may be dashes. */
 static bool name_same(const char *knob, const char *name)
 {
     for (; *knob != '\0' && *name != '\0'; knob++, name++)
@@ -259,7 +260,8 @@ static void choose_registers(struct sim_options *options, struct prng *prng)
     options->keep_versions = prng_below(prng, 3) == 0 ? kept : 0;
 }
 
-/* In two of three runs the journals are cut, mostly so early that members miss what they need. */
+/* Draws the options for checkpoints. Two of three runs have them, mostly so early that a lagging
+ * member cannot get its slots from a journal. */
 static void choose_checkpoints(struct sim_options *options, struct prng *prng)
 {
     if (prng_below(prng, 3) == 0)
@@ -303,7 +305,8 @@ static void choose_medium(struct sim_options *options)
         options->thread_delay = random_magnitude(&prng, SIM_MICROSECOND, options->sync_time);
 }
 
-/* This has its own generator, so that the other knobs of a seed do not depend on it. */
+/* Draws the limit on the memory for votes. It uses a generator of its own, so that the seed's other
+ * options do not depend on it. */
 static void choose_memory(struct sim_options *options, uint64_t seed)
 {
     struct prng prng;
@@ -312,7 +315,9 @@ static void choose_memory(struct sim_options *options, uint64_t seed)
     options->vote_bytes_max = prng_below(&prng, 4) == 0 ? random_magnitude(&prng, 256, 65536) : 0;
 }
 
-/* A wiped member and a founder that has never started would look like a new cluster. */
+/* Draws whether nodes have unequal settings, and whether a founder starts late. The latter excludes
+ * wipes, because a wiped member and a founder that has never started would look like a new
+ * cluster. */
 static void choose_differences(struct sim_options *options)
 {
     struct prng prng;
@@ -353,7 +358,7 @@ void sim_options_draw(struct sim_options *ret_options, uint64_t seed)
     choose_all(ret_options, seed, 10 * MS);
 }
 
-/* The clients of the services are the only load. */
+/* Adapts the options to --etcd, where the clients of etcd's services are the only load. */
 static void prefer_etcd(struct sim_options *options)
 {
     options->etcd = true;
@@ -372,7 +377,8 @@ void sim_options_calm_etcd(struct sim_options *ret_options, uint64_t seed)
     ret_options->clients = ret_options->watchers = ret_options->sessions = 2;
 }
 
-/* With half of all faults, a cluster often has no leader. The races of the services need one that is busy. */
+/* Switches most faults of the cluster off. With half of all faults, a cluster often has no leader,
+ * but the races of the services need one that is busy. */
 static void spare_cluster(struct sim_options *options)
 {
     options->crash = options->power = options->leader_loss = options->promise_crash = 0;
@@ -381,8 +387,9 @@ static void spare_cluster(struct sim_options *options)
     options->change = options->wipe = options->damage = options->old_copy = 0;
 }
 
-/* A server has slab files, streams and reused segments, so most seeds have them too. The others are like a member of an earlier
- * release. Small leaves give an index of several levels with less than a hundred keys. */
+/* Draws the options of the store. A server has slab files, streams and reused segments, so most
+ * seeds have them too. The others are like a member of an earlier release. Small leaves give an
+ * index of several levels with less than a hundred keys. */
 static void choose_store(struct sim_options *options)
 {
     struct prng prng;
@@ -563,7 +570,7 @@ static bool overridden(const struct sim_overrides *overrides, const char *name)
     return overrides->set[sim_knob_index(name)];
 }
 
-/* A fault that is asked for selects the kind of run in which it can happen. */
+/* Switches the roster on or off, so that the faults that the command line asks for can happen. */
 static void override_roster(struct sim_options *options, const struct sim_overrides *overrides)
 {
     const struct sim_options *asked = &overrides->values;
@@ -580,7 +587,8 @@ static void override_roster(struct sim_options *options, const struct sim_overri
         options->roster = 0;
 }
 
-/* The options of the command line replace those that the seed drew. Only a machine with streams can wait for a repair. */
+/* Makes the store's options consistent with those from the command line. slab_rot needs streams,
+ * because only a machine with streams can wait for a repair. */
 static void override_store(struct sim_options *options, const struct sim_overrides *overrides)
 {
     if (!overridden(overrides, "slab_rot") &&

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_options.h -- every knob of a run, in one table: what a seed draws and what the command line
- * overrides.
+/* sim_options.h -- the table of all options ("knobs") of a simulation. A seed draws them, and the
+ * command line can override them.
  *
  * A seed turns on a random subset of the faults, each with a random strength. With all faults on at
  * once, some bugs would hide behind others ("swarm testing", Groce et al. 2012). Faults that happen
@@ -134,7 +134,7 @@ struct sim_options {
     uint64_t seed;
     const struct sim_guest *guest;       /* borrowed; may be NULL */
     const struct sim_wire_ops *wire_ops; /* required unless wire is 0 */
-    bool etcd;                           /* the run is one of sim_etcd.h */
+    bool etcd;                           /* the run has etcd's services (sim_etcd.h) */
     /*
      * The founders use the configured quorums. Otherwise they use majorities if they are fewer than
      * the nodes.
@@ -153,7 +153,7 @@ struct sim_knob {
     size_t offset; /* the offset of its field in struct sim_options */
 };
 
-/* These knobs are set by hand, and replace what the seed draws. */
+/* These are the options from the command line, which replace what the seed draws. */
 struct sim_overrides {
     struct sim_options values;
     bool set[SIM_KNOBS_MAX]; /* indexed like sim_knobs() */
@@ -176,7 +176,7 @@ void sim_options_calm(struct sim_options *ret_options, uint64_t seed);
 /* Draws all options from the seed. */
 void sim_options_draw(struct sim_options *ret_options, uint64_t seed);
 
-/* These work like the last two, for a run with etcd's services. */
+/* These work like sim_options_calm() and sim_options_draw(), for a run with etcd's services. */
 void sim_options_calm_etcd(struct sim_options *ret_options, uint64_t seed);
 void sim_options_draw_etcd(struct sim_options *ret_options, uint64_t seed);
 
@@ -189,10 +189,8 @@ void sim_options_draw_bursts(struct sim_options *options);
 /* Draws the knobs `compare` and `diverge` from the seed. */
 void sim_options_draw_comparison(struct sim_options *options);
 
-/*
- * Puts the load on the registers. The log's clients become theirs, and the log is idle. Overrides
- * for the registers or for broadcasts stay in force.
- */
+/* Moves the load to the registers: the log's clients become clients of the registers, and the log
+ * is idle. Overrides for the registers or for broadcasts stay in force. */
 void sim_options_prefer_registers(struct sim_options *options,
                                   const struct sim_overrides *overrides);
 

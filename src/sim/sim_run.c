@@ -19,7 +19,8 @@
 /* Each client makes this many operations in a burst. */
 #define RUN_BURST_OPERATIONS 3u
 
-/* A guest may refuse to save, and the engine asks once in a second. */
+/* A run with a guest machine gets this much more time, because a guest may refuse to save, and the
+ * engine asks only once in a second. */
 #define RUN_GUEST_NS (60 * SIM_SECOND)
 
 void sim_run_for(struct sim_run *run, uint64_t ns)
@@ -145,7 +146,7 @@ static void run_judge(struct sim_run *run)
     register_clients_check(&run->registers);
 }
 
-/* The clients share the operations of the phase evenly. */
+/* Starts the clients, which share the operations of the first phase evenly. */
 static void run_begin(struct sim_run *run)
 {
     const struct sim_options *options = &run->options;
@@ -252,8 +253,9 @@ static void run_restore_members(struct sim_run *run)
     }
 }
 
-/* A copy of the registers takes a round trip for each page, and some seeds have pages of a few bytes. The
- * addition is bounded, so a copy that always begins again still fails. */
+/* Returns the time limit of a phase, extended for copying the registers. That takes a round trip
+ * for each page, and some seeds have pages of a few bytes. The extension is bounded, so a copy that
+ * always begins again still fails. */
 static uint64_t run_limit_with_copy(const struct sim_run *run, uint64_t pages)
 {
     uint64_t copy_ns = pages * 2 * (run->options.delay + run->options.delay_spread);
@@ -262,7 +264,8 @@ static uint64_t run_limit_with_copy(const struct sim_run *run, uint64_t pages)
     return run_limit(run) + (copy_ns < most_ns ? copy_ns : most_ns);
 }
 
-/* Each wrong state must be noticed and repaired. That comes first, because the quorums of the options may allow no
+/* Takes a step towards a healthy cluster in which all nodes vote, and returns true when that is
+ * reached. Wrong states are repaired first, because the quorums of the options may allow no
  * repair. */
 static bool run_is_restored(struct sim_run *run, const char **ret_expected)
 {

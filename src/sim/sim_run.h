@@ -35,7 +35,8 @@ struct sim_result {
     uint64_t slots, leaders; /* These count the log's decided slots, and its changes of leader. */
     /* These count the registers' versions that were seen, and their ballots. */
     uint64_t versions, ballots;
-    uint64_t runs, runs_completed; /* see check_proposals.h */
+    /* These count batches of a register's versions; see check_proposals.h. */
+    uint64_t runs, runs_completed;
     struct sim_member_counts members;
     /*
      * register_clients.h measures the first two for the registers. A script compares them with
@@ -55,7 +56,7 @@ struct sim_scenario {
 /* Returns the table of scenarios, which ends with a NULL name. */
 const struct sim_scenario *sim_scenarios(void);
 
-/* Returns NULL if there is no such scenario. */
+/* Returns the scenario with this name, or NULL. */
 const struct sim_scenario *sim_scenario_find(const char *name);
 
 /* Returns the scenario of the registers, which is not in the table. */
@@ -77,7 +78,7 @@ void sim_run_close(struct sim_run *run);
 /* Lets this much virtual time pass, for scripts. */
 void sim_run_for(struct sim_run *run, uint64_t ns);
 
-/* Heals all faults, and runs until all nodes are voters of a roster at rest. */
+/* Heals all faults, and runs until all nodes are voters and no change of members is pending. */
 void sim_run_restore_roster(struct sim_run *run);
 
 /* Fails the run with this text unless the condition holds. Scripts use it. */

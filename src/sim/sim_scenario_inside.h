@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_scenario_inside.h -- scripts for the table in sim_scenario.c that have files of their own. */
+/* sim_scenario_inside.h -- declares the scenarios that the table in sim_scenario.c takes from other
+ * files. */
 #ifndef DECREE_SIM_SCENARIO_INSIDE_H
 #define DECREE_SIM_SCENARIO_INSIDE_H
 

@@ -12,21 +12,20 @@
 struct broadcast_checks { /* It begins all zero, except for `verdict`. */
     struct verdict *verdict;
     uint64_t lives[SIM_NODES_MAX + 1]; /* counts the starts ("lives") of each node */
-    /* For total_order, this is the one order of all nodes, from index 0. */
+    /* The checker total_order keeps the common order of all nodes here, from index 0. */
     struct message_name *order;
     size_t order_count, order_room;
     /* This counts the messages that each node has delivered in its present life. */
     uint64_t places[SIM_NODES_MAX + 1];
-    /* For no_duplication, this has the life in which each node last delivered each message. */
+    /* The checker no_duplication keeps here the life in which each node last delivered each
+     * message. */
     struct message_table last_life;
-    /* For no_creation, this has a checksum of each message's bytes, which is never 0. */
+    /* The checker no_creation keeps here a checksum of each message's bytes, which is never 0. */
     struct message_table sums;
-    /* For fifo, this has the last delivered message by node and origin. */
+    /* The checker fifo keeps here the last delivered message, by node and origin. */
     struct message_name last[SIM_NODES_MAX + 1][DECREE_MEMBERS_MAX + 1];
-    /*
-     * For uniform_agreement, this has the life in which each node delivered each message. Under
-     * node 0, it has 1 if any node did.
-     */
+    /* The checker uniform_agreement keeps here the life in which each node delivered each message.
+     * Under node 0, it has 1 if any node did. */
     struct message_table delivered;
     struct message_name *anywhere; /* lists each message that any node has delivered */
     size_t anywhere_count, anywhere_room;
@@ -37,34 +36,29 @@ void broadcast_checks_release(struct broadcast_checks *checks);
 /* Call this when a node starts. It will deliver all messages again. */
 void broadcast_checks_on_boot(struct broadcast_checks *checks, unsigned node);
 
-/* All nodes deliver the same messages in the same order, each life of each node
- * from the first message on. The first node that delivers an nth message fixes it for all. */
+/* Checks that all nodes deliver the same messages in the same order, from the first message on
+ * after each start. The first node that delivers an nth message fixes it for all. */
 void total_order_on_deliver(struct broadcast_checks *checks, uint64_t now_ns, unsigned node,
                             const struct message_name *name);
 
-/* No life of a node delivers a message twice. */
+/* Checks that a node delivers no message twice between two starts. */
 void no_duplication_on_deliver(struct broadcast_checks *checks, uint64_t now_ns, unsigned node,
                                const struct message_name *name);
 
-/*
- * Each delivered message was broadcast before, by the origin that it names, and with these bytes.
- */
+/* These check that each delivered message was broadcast before, by the origin that it names, and
+ * with the same bytes. */
 void no_creation_on_broadcast(struct broadcast_checks *checks, uint64_t now_ns,
                               const struct message_name *name, const uint8_t *bytes, uint32_t size);
 void no_creation_on_deliver(struct broadcast_checks *checks, uint64_t now_ns, unsigned node,
                             const struct message_name *name, const uint8_t *bytes, uint32_t size);
 
-/*
- * A node that delivers a message has delivered all that the same life of its origin broadcast
- * before it, and nothing from a later life of that origin.
- */
+/* Checks that the node has delivered all earlier messages from the same start of this message's
+ * origin, and none from a later start. */
 void fifo_on_deliver(struct broadcast_checks *checks, uint64_t now_ns, unsigned node,
                      const struct message_name *name);
 
-/*
- * If any node has delivered a message, even one that crashed at once, every node must deliver it in
- * the end.
- */
+/* Notes a delivery. If any node has delivered a message, even one that crashed at once, every node
+ * must deliver it in the end. */
 void uniform_agreement_on_deliver(struct broadcast_checks *checks, unsigned node,
                                   const struct message_name *name);
 /* Checks at the end of the run that the node has delivered everything in its present life. */

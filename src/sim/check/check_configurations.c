@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* check_configurations.c -- a list of the votes in open slots, counted at each decision. */
+/* check_configurations.c -- see check_configurations.h. It lists the votes in undecided slots, and
+ * counts them at each decision. */
 #include "check_configurations.h"
 
 #include <assert.h>
@@ -77,7 +78,8 @@ static bool configurations_take_votes(struct configurations *checker, decree_slo
     return false;
 }
 
-/* paxos/configuration.h defines the bytes. */
+/* Switches to the configuration that a decided command describes. paxos/configuration.h defines the
+ * bytes. */
 static bool configurations_follow(struct configurations *checker, const struct decree_value *value)
 {
     struct decree_members next = {.count = 0};

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* check_configurations.h -- each decided slot has the votes of a vote quorum of its own configuration, in one
- * ballot; and a member never speaks under the same incarnation in two runs.
+/* check_configurations.h -- checks two rules for changes of members. Each decided slot has the
+ * votes of a vote quorum of its own configuration, in one ballot. And no member uses the same
+ * incarnation in two starts.
  *
- * The checker follows the configurations by itself, from the bytes of the decided commands.
- */
+ * The checker follows the configurations by itself, from the bytes of the decided commands. */
 #ifndef DECREE_SIM_CHECK_CONFIGURATIONS_H
 #define DECREE_SIM_CHECK_CONFIGURATIONS_H
 
@@ -33,7 +33,8 @@ void configurations_release(struct configurations *checker);
 void configurations_on_vote(struct configurations *checker, decree_node_id member,
                             struct decree_ballot ballot, decree_slot slot);
 
-/* Returns true if this is the first decision of the slot, and it begins a configuration. */
+/* Checks the votes of a decided slot. Returns true if this is the first decision of the slot, and
+ * it begins a configuration. */
 bool configurations_on_decision(struct configurations *checker, uint64_t now_ns, decree_slot slot,
                                 const struct decree_command *command);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* check_linearizability.c -- builds an order chain by chain, without going back.
+/* check_linearizability.c -- searches for a valid order of one key's operations, without
+ * backtracking.
  *
  * Each value is written once. So a write that does not depend on the value before it begins a chain whose
  * order is fixed: the reads of its value, the swap that has seen it, the reads of that swap's value, and so
@@ -41,8 +42,9 @@ static bool search_may_take(const struct search *search, uint64_t left, size_t i
     return true;
 }
 
-/* Returns the next operation that has seen the value, or count. Reads come before a swap, and the one that
- * was called first waits for the fewest. */
+/* Returns the index of the next operation that has seen the value, or search->count if there is
+ * none. Reads come before a swap. Among reads the first one called is chosen, because it waits for
+ * the fewest others. */
 static size_t search_next_in_chain(const struct search *search, uint64_t left, uint64_t value)
 {
     size_t next = search->count;
@@ -61,10 +63,9 @@ static size_t search_next_in_chain(const struct search *search, uint64_t left, u
     return next;
 }
 
-/*
- * Takes the rest of the chain that begins with this value, or nothing. `left` has the operations
- * that are still to come.
- */
+/* Appends to the order all operations that depend on this value, directly or through swaps. If one
+ * of them may not come next, it appends none and returns false. `left` has the operations that are
+ * still to come. */
 static bool search_take_chain(struct search *search, uint64_t left, uint64_t value)
 {
     size_t next;

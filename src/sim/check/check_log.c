@@ -13,7 +13,7 @@
 
 struct agreement_slot {
     bool known;
-    unsigned node; /* the node that handed it out first */
+    unsigned node; /* the node that reported it first */
     decree_node_id origin;
     uint64_t incarnation, sequence, sum;
 };
@@ -136,7 +136,7 @@ void exactly_once_on_decision(struct exactly_once *once, uint64_t now_ns, unsign
     exactly_once_add(once, now_ns, node, slot, &inner);
 }
 
-/* ---- durability: what was promised and what each node shows, both by slot ---- */
+/* ---- durability: the acknowledged operations, and those that each node has, both by slot ---- */
 
 void durability_release(struct durability *durability)
 {

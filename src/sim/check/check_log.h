@@ -16,7 +16,7 @@
  * A slot holds the same command at every node, in every run of every node.
  *
  * This is invariant R1 of "Paxos Made Moderately Complex", seen from outside. The first node that
- * hands out a slot fixes it for all. */
+ * reports a slot's decision fixes it for all. */
 
 struct agreement_slot;
 
@@ -29,15 +29,15 @@ struct agreement {
 
 void agreement_release(struct agreement *agreement);
 
-/* Call this when a node hands out the decision of a slot. */
+/* Call this when a node reports the decision of a slot. */
 void agreement_on_decision(struct agreement *agreement, uint64_t now_ns, unsigned node,
                            decree_slot slot, const struct decree_command *command);
 
 /* ---- apply_order ----
  *
- * A run of a node hands out slots 1, 2, 3, ... without gaps, each once.
+ * After each start, a node reports the decisions of slots 1, 2, 3, ... without gaps, each once.
  *
- * The machine gets exactly the command that was just handed out for that slot, and it gets no
+ * The machine gets exactly the command that was just reported for that slot, and it gets no
  * no-ops. */
 
 struct apply_order {
@@ -72,8 +72,8 @@ struct exactly_once {
 void exactly_once_release(struct exactly_once *once);
 
 /*
- * Call this when a command other than a no-op is handed out. `operation` is the client's number
- * inside it, from 1.
+ * Call this when a command other than a no-op is decided. `operation` is the client's number inside
+ * it, from 1.
  */
 void exactly_once_on_decision(struct exactly_once *once, uint64_t now_ns, unsigned node,
                               decree_slot slot, const struct decree_command *command,
@@ -105,7 +105,7 @@ void durability_release(struct durability *durability);
 void durability_on_acknowledged(struct durability *durability, uint64_t now_ns, uint64_t operation,
                                 decree_slot slot);
 
-/* Call this when a node starts. It must then hand out all decisions again. */
+/* Call this when a node starts. It must then report all decisions again. */
 void durability_on_boot(struct durability *durability, unsigned node);
 
 void durability_on_decision(struct durability *durability, unsigned node, decree_slot slot,
@@ -127,7 +127,8 @@ struct ballots {
 
 void ballots_init(struct ballots *ballots, struct verdict *verdict);
 
-/* The node runs a new member. Until this call, its member has the node's number as its id. */
+/* Call this when the node begins to run a new member. Until then, its member has the node's number
+ * as its id. */
 void ballots_on_member(struct ballots *ballots, unsigned node, decree_node_id member);
 
 /* Call this when the node has finished phase 1, and leads in this ballot. */

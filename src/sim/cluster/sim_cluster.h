@@ -32,7 +32,8 @@ enum sim_node_state { SIM_NODE_DOWN = 1, SIM_NODE_UP, SIM_NODE_FROZEN };
 struct sim_packet;
 struct sim_cluster;
 
-/* The trace prints the messages of a turn that differ only in their receiver as one. */
+/* This is a message with the set of its receivers. The trace prints the messages of a turn that
+ * differ only in their receiver as one. */
 struct sim_sending {
     struct decree_message message;
     unsigned to; /* has a bit for each receiver */
@@ -55,19 +56,19 @@ struct sim_node {
     bool power_lost;
     uint64_t life; /* This changes with each restart. Events of an earlier life are ignored. */
     struct disk *disk;
-    struct disk *copy; /* see sim_member_copy() */
+    struct disk *copy; /* a saved copy of the disk; see sim_member_copy() */
     struct sim_journal journal;
     struct transport transport;
     struct engine *engine;
-    /*
-     * These are the machine's versions that the node's present program has. A guest sets them at
-     * its start.
-     */
+    /* These are the versions of the state machine that the node's present program supports. A guest
+     * (sim_guest.h) sets them when the node starts. */
     struct engine_versions versions;
-    bool may_be_unfit; /* that program lacks a version that the cluster may have agreed to */
+    /* The node's program lacks a version that the cluster may have agreed to. */
+    bool may_be_unfit;
     struct sim_machine machine;
     struct sim_state history; /* This is the state that the machine saves. */
-    /* An earlier engine of this start has replayed up to this slot, and then found damage. */
+    /* If the start has found damage and opened a second engine, the first one had replayed up to
+     * this slot. */
     decree_slot replayed;
     struct sim_tally tally;
     struct prng prng;
@@ -94,7 +95,7 @@ struct sim_watch { /* hooks for faults that follow from what a node does; each m
     void (*on_register_promise)(void *context, struct sim_node *node);
     /* The node begins a checkpoint, has completed one, or changes over to a loaded state. */
     void (*on_checkpoint)(void *context, struct sim_node *node);
-    /* The node has a peer's state, and its core has followed. */
+    /* The node has loaded a peer's state, and its protocol core has moved to that slot. */
     void (*on_transfer)(void *context, struct sim_node *node);
     /* An engine with a roster reports an event. */
     void (*on_event)(void *context, struct sim_node *node, const struct engine_event *event);
@@ -133,14 +134,15 @@ struct sim_cluster {
     uint64_t crashes, checkpoints, transfers, disk_errors, unfit_programs;
     uint64_t register_pages; /* counts the pages of registers sent for moves and repairs */
     struct sim_member_counts counts;
-    bool has_spread;     /* a checkpoint has given a wrong state to another node */
-    bool has_lacked_sum; /* a node has loaded a checkpoint without a sum of commands */
+    bool has_spread; /* a checkpoint has given a wrong state to another node */
+    /* A node has loaded a checkpoint that lacks the checksum of its commands. */
+    bool has_lacked_sum;
     struct sim_watch watch;
     struct sim_observer observer;
     struct roster roster; /* the latest roster that any node has applied */
 };
 
-/* Starts all nodes. The arguments are borrowed until the release. */
+/* Starts all nodes. The arguments are borrowed until the cluster is released. */
 void sim_cluster_init(struct sim_cluster *cluster, struct world *world,
                       const struct sim_options *options, struct verdict *verdict,
                       struct sim_trace *trace);
@@ -182,7 +184,8 @@ int sim_node_propose(struct sim_node *node, struct decree_value *value, decree_d
                      void *argument);
 int sim_node_read(struct sim_node *node, decree_done *done, void *argument);
 
-/* Works like those for an operation on registers. Its deadline is in the world's time. */
+/* Works like sim_node_propose() for an operation on registers. Its deadline is in the world's
+ * time. */
 int sim_node_register(struct sim_node *node, const struct decree_register_request *request,
                       decree_register_done *done, void *argument);
 
@@ -209,7 +212,7 @@ void sim_node_configure(struct sim_node *node, struct decree_members *members);
 int sim_node_change(struct sim_node *node, const struct roster_change *change, uint64_t timeout_ns,
                     engine_changed *done, void *argument);
 
-/* Returns zeros for a node that is not up. */
+/* Returns the node's status, which is all zero if the node is not up. */
 struct decree_status sim_node_status(const struct sim_node *node);
 
 /*

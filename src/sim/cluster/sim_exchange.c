@@ -12,11 +12,13 @@
 struct sim_stream {
     /* This is the sender's state, or the receiver's, to which the stream is added. */
     struct byte_buffer state;
-    size_t at, known; /* The receiver has the bytes before `known`, except for the tally. */
+    /* The receiver already has the bytes before `known`, except for the tally (sim_tally.h). */
+    size_t at, known;
     size_t decisions; /* the receiver's number of decisions at the beginning */
 };
 
-/* The tally comes first in a state, and is the only part that changes. */
+/* Returns the size of the tally (sim_tally.h) in a saved state. It comes first there, and is the
+ * only part that changes. */
 static size_t tally_bytes(const struct sim_node *node)
 {
     return node->cluster->options->compare != 0 ? SIM_TALLY_SAVED_BYTES : 0;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_exchange.h -- implements machine_exchange.h for the machine of sim_state.h.
+/* sim_exchange.h -- sends the state of sim_state.h to a peer as a stream, by implementing
+ * machine_exchange.h.
  *
  * Its saved state only grows at its end. So the hint is the size of the receiver's state, and the stream has the rest.
  * All calls work in portions of any size, and make the engine wait now and then.
@@ -9,7 +10,7 @@
 
 #include "machine_exchange.h"
 
-/* The context is the struct sim_node. */
+/* Returns the functions of the exchange. Their context is the struct sim_node. */
 struct machine_exchange sim_exchange(void);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_guest.h -- a second state machine in each simulated node, with its own requests.
+/* sim_guest.h -- plugs a second state machine, the "guest", into each simulated node, with its own
+ * requests.
  *
  * The guest's commands take the place of the padding in those of sim_machine.h. So all checkers of the
  * log still judge the run.
@@ -30,12 +31,13 @@ struct sim_guest {
     uint64_t (*turn)(void *context, struct sim_node *node);
     /* Returns the machine for the engine, which must pass all calls on to sim_state_machine(). */
     struct decree_machine (*machine)(void *context, struct sim_node *node);
-    /* Returns the port of that machine, for the knob exchange. May be NULL. */
+    /* Returns the guest machine's functions for streaming its state, which the option --exchange
+     * uses. May be NULL. */
     struct machine_exchange (*exchange)(void *context, struct sim_node *node);
     /* Changes the settings of the engine that opens next. It may be NULL. */
     void (*configure)(void *context, struct sim_node *node, struct engine_config *config,
                       struct engine_checks *checks);
-    /* This is called when that engine has started. It may be NULL. */
+    /* This is called when the node's engine has started. It may be NULL. */
     void (*started)(void *context, struct sim_node *node);
     /*
      * Returns the bytes for a client's new operation. They are at most value_bytes long, and must

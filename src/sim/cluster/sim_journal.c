@@ -43,7 +43,7 @@ static void later(struct sim_journal *journal, uint64_t at_ns, world_action *act
     world_at(journal->world, at_ns, action, journal, journal->life * WORKERS_END + worker, NULL);
 }
 
-/* Returns the time at which a thread continues: it may have to wait for a core. */
+/* Returns the time at which a thread continues: it may have to wait for a CPU. */
 static uint64_t draw_delayed_ns(struct sim_journal *journal)
 {
     uint64_t most_ns = journal->options->thread_delay;
@@ -52,7 +52,8 @@ static uint64_t draw_delayed_ns(struct sim_journal *journal)
     return journal->world->now_ns + (waits ? random_magnitude(&journal->luck, 1, most_ns) : 0);
 }
 
-/* Without thread_delay, only the jobs that wait long for a real disk take time. */
+/* Draws how long a job takes. Without the option thread_delay, only the jobs that would wait long
+ * for a real disk take time. */
 static uint64_t draw_duration_ns(struct sim_journal *journal, enum job_type type)
 {
     uint64_t sync_ns = journal->options->sync_time;
@@ -211,7 +212,7 @@ static void port_flush(struct journal *port)
 
 static void port_fetch(struct journal *port, const struct decree_fetch *fetch)
 {
-    /* Otherwise it is forgotten, as the port allows. */
+    /* One fetch in twenty is dropped, as the journal's interface allows. */
     if (prng_below(&journal_of(port)->prng, 20) != 0)
         journal_of(port)->executor->shipped.fetch(port, fetch);
 }
@@ -233,7 +234,7 @@ static void port_keep_members(struct journal *port, const struct journal_members
     journal->executor->shipped.keep_members(port, members);
 }
 
-/* ---- lives ---- */
+/* ---- starts and stops ---- */
 
 void sim_journal_init(struct sim_journal *journal, struct world *world, struct disk *disk,
                       uint64_t seed, const struct sim_options *options,
@@ -266,10 +267,8 @@ void sim_journal_begin(struct sim_journal *journal)
     journal->life++;
 }
 
-/*
- * In half of the starts, the knob is used as a size that the operator has set. In the others it
- * scales the sizes that the journal chooses.
- */
+/* Draws the limits of the journal's schedule. In half of the starts, checkpoint_bytes acts as a
+ * size that the operator has set. In the others it scales the sizes that the journal chooses. */
 static struct schedule_limits draw_limits(struct sim_journal *journal)
 {
     uint64_t bytes = journal->checkpoint_bytes;
@@ -288,7 +287,8 @@ static struct schedule_limits draw_limits(struct sim_journal *journal)
         .may_go_back = journal->options->exchange != 0};
 }
 
-/* A job that failed or was cut off may have replaced the file. */
+/* Reads the file "members", and reports it to the owner. A job that failed or was cut off may have
+ * replaced the file. */
 static void read_members(struct sim_journal *journal, const char *directory)
 {
     struct decree_value *contents = NULL;
@@ -345,8 +345,8 @@ static void journal_end(struct sim_journal *journal)
     journal->life++;
 }
 
-/* One in three jobs that are under way gets as far as some operation of the disk. The others leave no trace, which is
- * the hardest case for a node that has not waited for a sync. */
+/* Of the jobs that are under way, one in three runs up to a random operation of the disk. The
+ * others leave no trace, which is the hardest case for a node that has not waited for a sync. */
 void sim_journal_kill(struct sim_journal *journal)
 {
     bool cuts_off = journal->executor->runs && journal->options->thread_delay != 0;

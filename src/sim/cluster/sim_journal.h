@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_journal.h -- the executor of journal_driver.h in the simulator: the shipped schedule and its jobs, on a simulated
- * disk and in virtual time.
+/* sim_journal.h -- runs the real journal's jobs on a simulated disk and in virtual time. It is the
+ * simulator's executor for journal_driver.h.
  *
  * It plays the part of the threads. A job reaches the disk at the end of its time, and meanwhile the other workers and
  * the node continue. A crash may cut off the jobs that are under way. The struct outlives the lives of its node.
@@ -17,8 +17,9 @@
 
 struct sim_journal_owner {
     void *context;
-    void (*notify)(void *context); /* The sink was called, so the node needs a turn. */
-    void (*synced)(void *context); /* records have become durable */
+    /* The journal has reported to the engine, so the node needs a turn. */
+    void (*notify)(void *context);
+    void (*synced)(void *context);                  /* records have become durable */
     void (*fatal)(void *context, const char *text); /* a sync failed: the node must end */
     /* The file "members" is durable with these contents. */
     void (*kept)(void *context, const struct decree_value *members);
@@ -26,14 +27,15 @@ struct sim_journal_owner {
 };
 
 struct sim_journal {
-    struct journal *port; /* This port has no close(). The functions below end a run instead. */
+    /* This port has no close(). Use sim_journal_close() or sim_journal_kill() instead. */
+    struct journal *port;
     struct sim_executor *executor;
     struct world *world;
     struct disk *disk;
     struct disk_journal *journal;
     struct sim_journal_owner owner;
     const struct sim_options *options;
-    /* These are this node's values of the knobs; see sim_node_open.c. */
+    /* These are this node's own values of the two options; see sim_node_open.c. */
     uint64_t checkpoint_bytes, tail_bytes;
     struct prng prng; /* The lab's lessons depend on the order of this generator's draws. */
     struct prng luck; /* This generator makes all other choices. */
@@ -51,22 +53,21 @@ void sim_journal_init(struct sim_journal *journal, struct world *world, struct d
                       const struct sim_journal_owner *owner);
 void sim_journal_release(struct sim_journal *journal);
 
-/* A run begins, and start.h opens journal->journal. After an error of the start, the owner calls sim_journal_kill(). */
+/* Prepares a start of the node, in which start.h then opens journal->journal. If the start fails,
+ * the owner calls sim_journal_kill(). */
 void sim_journal_begin(struct sim_journal *journal);
 
 /* Starts the journal, after all records have been restored. */
 void sim_journal_start(struct sim_journal *journal, const struct journal_sink *sink);
 
-/* Ends the run with an orderly stop. The disk must work. */
+/* Stops the journal in an orderly way. The disk must work. */
 void sim_journal_close(struct sim_journal *journal);
 
-/* The run ends as in a crash. */
+/* Stops the journal as a crash would. */
 void sim_journal_kill(struct sim_journal *journal);
 
-/*
- * No job that takes time ends before until_ns. 0 ends a stall, and UINT64_MAX makes it last until
- * such a call.
- */
+/* Stalls the disk: no job that takes time ends before until_ns. 0 ends a stall, and UINT64_MAX
+ * makes it last until a call with 0. */
 void sim_journal_stall(struct sim_journal *journal, uint64_t until_ns);
 
 /* While a node is frozen, its disk keeps working, but the node gets no news of it. */
@@ -75,7 +76,8 @@ void sim_journal_thaw(struct sim_journal *journal);
 
 bool sim_journal_is_syncing(const struct sim_journal *journal);
 
-/* Returns true if a power failure would lose no record of this run. */
+/* Returns true if a power failure would lose none of the records that were appended since the
+ * start. */
 bool sim_journal_is_durable(const struct sim_journal *journal);
 
 /* Returns true if the file "members" is about to change. */

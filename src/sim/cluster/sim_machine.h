@@ -20,7 +20,7 @@
 struct sim_machine {
     uint64_t *values;
     size_t count;
-    uint64_t previous; /* the number that the last command found */
+    uint64_t previous; /* the number that the last command found at its key */
 };
 
 struct sim_machine_command {
@@ -44,10 +44,8 @@ bool sim_machine_is_padding(const uint8_t *data, size_t size, uint8_t byte);
 bool sim_machine_decode(struct sim_machine_command *ret_command, const uint8_t *data,
                         uint32_t size);
 
-/*
- * Applies the command, and returns the number that it found. The pointer is valid until the next
- * call.
- */
+/* Applies the command, and returns the number that its key had before. The pointer is valid until
+ * the next call. */
 uint64_t *sim_machine_apply(struct sim_machine *machine, const struct sim_machine_command *command);
 
 uint64_t sim_machine_read(const struct sim_machine *machine, uint32_t key);

@@ -18,7 +18,8 @@ struct sim_node;
 /* This is the truth about a data folder, which the engine must find out by itself. */
 enum sim_folder {
     SIM_FOLDER_WHOLE = 1,
-    SIM_FOLDER_DAMAGED, /* It stays so until the next start. */
+    /* The folder counts as damaged until the next start. */
+    SIM_FOLDER_DAMAGED,
     SIM_FOLDER_EMPTIED,
     /* The folder is from another cluster. The checkers ignore its decisions. */
     SIM_FOLDER_FOREIGN,
@@ -29,17 +30,22 @@ enum sim_folder {
 struct sim_member {
     decree_node_id id; /* 0: the node is unused */
     enum sim_folder folder;
-    enum engine_fate fate;     /* why its last run has ended */
-    bool recovers;             /* the next start makes a new cluster */
-    bool in_doubt, has_spoken; /* Both concern the member's present run. */
-    uint64_t known_epoch;      /* the epoch of the first roster that names its folder; 0: none */
-    uint64_t last_round;       /* the last round of its heartbeats, in any run */
-    /* These say how far the saved copy of its disk reaches. They are 0 if there is no copy. */
+    enum engine_fate fate; /* why its last run has ended */
+    bool recovers;         /* the next start makes a new cluster */
+    /* In its present run, the member awaits a repair (in_doubt), or has sent a message under its
+     * incarnation (has_spoken). */
+    bool in_doubt, has_spoken;
+    uint64_t known_epoch; /* the epoch of the first roster that names its folder; 0: none */
+    uint64_t last_round;  /* the last round of its heartbeats, in any run */
+    /* These are the incarnation and the last record in the saved copy of its disk. They are 0 if
+     * there is no copy. */
     uint64_t copy_incarnation;
     decree_lsn copy_lsn;
-    /* The member runs on that copy, beside members that have not seen a later state. */
+    /* The member runs on an old copy of its disk, beside members that have not seen a later
+     * state. */
     bool lacks_witness;
-    bool is_suspect, edits_checkpoint; /* see sim_tally.h */
+    /* These are for the faults that make the member's state wrong; see sim_tally.h. */
+    bool is_suspect, edits_checkpoint;
     uint8_t edited_bits;
     bool has_rot; /* a slab file that its next start may need is damaged */
     /* These fields reflect the durable file "members". */
@@ -50,8 +56,9 @@ struct sim_member {
 struct sim_member_counts {
     uint64_t changes; /* the changes of members that were accepted */
     uint64_t wipes;
-    uint64_t old_copies;        /* the old copies of disks that were put back */
-    uint64_t repairs, renewals; /* Renewals also count as repairs. */
+    uint64_t old_copies; /* the old copies of disks that were put back */
+    /* Renewals, the repairs through the leader, also count as repairs. */
+    uint64_t repairs, renewals;
     /*
      * These count the states that faults have made wrong, the nodes that ended for that reason, and
      * those that an operator told to concede.
@@ -69,7 +76,7 @@ void sim_member_founders(const struct sim_cluster *cluster, struct roster *ret_r
  * member.
  */
 void sim_member_assign(struct sim_node *node, decree_node_id id);
-/* This only changes the settings. */
+/* Gives the node the settings of this member, but neither stops it nor wipes its disk. */
 void sim_member_become(struct sim_node *node, decree_node_id id);
 
 /* Wipes the disk of a node that is down. Its settings stay. */
@@ -85,8 +92,8 @@ void sim_member_return_copy(struct sim_node *node);
 /* Returns true if the member's folder is gone for ever. */
 bool sim_member_is_lost(const struct sim_member *member);
 
-/* Returns true if all others have stored the number of the member's folder. A peer without it takes
- * an empty folder for the first one. */
+/* Returns true if all other members have stored the id of this member's folder. A peer without that
+ * id would take an empty folder for the member's first one. */
 bool sim_member_is_known(const struct sim_cluster *cluster, const struct sim_member *member);
 
 /* ---- sim_member_witness.c; context is the struct sim_node ---- */
@@ -96,7 +103,7 @@ void sim_member_on_event(void *context, const struct engine_event *event);
 void sim_member_on_refusal(struct sim_node *node, const struct start_refusal *refusal);
 void sim_member_on_send(struct sim_node *node, const struct peer_message *message);
 
-/* Call this when a configuration with a roster has taken effect at the first node. */
+/* Call this when the first node applies a command that changes the roster. */
 void sim_member_on_roster(struct sim_cluster *cluster, const struct decree_value *command);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_member_witness.c -- compares the conduct of a member with the truth about it; see sim_member.h. */
+/* sim_member_witness.c -- checks a member's messages and the reasons for its end against the true
+ * state of its folder; see sim_member.h. */
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -34,7 +35,8 @@ void sim_member_on_kept(void *context, const struct decree_value *contents)
 
 /* ---- rosters ---- */
 
-/* "n2=34:vs" is member 34 at node 2, with the flags VOTER and STARTED. */
+/* Prints a member to the trace. "n2=34:vs" is member 34 at node 2, with the flags VOTER and
+ * STARTED. */
 static void member_trace(const struct sim_cluster *cluster, const struct roster_member *member)
 {
     static const char letters[] = "vspjlxwr";
@@ -69,7 +71,8 @@ void sim_member_on_roster(struct sim_cluster *cluster, const struct decree_value
 
 /* ---- events ---- */
 
-/* A founder that was removed before its first vote looks like one with an emptied folder. */
+/* Returns true if the node is right to end with this fate. A founder that was removed before its
+ * first vote looks like one with an emptied folder. */
 static bool member_deserves(const struct sim_node *node, enum engine_fate fate)
 {
     const struct roster *latest = &node->cluster->roster, *own = engine_roster(node->engine);
@@ -136,10 +139,9 @@ static void member_on_fate(struct sim_node *node)
              member_on_exit, node, node->life, NULL);
 }
 
-/*
- * A failing disk or a silent peer may let the node in later. Any other refusal is right only for a
- * member that is gone or emptied, because a journal must be readable after every crash.
- */
+/* Checks why a start was refused. After a failing disk or a silent peer, a later start may succeed.
+ * Any other refusal is right only for a member that is removed, emptied or has an unfit program,
+ * because a journal must be readable after every crash. */
 void sim_member_on_refusal(struct sim_node *node, const struct start_refusal *refusal)
 {
     struct sim_cluster *cluster = node->cluster;
@@ -194,7 +196,8 @@ void sim_member_on_event(void *context, const struct engine_event *event)
 
 /* ---- messages ---- */
 
-/* A node may send heartbeats, and pass on the commands of others, before its start is durable. */
+/* Returns true if the message depends on the sender's incarnation. Heartbeats and forwarded
+ * commands do not, so a node may send them before its start is durable. */
 static bool member_uses_incarnation(const struct decree_message *message)
 {
     if (message->type == DECREE_PROPOSE)
@@ -202,7 +205,8 @@ static bool member_uses_incarnation(const struct decree_message *message)
     return message->type == DECREE_P1A || (message->type == DECREE_P2B && message->count > 0);
 }
 
-/* Before its start is durable, a node counts from 0. */
+/* Checks that a member's rounds of heartbeats never go back. Small rounds are exempt, because a
+ * node counts from 0 until its start is durable. */
 static void member_check_round(struct sim_node *node, uint64_t round)
 {
     if (round <= UINT32_MAX || node->cluster->options->roster == 0)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_node_open.c -- the simulator's side of start.h: a node's list of members, its peers' answers, and failures of power. */
+/* sim_node_open.c -- starts a simulated node through start.h. It supplies the settings, the list of
+ * members and the peers' answers, and may cut the power during the start. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,14 +14,15 @@
 
 /* ---- the settings of the engine and the journal ----
  *
- * With the chance of the knob unequal, a node draws its own at a start, around those of the run. The
- * draws depend on the seed, the node and its life alone. */
+ * With the chance that the option `unequal` gives, a starting node draws its own settings, near
+ * those of the run. The draws depend on the seed, the node and its life alone. */
 
 #define REGISTER_REQUESTS_MAX 512u
 #define NEAR_THE_END 64u
 #define REQUESTS_END (UINT64_C(1) << 40)
 
-/* Returns false if the node keeps the settings of the run in this life. */
+/* Seeds the generator for the node's own settings. Returns false if the node keeps the run's
+ * settings until its next start. */
 static bool settings_begin(const struct sim_node *node, struct prng *ret_prng)
 {
     prng_init(ret_prng,
@@ -34,8 +36,9 @@ static uint64_t settings_around(struct prng *prng, uint64_t number)
     return number == 0 ? 0 : random_magnitude(prng, (number + 3) / 4, 4 * number);
 }
 
-/* Each node still takes half of the clients' commands. Times only grow, because the run's delays are short beside
- * its heartbeat. A node keeps versions longer, but never shorter than the checker expects. */
+/* Varies the node's limits and times. It still accepts values of half the run's size. Times only
+ * grow, because the run's delays are short beside its heartbeat. A node may keep versions longer
+ * than the checker expects, but never shorter. */
 static void settings_vary_cores(const struct sim_node *node, struct decree_config *core,
                                 struct decree_registers_config *registers)
 {
@@ -113,7 +116,8 @@ static struct decree_machine node_machine(struct sim_node *node)
     return guest != NULL ? guest->machine(guest->context, node) : sim_state_machine(node);
 }
 
-/* A node that starts without this port behaves like one of an earlier release. */
+/* Returns the functions that stream the node's state, or none. A node that starts without them
+ * behaves like one of an earlier release. */
 static struct machine_exchange node_exchange(struct sim_node *node)
 {
     const struct sim_options *options = node->cluster->options;
@@ -134,16 +138,16 @@ static enum engine_rank node_rank(const struct sim_node *node)
     return node->id == node->cluster->node_count ? ENGINE_RANK_LAST : ENGINE_RANK_NORMAL;
 }
 
-/* The nodes have unequal limits, and every third has none. */
+/* Returns the node's limit on the memory for votes. The limits differ between the nodes, and every
+ * third node has none. */
 static uint64_t node_vote_bytes_max(const struct sim_node *node)
 {
     return node->cluster->options->vote_bytes_max * (node->id % 3);
 }
 
-/*
- * Small numbers are easier to read in a trace, so they are random only in runs with old copies of
- * disks.
- */
+/* Chooses the numbers with which a starting engine begins. Small ones are easier to read in a
+ * trace, so they are random only in runs with old copies of disks. With the option `counters`, some
+ * begin near their maximum. */
 static struct engine_numbers node_numbers(const struct sim_node *node,
                                           const struct standing *standing)
 {
@@ -162,8 +166,9 @@ static struct engine_numbers node_numbers(const struct sim_node *node,
     return numbers;
 }
 
-/* The guest's commands may wait for a repair, so the simulator's own machine applies each one when it is decided. After damage in
- * the journal, the start's second engine hands out those again that have waited in the first. */
+/* Passes a decision to the checkers. With slab_rot, the guest's commands may wait for a repair, so
+ * the simulator's own machine applies each one here. After damage in the journal, the start's
+ * second engine reports those again that have waited in the first. */
 static void node_on_decision(void *context, decree_slot slot, const struct decree_command *command)
 {
     const struct sim_node *node = context;
@@ -237,7 +242,7 @@ static void sim_settings_of_journal(struct sim_node *node, struct disk_journal_o
     journal->tail_bytes = settings_around(&prng, options->tail_bytes);
 }
 
-/* ---- the port of the start ---- */
+/* ---- the callbacks of start.h ---- */
 
 /* Setting a journal aside takes about this many operations on the disk. */
 #define SET_ASIDE_OPERATIONS 36u
@@ -255,9 +260,12 @@ static struct sim_node *node_of(void *context)
     return ((struct node_start *)context)->node;
 }
 
-/* Where members change or lose folders at random, only some peers answer, so that greetings must do their part.
- * Elsewhere a founder gets no answer. A peer that has not heard of this member yet is silent: with an earlier member at
- * this address in its roster, the two would be like an emptied member and a peer that has never met it. */
+/* Simulates the peers' answers to a starting node. In runs where members change or lose folders,
+ * only some peers answer, so that the greetings are tested too. In other runs only a node that
+ * joins gets answers.
+ *
+ * A peer that has not heard of this member yet is silent. If its roster had an earlier member at
+ * this address, the two would be like an emptied member and a peer that has never met it. */
 static bool node_ask(void *context, struct start_peers *peers, unsigned attempt)
 {
     const struct start_settings *settings = &((struct node_start *)context)->run.settings;
@@ -306,8 +314,9 @@ static int node_restore(void *context, const struct decree_record *record)
     return engine_restore(node_of(context)->engine, record);
 }
 
-/* The power may fail after any step that sets files aside. Only a folder that a fault has damaged may need a repair,
- * so that a repair hides no mistake of the journal. */
+/* Handles an event of the start. The power may fail after any step that sets files aside. Only a
+ * folder that a fault has damaged may need a repair, so that a repair hides no mistake of the
+ * journal. */
 static void node_on_start_event(void *context, enum start_event event, uint64_t count)
 {
     struct sim_node *node = node_of(context);
@@ -333,8 +342,9 @@ static void node_on_kept(void *context, const struct decree_value *standing)
 
 /* ---- the start ---- */
 
-/* A founder lists the founders, and a member that joins lists all nodes. A sole founder that has lost its folder joins
- * too, because its first settings would found another cluster. */
+/* Fills in the settings of the start. A founder lists the founders, and a member that joins lists
+ * all nodes. A sole founder that has lost its folder joins too, because its first settings would
+ * found another cluster. */
 static void node_describe_start(struct sim_node *node, struct node_start *start)
 {
     static const struct start_port port = {node_ask,    node_begin_replay, node_salvage,
@@ -377,7 +387,8 @@ static void node_describe_start(struct sim_node *node, struct node_start *start)
     sim_settings_of_journal(node, &start->run.files);
 }
 
-/* With an empty folder, the node takes the place of a member that has replaced its own. */
+/* Runs the steps of start.h. If the folder is empty and the node's member has been replaced, the
+ * node becomes the replacement. */
 static int node_run_start(struct sim_node *node, struct start *run)
 {
     const struct standing *standing = &run->plan.standing;

@@ -14,7 +14,7 @@
 /* This is the size of an entry without its value. */
 #define ENTRY_BYTES 24u
 
-struct sim_bytes { /* the bytes of a save */
+struct sim_bytes { /* a saved state, as bytes */
     uint8_t *data;
     size_t size, at;
 };
@@ -70,7 +70,7 @@ static void *save_begin(void *context)
     return bytes;
 }
 
-/* Returns portions of random size, including empty ones. */
+/* Returns the next portion of the saved state. Portions have random sizes, and may be empty. */
 static int save_next(void *context, void *save, uint8_t *data, size_t size, size_t *ret_size)
 {
     struct sim_node *node = context;
@@ -132,7 +132,8 @@ static bool read_decision(struct reader *reader, struct decree_command *ret_comm
     return !reader->failed;
 }
 
-/* The node decides everything again, as after a start. */
+/* Ends a load. An accepted state is shown to the checkers decision by decision, as after a
+ * start. */
 static int load_end(void *context, void *load, bool accept)
 {
     struct sim_node *node = context;

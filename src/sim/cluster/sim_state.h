@@ -21,7 +21,7 @@ struct sim_state { /* all zero: empty */
 
 void sim_state_release(struct sim_state *state);
 
-/* Appends the next decision that the node hands out. */
+/* Appends the node's next decision. */
 void sim_state_add(struct sim_state *state, const struct decree_command *command);
 
 /* Returns the node's machine, with the functions that save and load. */

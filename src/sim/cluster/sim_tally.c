@@ -9,12 +9,14 @@
 #include "sim_node_inside.h"
 
 #define ODD_FACTOR UINT64_C(0x9e3779b97f4a7c15)
-/* This is an offset in a checkpoint; see loader.h. */
+/* This is the offset in a checkpoint of the slot after which its checksum of commands begins; see
+ * loader.h. */
 #define SUM_BASE_AT 8u
 
 /* ---- the machine ---- */
 
-/* Now and then the digest is unknown, as during a compaction. That of an empty log must not be 0. */
+/* Returns the machine's digest. Now and then it is 0, which means unknown, as during a compaction.
+ * So that of an empty log must not be 0. */
 static uint64_t tally_digest(void *context)
 {
     struct sim_node *node = context;
@@ -90,8 +92,9 @@ void sim_tally_spoil(struct sim_node *node, enum tally_fault fault)
         node->tally.next = fault;
 }
 
-/* An error in the sum lasts only while all nodes have sums from the first slot on. So a run has either such errors,
- * or checkpoints without a sum, as after an upgrade. */
+/* Returns true if checkpoints in this run may lose their checksum of commands, as after an upgrade.
+ * The other runs get errors in that checksum instead, which last only while all nodes have it from
+ * the first slot on. */
 static bool tally_upgrades(const struct sim_cluster *cluster)
 {
     return cluster->options->seed % 2 == 0;
@@ -174,7 +177,8 @@ bool sim_tally_has_suspects(struct sim_cluster *cluster)
     return has_suspects;
 }
 
-/* Only one node concedes at a time, so that the others keep all decisions. */
+/* Makes one node concede whose state is wrong and disputed. Only one concedes at a time, so that
+ * the others keep all decisions. */
 static void tally_decide_dispute(struct sim_cluster *cluster)
 {
     for (unsigned id = 1; id <= cluster->node_count; id++)
@@ -192,7 +196,8 @@ static void tally_decide_dispute(struct sim_cluster *cluster)
     }
 }
 
-/* A checkpoint without a sum may have hidden an error in the sum. Only a comparison shows whether it has. */
+/* Returns true if two nodes have the same errors. A checkpoint without a checksum of commands may
+ * have hidden an error in that checksum, and only a comparison shows whether it has. */
 static bool tally_is_like(const struct sim_node *node, const struct sim_node *other)
 {
     return node->tally.error == other->tally.error &&

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_tally.h -- a part of a node's state that faults can make wrong, and the checker of the comparison of members.
+/* sim_tally.h -- tests how members compare their states. Each node has a "tally", which faults can
+ * make wrong.
  *
  * The tally is a sum over the applied commands. The machine's digest covers it, and checkpoints carry its errors.
  * No client reads it, so all other checkers still judge the run.
@@ -29,7 +30,8 @@ enum tally_fault {
 
 struct sim_tally { /* all zero at a start */
     uint64_t sum;
-    uint64_t error; /* is added to the sum */
+    /* Faults set this error, which is added to the sum. */
+    uint64_t error;
     uint64_t other; /* If this is not 0, the engine's sum of commands is wrong by these bits. */
     enum tally_fault next; /* This fault happens at the next command, unless it is 0. */
     bool is_rotten;
@@ -40,10 +42,8 @@ struct sim_tally { /* all zero at a start */
 struct engine_checks sim_tally_checks(struct sim_node *node);
 void sim_tally_apply(struct sim_node *node, decree_slot slot, uint64_t operation);
 
-/*
- * These are used only in runs with the knob `compare`. A load precedes the commands of the loaded
- * state.
- */
+/* These save and load the tally, only in runs with the option `compare`. The load must come before
+ * the commands of the loaded state. */
 void sim_tally_save(const struct sim_node *node, struct writer *writer);
 void sim_tally_load(struct sim_node *node, struct reader *reader);
 
@@ -52,8 +52,9 @@ void sim_tally_load(struct sim_node *node, struct reader *reader);
 /* Injects the fault. The node must not be down. */
 void sim_tally_spoil(struct sim_node *node, enum tally_fault fault);
 
-/* Passes a piece of the node's own checkpoint to its engine, changed if that fault is due. With even seeds, a
- * checkpoint may lose its sum of commands instead. */
+/* Passes a piece of the node's own checkpoint to its engine. If the fault TALLY_OTHER_COMMANDS is
+ * due, it changes the piece. With even seeds, the checkpoint may lose its checksum of commands
+ * instead. */
 int sim_tally_load_piece(struct sim_node *node, const uint8_t *data, size_t size);
 
 /* ---- the checker ---- */
@@ -61,7 +62,8 @@ int sim_tally_load_piece(struct sim_node *node, const uint8_t *data, size_t size
 /* Call this when the engine has loaded a checkpoint. */
 void sim_tally_on_loaded(struct sim_node *node);
 
-/* Returns true if the node has a reason for one of the two fates of engine_compare.h. */
+/* Returns true if the node is right to end with this fate, which is ENGINE_FATE_DIVERGED or
+ * ENGINE_FATE_ROTTEN. */
 bool sim_tally_deserves(const struct sim_node *node, enum engine_fate fate);
 
 void sim_tally_on_event(struct sim_node *node, const struct engine_event *event);
@@ -69,10 +71,8 @@ void sim_tally_on_event(struct sim_node *node, const struct engine_event *event)
 /* Ends the suspicion of nodes whose state is right again. Returns true if a suspect is left. */
 bool sim_tally_has_suspects(struct sim_cluster *cluster);
 
-/*
- * Decides a dispute after the faults have ended, as an operator would. Returns true when no
- * difference is left.
- */
+/* Makes a node with a wrong state concede, as an operator would after the faults have ended.
+ * Returns true when no difference is left. */
 bool sim_tally_settle(struct sim_cluster *cluster);
 
 #endif

@@ -195,7 +195,7 @@ static struct sim_node *node_of_transport(struct transport *transport)
     return (struct sim_node *)(void *)((char *)transport - offsetof(struct sim_node, transport));
 }
 
-/* Returns the node at which the sender expects that member. */
+/* Returns the node at which the sender expects the member with this id. */
 static unsigned transport_route(const struct sim_node *node, decree_node_id member)
 {
     const struct roster_contact *contact;
@@ -221,7 +221,8 @@ static void transport_append_ids(struct byte_buffer *packet, const struct peer_m
     byte_buffer_grew(packet, SIM_PACKET_IDS_BYTES);
 }
 
-/* A real transport replaces a connection on which a packet is lost for its size, and reports that. */
+/* Reports a link failure if the packet is too large for its link. A real transport would replace
+ * such a connection, and report that. */
 static void transport_report_failure(struct sim_node *node, unsigned to, decree_node_id member)
 {
     const struct sim_cluster *cluster = node->cluster;

@@ -31,7 +31,8 @@ void sim_witness_decision(void *context, decree_slot slot, const struct decree_c
     struct sim_node *node = context;
     struct sim_cluster *cluster = node->cluster;
     uint64_t now_ns = cluster->world->now_ns;
-    bool configures = (command->incarnation & DECREE_CONFIGURES) != 0; /* no machine gets it */
+    /* A command that changes the members is not applied to a machine. */
+    bool configures = (command->incarnation & DECREE_CONFIGURES) != 0;
     uint64_t operation = 0;
 
     sim_state_add(&node->history, command);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_witness.h -- the hooks that a node of the simulator gives to its engine; context is the
- * struct sim_node.
- */
+/* sim_witness.h -- the callbacks through which a simulated node's engine reports to the checkers
+ * and the trace. Their context is the struct sim_node. */
 #ifndef DECREE_SIM_WITNESS_H
 #define DECREE_SIM_WITNESS_H
 
@@ -9,13 +8,13 @@
 
 void sim_witness_decision(void *context, decree_slot slot, const struct decree_command *command);
 
-/* Applies a command to the node's machine, and returns the number that the command found. */
+/* Applies a command to the node's machine, and returns the number that its key had before. */
 void *sim_witness_apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size);
 
-/* Tells the checkers that the node loads a state, and will hand out all decisions again. */
+/* Tells the checkers that the node loads a state, and will report all decisions again. */
 void sim_witness_load(struct sim_node *node);
 
-/* Call this while the state is being saved or replaced. */
+/* Call this while the state is being saved or replaced, so that a fault can hit the node then. */
 void sim_witness_state(struct sim_node *node);
 
 void sim_witness_checkpoint(void *context, decree_slot slot, uint64_t bytes, uint64_t duration_ns);

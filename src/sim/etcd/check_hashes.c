@@ -105,7 +105,8 @@ void check_store(struct etcd_checks *checks, unsigned node, size_t step, const s
         return;
     part = difference(&checks->model, step, kv);
     (void)kv_hash(kv, 0, &hash);
-    if (kv_spoiled_reads(kv) != spoiled) /* no client gets such an answer */
+    /* Skip the check if a damaged value was read, because no client gets such an answer. */
+    if (kv_spoiled_reads(kv) != spoiled)
         return;
     if (part != NULL)
         etcd_checks_fail(checks, "hashes",

@@ -5,8 +5,9 @@
  * request, in the world's time, and is shortened only by the rate of the fastest clock. No expiry may precede it.
  * Neither may a checkpoint allow that, because another leader could begin at any moment.
  *
- * A renewal that a later one hides would escape that. So the two halves of the rule between leaders are checked too. A
- * new leader gives each lease its time and a grace. Another member renews without the log only within that grace.
+ * A broken promise would go unnoticed if a later renewal hid it. So two rules for a change of
+ * leader are checked too. A new leader gives each lease its time and a grace. Another member renews
+ * without the log only within that grace.
  *
  * NOT LATE. While the cluster is steady, a lease ends when the slowest clock has counted its time since its last
  * renewal, or since the leader began. A lease of some seconds gets a checkpoint after half of that.
@@ -37,7 +38,7 @@ static bool is_listed(const int64_t *ids, size_t count, int64_t id)
     return count > 0;
 }
 
-/* ---- not early ---- */
+/* ---- a lease does not end early ---- */
 
 static void check_promise(struct etcd_checks *checks, const struct model_lease *lease)
 {
@@ -163,7 +164,7 @@ void check_lease_renewed(struct etcd_checks *checks, const struct check_call *ca
     check_lessor_renews(checks, call, lease);
 }
 
-/* ---- not late ---- */
+/* ---- a lease does not end late ---- */
 
 void check_lease_touched(struct etcd_checks *checks, int64_t id)
 {
@@ -226,10 +227,9 @@ static void check_overdue(struct etcd_checks *checks, const struct model_lease *
                          lease->id, seconds, noted_ns / MS);
 }
 
-/*
- * The leader must answer a question with a checkpoint, because another member waits for it. A
- * leader without room tries again, but other commands may come first.
- */
+/* Checks that the leader answers a question in the log about a lease with a lease checkpoint,
+ * because another member waits for it. A leader without room tries again, but other commands may
+ * come first. */
 static void check_question(struct etcd_checks *checks, const struct model_lease *lease)
 {
     const struct model_step *asked = &checks->model.steps[lease->question_step];
@@ -259,7 +259,9 @@ size_t check_leases_end(struct etcd_checks *checks)
     return count;
 }
 
-/* A renewal that reaches the new leader ends the grace. It may have been sent even before the grant. */
+/* Checks that a new leader gives the lease its time and the grace. The grace is not demanded if a
+ * client has ever tried to renew the lease: a renewal that reaches the new leader ends it, and may
+ * have been sent even before the grant. */
 static void check_inherited(struct etcd_checks *checks, struct model_lease *lease)
 {
     const struct model *model = &checks->model;
@@ -300,7 +302,7 @@ void check_leases_step(struct etcd_checks *checks)
     }
 }
 
-/* ---- questions ---- */
+/* ---- answers about leases ---- */
 
 static const char *keys_of(struct model *model, int64_t id, size_t step)
 {
@@ -371,7 +373,8 @@ static void check_may_list(struct etcd_checks *checks, const struct check_call *
                      call->node, id, model_user_name(call->caller.user));
 }
 
-/* A list may take several turns, so it need not match any single step. */
+/* Checks a list of leases. Making the list may take several turns, so it need not match any single
+ * step of the model. */
 void check_leases_listed(struct etcd_checks *checks, const struct check_call *call,
                          const int64_t *ids, size_t count)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* check_lessors.c -- more of the checker "leases": what lessors ask of their backends; see etcd_checks.h.
+/* check_lessors.c -- the part of the checker "leases" that watches the lessors, the members' timers
+ * for leases; see etcd_checks.h.
  *
  * A mistake in a proof or in the clock ends a lease early only together with a rare change of leader. The rules that
  * prevent that are checked here, so the mistake shows when it is made.

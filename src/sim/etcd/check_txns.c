@@ -10,7 +10,7 @@
 
 struct open_write {
     const char *request;
-    struct model_caller caller; /* with the newest proof among them */
+    struct model_caller caller; /* the one with the latest login among these writes */
     size_t count;               /* the number of equal writes */
 };
 
@@ -76,7 +76,8 @@ void check_txns_step(struct etcd_checks *checks)
     const struct model_step *step = model_now(model);
     struct open_write *write = find_write(checks, step->request);
 
-    /* A client's compaction that equals a member's stays open: either may be the one in the log. */
+    /* If a client's compaction equals a member's, the client's stays pending, because either may be
+     * the one in the log. */
     if (is_of_a_member(checks, step))
         return;
     if (write == NULL) {
@@ -102,10 +103,9 @@ static bool is_refusal(enum kv_error error)
            error == KV_OLD_AUTH_REVISION || error == KV_USER_NOT_FOUND;
 }
 
-/*
- * Marks the oldest step during the call that matches it and has no other answer. A NULL result
- * matches any refusal. *other gets the result of a step that differs only in its result.
- */
+/* Finds the model's oldest step during the call that matches the request and the result, and has no
+ * other answer. It marks that step as answered, or returns false. A NULL result matches any
+ * refusal. *other gets the result of a step that differs only in its result. */
 static bool take_step(struct etcd_checks *checks, const struct check_call *call,
                       const char *request, const char *result, const char **other)
 {

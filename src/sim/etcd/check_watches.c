@@ -63,7 +63,7 @@ static void fail_revision(struct etcd_checks *checks, const struct check_watch *
         watch->call.node, watch->key, watch->end, watch->next, what, revision, expected);
 }
 
-/* The previous pair may be missing if a compaction has taken it. */
+/* Checks an event's previous pair. It may be missing if a compaction has removed it. */
 static void check_previous(struct etcd_checks *checks, const struct check_watch *watch,
                            const struct check_event *event, const struct model_change *change)
 {
@@ -77,7 +77,8 @@ static void check_previous(struct etcd_checks *checks, const struct check_watch 
         fail_pair(checks, watch, "the previous pair is", &event->previous, before);
 }
 
-/* The user needs the right at some step since the change, and since the watch was created. */
+/* Checks that the user may see the event. It needs the right at some step after both the change and
+ * the creation of the watch. */
 static void check_right(struct etcd_checks *checks, const struct check_watch *watch,
                         const struct model_change *change)
 {

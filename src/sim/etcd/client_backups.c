@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* client_backups.c -- the archivist and the follower; see etcd_client.h.
+/* client_backups.c -- the two simulated clients that make backups; see etcd_client.h.
  *
  * The archivist saves snapshots in both formats, and restores each one. The follower keeps the stream of changes, and continues it
  * at other members. From time to time it replays these changes on the archivist's last snapshot, up to a random revision.
@@ -40,8 +40,9 @@ struct kept_frame { /* a message of the stream of changes */
 
 struct follower {
     struct etcd_client client;
-    struct kept_frame *first, *last, *last_whole; /* NULL: the backup begins anew */
-    Decree__V1__BackupRequest position;           /* the position of last_whole */
+    /* If these are NULL, the backup begins anew. */
+    struct kept_frame *first, *last, *last_whole;
+    Decree__V1__BackupRequest position; /* the position of last_whole */
     int64_t first_revision;
     bool is_deaf;
     bool is_foreign; /* its request has the digest of another history */
@@ -87,7 +88,8 @@ static struct kv *snapshot_restore(struct etcd_client *client, struct saved_snap
     return is_read ? kv : NULL;
 }
 
-/* A client that does not read keeps the member's store pinned, while writes and compactions go on. */
+/* Makes the client stop or resume reading, at random. A client that does not read keeps the
+ * member's store pinned, while writes and compactions go on. */
 static void operator_listen(struct etcd_client *client, bool *is_deaf)
 {
     bool was_deaf = *is_deaf;
@@ -97,7 +99,8 @@ static void operator_listen(struct etcd_client *client, bool *is_deaf)
         client_read_on(client);
 }
 
-/* In the quiet phases an operator only leaves its stream. Returns false then. */
+/* Returns true in the phase of work. In the quiet phases it closes the client's stream, and returns
+ * false. */
 static bool operator_works(struct etcd_client *client)
 {
     if (client->clients->phase != ETCD_PHASE_WORK)
@@ -136,7 +139,8 @@ static uint64_t archivist_act(struct etcd_client *client)
     return client_pause(client, 2 * options->heartbeat);
 }
 
-/* The first blob tells the size of the file. The sum follows the last one. */
+/* Receives a piece of the snapshot. The first piece has the size of the file, and the SHA-256
+ * follows the last one. */
 static bool archivist_receive(struct etcd_client *client, const uint8_t *message, size_t size)
 {
     struct archivist *archivist = (struct archivist *)client;
@@ -199,7 +203,8 @@ const struct etcd_role etcd_archivist = {.size = sizeof(struct archivist),
 
 /* ---- the follower ---- */
 
-/* Late changes have no users and leases between them, so these are unknown from the revision before them to their last one. */
+/* Returns true if the backup has the exact users and leases of this revision. A frame with is_late
+ * has none between its changes, so they are unknown from the revision before it to its last one. */
 static bool follower_has_seen(const struct follower *follower, int64_t revision)
 {
     int64_t before = follower->first_revision;
@@ -252,7 +257,8 @@ static void follower_restore(struct follower *follower)
     kv_free(kv);
 }
 
-/* Sometimes it asks with a wrong digest, as a backup of another history would. */
+/* Opens the stream of changes. Sometimes it asks with a wrong digest, as a backup of another
+ * history would. */
 static void follower_open(struct follower *follower)
 {
     struct etcd_client *client = &follower->client;
@@ -344,7 +350,8 @@ static bool follower_receive(struct etcd_client *client, const uint8_t *message,
     return true;
 }
 
-/* After a compaction of changes that it lacks, the backup begins anew. */
+/* Checks why the stream of changes has ended. If changes that the backup lacks were compacted, it
+ * begins anew. */
 static void follower_ended(struct etcd_client *client, enum grpc_status status, const char *text)
 {
     struct follower *follower = (struct follower *)client;

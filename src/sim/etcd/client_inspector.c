@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* client_inspector.c -- the inspector; see etcd_client.h.
+/* client_inspector.c -- a simulated client that asks members about themselves; see etcd_client.h.
  *
  * It asks the questions of an operator's tools while the faults go on. Each question is a row. A member may refuse any of them,
  * but a steady cluster must answer, and the checker "reports" holds an answer against the model where that knows it.
@@ -60,7 +60,7 @@ static void hash_write(struct inspector *inspector, struct byte_buffer *out)
     pb_number(out, 1001, client_one_in(client, 4));
 }
 
-/* All members have the same hash for a revision and a compaction. */
+/* Checks a hash. All members must have the same one for the same revision and compaction. */
 static bool hash_fits(struct inspector *inspector, const void *answer, size_t step)
 {
     const Etcdserverpb__HashKVResponse *hash = answer;
@@ -85,7 +85,8 @@ static void usage_write(struct inspector *inspector, struct byte_buffer *out)
     pb_number(out, 4, (int64_t)random_magnitude(&inspector->client.prng, 0, 30));
 }
 
-/* The keys are read in slices, so their number is known only if none has changed during the call. */
+/* Checks a report on the store's usage. The member reads its keys in slices, so their number is
+ * checked only if none has changed during the call. */
 static bool usage_fits(struct inspector *inspector, const void *answer, size_t step)
 {
     const Decree__V1__UsageReport *report = answer;
@@ -192,7 +193,7 @@ static bool role_fits(struct inspector *inspector, const void *answer, size_t st
 
 /* ---- the questions ---- */
 
-/* Sets the first field, which asks for a linearizable answer. */
+/* Sets the request's first field at random. It asks for a linearizable answer. */
 static void flag_write(struct inspector *inspector, struct byte_buffer *out)
 {
     pb_number(out, 1, client_one_in(&inspector->client, 2));
@@ -248,7 +249,8 @@ static uint64_t inspector_act(struct etcd_client *client)
     return options->inspect;
 }
 
-/* The answers stay out of the run's digest, because sizes of memory differ between processors. */
+/* Checks an answer against the model. The answers stay out of the run's digest, because sizes of
+ * memory differ between processors. */
 static void inspector_answered(struct etcd_client *client, const uint8_t *message, size_t size)
 {
     struct inspector *inspector = (struct inspector *)client;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* client_keepers.c -- keepers; see etcd_client.h.
+/* client_keepers.c -- simulated clients that keep leases alive; see etcd_client.h.
  *
  * A keeper renews the lease of its session on a stream: in good time, at the last moment, in bursts, or not at all. At
  * times it stops reading, or closes its side. Where there are users, it tries leases that it may not renew, right after
@@ -18,7 +18,8 @@ struct keeper {
         int64_t id; /* 0: the place is free */
         struct check_call call;
     } renewals[RENEWALS_MAX];
-    uint64_t percent; /* It renews next after this share of the lease's time. */
+    /* The keeper's next renewal comes after this share of the lease's time. */
+    uint64_t percent;
     /*
      * If chance_node is not 0, the keeper renews chance_lease at that node when it acts next. The
      * lease 0 stands for a recent one.
@@ -44,7 +45,7 @@ static struct renewal *find_renewal(struct keeper *keeper, int64_t id)
     return NULL;
 }
 
-/* Answers may overtake each other, so a lease has one renewal at a time. */
+/* Sends a renewal. Each lease has only one under way, because answers may overtake each other. */
 static void keeper_renew(struct keeper *keeper, int64_t id)
 {
     struct etcd_client *client = &keeper->client;
@@ -90,7 +91,8 @@ static void keeper_try(struct keeper *keeper, int64_t id)
     client_rest(&keeper->client, 0);
 }
 
-/* A member remembers the last permission of a stream, until a key or a right changes. */
+/* Tries the stream's last permitted lease again, above all when the right to it is gone. That tests
+ * the member, which caches a stream's last permission until a key or a right changes. */
 static void keeper_sees(struct etcd_client *client)
 {
     struct keeper *keeper = (struct keeper *)client;
@@ -103,7 +105,8 @@ static void keeper_sees(struct etcd_client *client)
     }
 }
 
-/* The newest lease may be permitted only because it has no key yet. */
+/* Tries to renew leases that the user may not renew. It also tries the newest lease, which may be
+ * permitted only because it has no key yet. */
 static void keeper_try_forbidden(struct keeper *keeper)
 {
     struct etcd_client *client = &keeper->client;
@@ -136,7 +139,8 @@ static void keeper_tempt(struct etcd_client *client, unsigned node, int64_t leas
                                                2 * options->heartbeat));
 }
 
-/* As a rule this is the lease's last renewal, so that its promise is put to the test. */
+/* Renews a lease at the awkward moment that keeper_tempt() has noted. This is usually the lease's
+ * last renewal, so that the promised time is put to the test. */
 static void keeper_take_chance(struct keeper *keeper)
 {
     struct etcd_client *client = &keeper->client;
@@ -161,7 +165,8 @@ static void keeper_take_chance(struct keeper *keeper)
         keeper->percent = 200;
 }
 
-/* Renewals may wait behind answers that were not read, so their leases may live longer. */
+/* Ends a time in which the keeper did not read. Its renewals may have waited behind the unread
+ * answers, so the checker lets their leases live longer. */
 static void keeper_end_deafness(struct keeper *keeper)
 {
     for (unsigned i = 0; i < RENEWALS_MAX && keeper->deaf_until_ns != 0; i++)
@@ -170,7 +175,8 @@ static void keeper_end_deafness(struct keeper *keeper)
     keeper->deaf_until_ns = 0;
 }
 
-/* Returns false if it does nothing unusual on its stream now. */
+/* May stop reading the stream, or try a lease that is not its own. Returns false if the keeper does
+ * nothing unusual now. */
 static bool keeper_misbehaves(struct keeper *keeper)
 {
     struct etcd_client *client = &keeper->client;
@@ -292,7 +298,8 @@ static bool keeper_receive(struct etcd_client *client, const uint8_t *message, s
     keeper->permitted = response->ttl > 0 ? response->id : 0;
     if (keeper_has_users(client) && client_one_in(client, 2))
         keeper_try_forbidden(keeper);
-    if (member->status.leading && client_one_in(client, 12)) /* its proof is still fresh */
+    /* Depose the leader while its last proof of leadership is still fresh. */
+    if (member->status.leading && client_one_in(client, 12))
         etcd_member_depose(member);
     client->clients->answers++;
     return true;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* client_keys.c -- writers, which read and change keys, and the administrator; see etcd_client.h. */
+/* client_keys.c -- the simulated clients that read and change keys, and the administrator; see
+ * etcd_client.h. */
 #include "etcd_client.h"
 
 #include "arithmetic.h"
@@ -15,7 +16,8 @@
 
 /* ---- writers ---- */
 
-/* A txn may change a key only once. So it puts some keys on one side of a border, and deletes on the other. */
+/* This divides the keys for a random txn. A txn may change a key only once, so it puts keys on one
+ * side of a border, and deletes on the other. */
 struct txn_plan {
     uint64_t next_put, puts_end, deletes_first, deletes_end;
     unsigned ops_left;
@@ -45,7 +47,7 @@ static void draw_read(struct etcd_client *client, struct model_op *op)
     op->count_only = !op->keys_only && client_one_in(client, 10);
 }
 
-/* The operand is near the key's present state, so that both branches are taken. */
+/* Draws a compare. The operand is near the key's present state, so that both branches are taken. */
 static struct model_compare draw_compare(struct etcd_client *client)
 {
     static const struct model_pair missing = {.key = "", .value.data = (const uint8_t *)""};
@@ -126,7 +128,8 @@ static void draw_whole_txn(struct etcd_client *client, bool writes, struct model
     draw_txn(client, &plan, op);
 }
 
-/* Writing many keys at once leads to deletions and revisions that take several slices. */
+/* Draws a txn that puts many keys. That leads to deletions and revisions that take several
+ * slices. */
 static void draw_fill(struct etcd_client *client, struct model_op *op)
 {
     uint64_t keys = client->clients->options->keys, first = prng_below(&client->prng, keys);
@@ -141,10 +144,8 @@ static void draw_fill(struct etcd_client *client, struct model_op *op)
                                        .value = client_draw_value(client)};
 }
 
-/*
- * A store with many keys would grow too slowly by draw_fill() alone. The keys have a random stride,
- * so that leaves split anywhere.
- */
+/* Draws a txn with many short puts, because a store with many keys would grow too slowly by
+ * draw_fill() alone. The keys have a random stride, so that leaves split anywhere. */
 static void draw_bulk(struct etcd_client *client, struct model_op *op)
 {
     const struct sim_options *options = client->clients->options;
@@ -164,7 +165,7 @@ static void draw_bulk(struct etcd_client *client, struct model_op *op)
             .value = client_make_value(client, i % 16)};
 }
 
-/* A single put may have an empty value, or one that nearly fills a command. */
+/* Draws a single put. It may have an empty value, or one that nearly fills a command. */
 static void draw_single_put(struct etcd_client *client, struct model_op *op)
 {
     const struct sim_options *options = client->clients->options;
@@ -180,7 +181,8 @@ static void draw_single_put(struct etcd_client *client, struct model_op *op)
             client, (size_t)random_between(&client->prng, 0, options->value_bytes - PUT_BYTES));
 }
 
-/* A deletion in slices with a put behind it is a large revision for the watches, however few keys it has. */
+/* Draws a txn that deletes all keys but the last, and puts that one. A deletion in slices followed
+ * by a put counts as a large revision for the watches, however few keys it has. */
 static void draw_sweep(struct etcd_client *client, struct model_op *op)
 {
     const char *last = client_key(client, client->clients->options->keys - 1);
@@ -238,7 +240,8 @@ struct administrator {
 
 enum { PERMISSION_ALL = 0, PERMISSION_LOWER, PERMISSION_UPPER, PERMISSION_COUNT = 6 };
 
-/* The lower and the upper part together cover all keys. */
+/* Returns the permission with this number. PERMISSION_LOWER and PERMISSION_UPPER together cover all
+ * keys. */
 static struct model_permission permission_of(struct etcd_client *client, uint64_t number)
 {
     uint64_t keys = client->clients->options->keys, border = keys > FEW_KEYS ? keys / 2 : 2;
@@ -281,8 +284,8 @@ static bool set_permission(struct model_op *op, enum auth_action action, unsigne
 
 /*
  * Draws the next command towards this state: each user has the role of its number, and each role
- * some permission. With the knob `narrow`, a role has both parts of the keys. Returns false if
- * nothing is missing.
+ * some permission. With the option `narrow`, a role has both PERMISSION_LOWER and PERMISSION_UPPER.
+ * Returns false if nothing is missing.
  */
 static bool draw_repair(struct etcd_client *client, const struct model_rights *rights,
                         struct model_op *op)
@@ -333,7 +336,8 @@ static void draw_revocation(struct etcd_client *client, const struct model_right
         set_action(op, choice == 14 ? AUTH_ROLE_DELETE : AUTH_DISABLE, 0, choice == 14 ? name : 0);
 }
 
-/* The user of a watcher loses a part of the keys, so that some watches of its stream keep their right and others do not. */
+/* May draw a command that takes a part of the keys from a watcher's user. Some watches of its
+ * stream then keep their right, and others do not. */
 static bool draw_narrowing(struct etcd_client *client, struct model_op *op)
 {
     const struct etcd_clients *clients = client->clients;
@@ -372,7 +376,8 @@ static void change_users(struct administrator *administrator)
             random_magnitude(&client->prng, 1000, 2 * client->clients->options->heartbeat));
 }
 
-/* The compaction may name a revision of writes that are still under way, so that members apply both in one turn. */
+/* Asks for a compaction. With is_ahead it names a revision of writes that are still under way, so
+ * that members apply both in one turn. */
 static void compact_store(struct etcd_client *client, bool is_ahead)
 {
     struct model_op *op = client_new_op(client, COMMAND_COMPACT);
@@ -443,7 +448,8 @@ static uint64_t administrator_act(struct etcd_client *client)
     return client_pause(client, 2 * options->heartbeat);
 }
 
-/* The first users are made without pauses, so that most of a run has them. */
+/* Skips the administrator's pause until the first users are made, so that most of a run has
+ * them. */
 static void administrator_answered(struct etcd_client *client, const uint8_t *message, size_t size)
 {
     (void)message;

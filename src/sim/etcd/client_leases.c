@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* client_leases.c -- sessions; see etcd_client.h.
+/* client_leases.c -- simulated clients ("sessions") that use leases, locks and elections; see
+ * etcd_client.h.
  *
  * A session has one lease at a time. It attaches keys to it, asks about it, and takes locks with it.
  */
@@ -17,7 +18,8 @@ void session_drop_lease(struct session *session)
     session->held = NULL;
 }
 
-/* An id is not used again after a lock that was not won: the member of that call may delete its key late. */
+/* Asks for a lease, sometimes with the id of the last one. An id is not used again after a lock
+ * that was not won: the member of that call may delete its key late. */
 static void session_grant(struct session *session)
 {
     struct etcd_client *client = &session->client;
@@ -68,7 +70,8 @@ static void session_lock(struct session *session)
                 keys);
 }
 
-/* The session takes no further lock with this lease unless the key is certainly gone. */
+/* Deletes the key of the lock. The session takes no further lock with this lease unless the key is
+ * certainly gone. */
 static void session_unlock(struct session *session)
 {
     struct etcd_client *client = &session->client;
@@ -82,7 +85,7 @@ static void session_unlock(struct session *session)
     client_perform(client, op, false);
 }
 
-/* At times the session names a key of another revision, which must be refused. */
+/* Sends a Proclaim. At times it names a key of another revision, which must be refused. */
 static void session_proclaim(struct session *session)
 {
     struct etcd_client *client = &session->client;
@@ -209,7 +212,8 @@ static void session_answered(struct etcd_client *client, const uint8_t *message,
     }
 }
 
-/* The header of a campaign has the revision at which it entered. */
+/* Handles the answer to a Lock or a Campaign. The header of a Campaign has the revision at which it
+ * entered. */
 static bool session_receive(struct etcd_client *client, const uint8_t *message, size_t size)
 {
     struct session *session = (struct session *)client;
@@ -244,7 +248,8 @@ static void session_closed(struct etcd_client *client)
     session->last_lease = 0;
 }
 
-/* In the quiet phases a session only asks about leases. */
+/* Returns true while the session waits for a lock. Beyond that, it only asks about leases in the
+ * quiet phases. */
 static bool session_waits(const struct etcd_client *client)
 {
     return client->stream != NULL;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* client_observer.c -- the observer of the sessions' election; see etcd_client.h. At times it stops reading, or moves to
- * another member. */
+/* client_observer.c -- a simulated client that observes the sessions' election; see etcd_client.h.
+ * At times it stops reading, or moves to another member. */
 #include "etcd_client.h"
 
 #include <inttypes.h>
@@ -70,7 +70,7 @@ static void observer_rests(struct etcd_client *client, int64_t revision)
         check_observer_complete(client->clients->checks, &observing->check, revision);
 }
 
-/* The observer stays in the quiet phases, but the run does not wait for it. */
+/* Returns false: the observer stays in the quiet phases, but the run does not wait for it. */
 static bool observer_waits(const struct etcd_client *client)
 {
     (void)client;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* client_registers.c -- the registrar, which uses one register through decree.v1.Register; see etcd_client.h.
+/* client_registers.c -- a simulated client that uses one register through decree.v1.Register; see
+ * etcd_client.h.
  *
  * `decree sim --registers` judges the protocol under competition. This client only shows that the service passes it on truly,
  * beside a store with files: a version has one value that was offered, and no answer is older than an earlier one.
@@ -54,7 +55,8 @@ static uint64_t registrar_act(struct etcd_client *client)
     return every_ns;
 }
 
-/* `least` is the lowest version that the answer may have. */
+/* Checks and notes a version of the register from an answer. `least` is the lowest version that the
+ * answer may have. */
 static void registrar_learn(struct registrar *registrar, uint64_t version, uint8_t value,
                             uint64_t least)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* client_watches.c -- watchers; see etcd_client.h.
+/* client_watches.c -- simulated clients that watch keys; see etcd_client.h.
  *
  * A watcher has several watches on one stream. It creates and cancels them, asks for progress, stops reading for a
  * while, and moves to other members. There it creates each watch again, from the revision that it lacks.
@@ -12,7 +12,7 @@
 #include <inttypes.h>
 
 #define WATCHES_FEW 4u
-/* This is more than the server's first table of ids has room for. */
+/* Some watchers have this many watches, so that the server's first table of ids must grow. */
 #define WATCHES_MANY 10u
 /* This is the index of the first of the two spare watches. */
 #define SPARE 0u
@@ -26,20 +26,24 @@ struct client_watch {
     struct check_watch check;
     enum watch_state state;
     int64_t id; /* Until the watch is created, this is the id that the client has chosen, or 0. */
-    bool is_wrong;   /* The request is invalid, so no such watch can exist. */
-    uint64_t number; /* This numbers its request. The answers come in that order. */
+    bool is_wrong; /* The request is invalid, so no such watch can exist. */
+    /* This is the number of the request that creates the watch. The answers come in that order. */
+    uint64_t number;
 };
 
 struct watching {
     struct etcd_client client;
     struct client_watch watches[WATCHES_MAX];
     unsigned usual_count; /* the number of watches, without the spare ones */
-    bool meets_large;     /* it acts because its member has a large revision */
-    size_t first_step;    /* its member's step when the stream began */
+    /* The watcher acts now because its member has a large revision. */
+    bool meets_large;
+    size_t first_step; /* its member's step when the stream began */
     uint64_t requests;
-    uint64_t reads_left; /* It takes this many more messages, and then stops reading. */
-    bool is_blocked;     /* It has refused a message. */
-    int64_t rested;      /* the revision at which its watches were last found complete */
+    /* The watcher reads this many more messages, and then stops reading. */
+    uint64_t reads_left;
+    /* The watcher has refused to read a message. */
+    bool is_blocked;
+    int64_t rested; /* the revision at which its watches were last found complete */
 };
 
 static bool is_open(const struct client_watch *watch)
@@ -113,7 +117,8 @@ static void watch_create(struct watching *watching, struct client_watch *watch)
     client_send(client);
 }
 
-/* A watch that is being created may get the id of one that a compaction ends, and would then be hit instead. */
+/* Cancels a watch, unless another is being created. If a compaction ends this watch meanwhile, the
+ * new one may get its id, and would be cancelled instead. */
 static void watch_cancel(struct etcd_client *client, struct client_watch *watch)
 {
     for (unsigned i = 0; i < WATCHES_MAX; i++)
@@ -225,7 +230,8 @@ static void watcher_change(struct watching *watching)
     }
 }
 
-/* In the quiet phases a watch of a future revision is cancelled, because it holds back the progress of its stream. */
+/* Reads all messages in the quiet phases. It also cancels watches of future revisions, because they
+ * hold back the progress of the stream. */
 static void watcher_finish(struct watching *watching)
 {
     struct etcd_client *client = &watching->client;
@@ -431,7 +437,8 @@ static bool watcher_may_end(const struct etcd_client *client)
     return false;
 }
 
-/* A watch reaches the last revision by itself if it has asked for notifications, and else when the client asks. */
+/* Returns true while a watch is not open, or has yet to report the last revision. It reports that
+ * by itself with progress_notify, and otherwise when the client asks for progress. */
 static bool watcher_waits(const struct etcd_client *client)
 {
     const struct watching *watching = (const struct watching *)client;

@@ -37,17 +37,15 @@ struct check_call {
     uint64_t sent_ns;
     unsigned node;
     size_t own_step;   /* the step that this node had made when the call began */
-    uint64_t awake_ms; /* the awake_ms of that node's lessor then */
+    uint64_t awake_ms; /* that node's check_lessor.awake_ms at the same time */
 };
 
 struct check_lessor {
     /* This is the node's clock, and the same clock without the node's pauses. */
     uint64_t clock_ms, awake_ms;
     uint64_t asked_ms, asked_ns; /* when its last read began, by both clocks */
-    /*
-     * These are the beginnings of the last read that has ended, and of the last one that was also
-     * quick.
-     */
+    /* These are the start times of the lessor's last finished read, and of the last one that was
+     * also quick. Such a read proves that the node still leads. */
     uint64_t proven_ns, quickly_proven_ns;
 };
 
@@ -100,11 +98,11 @@ uint64_t check_at_most_ns(const struct etcd_checks *checks, int64_t ms);
 
 /* ---- check_txns.c ---- */
 
-/* Returns false if another user has an equal write under way. The client must not send it then, because the log
- * could not show whose it is. */
+/* Notes a write that a client is about to send. Returns false if another user has an equal write
+ * under way. The client must not send it then, because the log could not show whose it is. */
 bool check_write_offered(struct etcd_checks *checks, const struct check_call *call);
 
-/* `result` is a text in the form that model_store.h makes. */
+/* Checks a call's answer against the model. `result` is in the text form of model_op.h. */
 void check_answered(struct etcd_checks *checks, const struct check_call *call, const char *result);
 
 /*
@@ -123,9 +121,11 @@ struct check_watch {
     /* The watch has all revisions before this one. 0 means that it begins when it is created. */
     int64_t next;
     size_t part; /* This counts the events of the next revision that have come in fragments. */
-    /* Its member has been idle at this revision, so the watch must lack no event up to it. */
+    /* The watch's member has been idle at this revision, so the watch must lack no event up to
+     * it. */
     int64_t offered;
-    /* This call has created the watch. Its floor is the step of its member. */
+    /* This is the call that has created the watch. Its `floor` is the step that its member had
+     * made. */
     struct check_call call;
 };
 
@@ -133,7 +133,8 @@ struct check_event {
     struct model_pair pair, previous; /* previous.key is NULL if there is none */
 };
 
-/* In these functions, `revision` is that of the response's header. */
+/* The following functions check a watch's responses. `revision` is that of the response's
+ * header. */
 void check_watch_created(struct etcd_checks *checks, struct check_watch *watch, int64_t revision);
 void check_watch_events(struct etcd_checks *checks, struct check_watch *watch, int64_t revision,
                         const struct check_event *events, size_t count, bool is_fragment);
@@ -141,7 +142,8 @@ void check_watch_progress(struct etcd_checks *checks, struct check_watch *watch,
 void check_watch_compacted(struct etcd_checks *checks, const struct check_watch *watch,
                            int64_t compacted);
 
-/* The watch was refused for want of a permission. Its stream began at this step of its member. */
+/* Checks a watch that was refused for lack of a permission. `floor` is its member's step when the
+ * stream began. */
 void check_watch_denied(struct etcd_checks *checks, const struct check_watch *watch, size_t floor);
 
 /*
@@ -153,7 +155,8 @@ void check_watch_complete(struct etcd_checks *checks, const struct check_watch *
 
 /* ---- check_leases.c ---- */
 
-/* A renewal of the lease is sent or answered, so it may live longer. */
+/* Call this when a renewal of the lease is sent or answered, since the lease may then live
+ * longer. */
 void check_lease_touched(struct etcd_checks *checks, int64_t id);
 
 /*
@@ -208,7 +211,8 @@ int64_t check_lessor_find_due(const struct etcd_checks *checks, unsigned node);
 
 /* ---- check_locks.c ---- */
 
-/* call->op names the range of the lock's keys. revision is 0 if the answer does not say when the call has won. */
+/* Checks that `key` may hold the lock. call->op names the range of the lock's keys. `revision` is 0
+ * if the answer does not say when the call has won. */
 void check_lock_won(struct etcd_checks *checks, const struct check_call *call, const char *key,
                     int64_t revision);
 void check_lock_released(struct etcd_checks *checks, const char *key);
@@ -246,7 +250,7 @@ void check_observer_knows(struct etcd_checks *checks, const struct check_observe
 void check_applied(struct etcd_checks *checks, unsigned node, size_t step,
                    const struct kv_result *result);
 
-/* Reads the whole store of a member that has made this step. */
+/* Compares a member's whole store with the model after this step. */
 void check_store(struct etcd_checks *checks, unsigned node, size_t step, const struct kv *kv);
 
 /*

@@ -36,7 +36,8 @@ struct model_op *client_new_op(struct etcd_client *client, enum command_op kind)
     return op;
 }
 
-/* The padding makes long prefixes that all keys share, and others that ten keys share. */
+/* Returns the key with this number. Its padding makes a long prefix that all keys share, and longer
+ * ones that ten keys share. */
 const char *client_key(struct etcd_client *client, uint64_t number)
 {
     size_t padding = (size_t)client->clients->options->key_bytes, size = padding + 3;
@@ -58,7 +59,7 @@ void client_draw_range(struct etcd_client *client, const char **ret_key, const c
     *ret_end = client_one_in(client, 3) ? "" : end == keys ? MODEL_NO_END : client_key(client, end);
 }
 
-/* No two values are equal. */
+/* Returns a new value, which differs from all earlier ones. */
 struct kv_bytes client_make_value(struct etcd_client *client, size_t padding)
 {
     struct etcd_clients *clients = client->clients;
@@ -73,7 +74,8 @@ struct kv_bytes client_make_value(struct etcd_client *client, size_t padding)
         size};
 }
 
-/* Only a value of more than 128 bytes can leave a hole in a slab file, so with odd values every third one is a longer one. */
+/* Returns a new value of random size. With the option odd_values, every third one is long, because
+ * only a value of more than 128 bytes can leave a hole in a slab file. */
 struct kv_bytes client_draw_value(struct etcd_client *client)
 {
     const struct sim_options *options = client->clients->options;
@@ -202,7 +204,8 @@ static void client_judge(struct etcd_client *client, const char *result)
     check_answered(checks, &client->call, result);
 }
 
-/* An error is a refusal, or leaves the outcome unknown. Any other must be the model's result. */
+/* Checks the error of a call. Unless it is a refusal, or leaves the outcome unknown, it must be the
+ * model's result. */
 static void client_judge_error(struct etcd_client *client, enum grpc_status status,
                                const char *text)
 {
@@ -362,7 +365,8 @@ static void client_on_login(struct etcd_client *client, const uint8_t *message, 
     client_rest(client, SIM_MICROSECOND);
 }
 
-/* If the login fails, the next refusal asks for another. A stream keeps the token that it began with. */
+/* Sends a login, sometimes with a wrong password. If the login fails, the next refusal asks for
+ * another. A stream keeps the token that it began with. */
 static void client_log_in(struct etcd_client *client)
 {
     client_close(client);
@@ -386,7 +390,7 @@ static int client_on_message(void *context, const uint8_t *message, size_t size)
     return is_taken ? 0 : DECREE_FULL;
 }
 
-/* A client that does not read refuses the last piece. */
+/* Gathers the pieces of a large message. A client that does not read refuses the last piece. */
 static int client_on_stream_piece(void *context, struct grpc_call *call,
                                   const struct grpc_piece *piece)
 {
@@ -410,7 +414,8 @@ static void client_forget_stream(struct etcd_client *client)
         client_think(client);
 }
 
-/* A member that stops drops the answers that it has not sent. */
+/* Fails the run if a member has ended a stream without a reason. A member that stops is exempt,
+ * because it drops the answers that it has not sent. */
 static void client_judge_end(struct etcd_client *client, enum grpc_status status, const char *text)
 {
     const struct etcd_member *member = client_stream_member(client);
@@ -494,8 +499,9 @@ void client_close(struct etcd_client *client)
     client_forget_stream(client);
 }
 
-/* With room for a few reads, the reads of several members crowd each other out, and each is repeated only after a
- * timeout. A member may also have lagged since the faults: it waits for a checkpoint, or for its last slow sync. */
+/* The time is longer if members have room for only a few reads, because these then crowd each other
+ * out, and each is repeated only after a timeout. It is also longer if the member has lagged since
+ * the faults: it waits for a checkpoint, or for its last slow sync. */
 uint64_t client_patience_ns(const struct etcd_client *client)
 {
     const struct etcd_clients *clients = client->clients;
@@ -509,7 +515,8 @@ uint64_t client_patience_ns(const struct etcd_client *client)
            (may_be_slow ? SLOW_ELECTIONS * clients->options->election : 0);
 }
 
-/* A steady cluster must answer, so the client keeps waiting then, and this returns false. */
+/* Cancels a call after its timeout. A steady cluster must answer, so in that case the client keeps
+ * waiting, and this returns false. */
 static bool client_give_up(struct etcd_client *client)
 {
     struct etcd_checks *checks = client->clients->checks;
@@ -531,7 +538,7 @@ static bool client_give_up(struct etcd_client *client)
     return true;
 }
 
-/* In the quiet phases a client waits for its lock without a limit. */
+/* Runs a client's turn. In the quiet phases a client waits for its lock without a limit. */
 static void client_act(void *context, uint64_t turn, void *memory)
 {
     struct etcd_client *client = context;
@@ -609,7 +616,8 @@ void etcd_clients_stir(struct etcd_clients *clients, uint64_t within_ns)
     }
 }
 
-/* Right after a change of leader, the old one may not know of it, and the new one has not caught up. */
+/* Makes clients act right after a change of leader, when the old one may not know of it, and the
+ * new one has not caught up. */
 static void clients_on_trace(void *context, struct sim_node *node, const struct decree_trace *trace)
 {
     if (trace->type == DECREE_TRACE_ADOPTED)

@@ -10,8 +10,8 @@
  *     client_inspector.c the inspector, which asks members about themselves
  *     client_registers.c the registrar, which uses a register
  *
- * A client acts, and then waits for the answer or rests. It repeats no write. Clients look at the model to choose
- * requests that hit something, such as the very revision of a compaction.
+ * A client acts, and then waits for the answer or pauses. It repeats no write. Clients look at the
+ * model to choose requests that hit something, such as the very revision of a compaction.
  */
 #ifndef DECREE_SIM_ETCD_CLIENT_H
 #define DECREE_SIM_ETCD_CLIENT_H
@@ -39,7 +39,7 @@ struct etcd_clients {
     unsigned nodes; /* the set of nodes that clients try */
     struct etcd_client *all[ETCD_CLIENTS_MAX];
     unsigned count;
-    /* This counts the clients that are no operators. They share the run's operations. */
+    /* This counts the clients without etcd_role.is_operator. They share the run's operations. */
     unsigned user_count;
     /* These are buffers for the next request, and for the text of a result. */
     struct byte_buffer out, text;
@@ -75,7 +75,8 @@ struct etcd_role {
      * end is right.
      */
     bool (*may_end)(const struct etcd_client *client);
-    /* This receives etcd_members.on_chance. It must not call a member. */
+    /* This reports an awkward moment for a renewal; see etcd_members.on_chance. It must not call a
+     * member. */
     void (*tempt)(struct etcd_client *client, unsigned node, int64_t lease);
     /*
      * Returns true if the client still waits for something on its stream. The quiet phases use
@@ -91,16 +92,19 @@ struct etcd_client {
     struct prng prng;
     struct model_caller caller;
     char token[ETCD_TOKEN_BYTES];
-    bool needs_login, lies;            /* `lies` says that its login has a wrong password. */
-    bool has_said_all;                 /* It has closed its side of the stream. */
-    bool is_stirred;                   /* it acts because of etcd_clients_stir() */
-    uint64_t turn;                     /* Events of an earlier turn are ignored. */
-    uint64_t answers;                  /* refusals for want of a right count too */
+    bool needs_login, lies; /* `lies` says that its login has a wrong password. */
+    bool has_said_all;      /* It has closed its side of the stream. */
+    /* The client acts now because of etcd_clients_stir(). */
+    bool is_stirred;
+    uint64_t turn; /* Events of an earlier turn are ignored. */
+    /* This counts the client's answers, including refusals for lack of a right. */
+    uint64_t answers;
     struct grpc_local *local, *stream; /* NULL: none */
     struct check_call call, stream_call;
     struct byte_buffer pieces; /* gathers the pieces of a large message of the stream */
     void (*answered)(struct etcd_client *client, const uint8_t *message, size_t size);
-    bool is_chunked;  /* its range comes from RangeStream, and the chunks gather in pieces */
+    /* The client's range comes from RangeStream, and `pieces` gathers the chunks. */
+    bool is_chunked;
     bool is_modelled; /* call.op is the request, so check_txns.c judges the answer */
 };
 
@@ -110,10 +114,11 @@ struct session {
     int64_t last_lease;
     uint64_t renewed_ns; /* when the last grant or renewal was sent */
     const char *held;    /* the key of its lock; NULL: none */
-    int64_t made;        /* the revision of that key, if a campaign has won it; or 0 */
-    /* This is the lease that it has asked about, or 0 if it has asked for the list. */
+    /* This is the revision of the key `held`, if a campaign has won it, and otherwise 0. */
+    int64_t made;
+    /* This is the lease that the session has asked about, or 0 if it has asked for the list. */
     int64_t asked;
-    /* This is the pair of its present Proclaim. The key is NULL for other calls. */
+    /* This is the pair of the session's present Proclaim. The key is NULL for other calls. */
     struct model_pair proclaimed;
     bool with_keys, campaigns, has_won;
 };
@@ -128,7 +133,8 @@ void etcd_clients_init(struct etcd_clients *clients, struct etcd_members *member
 /* Call this after the members have stopped. */
 void etcd_clients_release(struct etcd_clients *clients);
 
-/* A keeper is added right after its session, and a follower right after its archivist. */
+/* Adds a client. A keeper must be added right after its session, and a follower right after its
+ * archivist. */
 void etcd_clients_add(struct etcd_clients *clients, const struct etcd_role *role);
 
 /* Makes about half of the resting clients act within this time. */
@@ -192,8 +198,8 @@ struct check_call client_describe(const struct etcd_client *client, unsigned nod
 
 /*
  * These send clients->out to the client's member, which must be serving. client_perform() first
- * adds the op's request. A stream that waits for a range of keys counts as a call: it has this one
- * request, and the client waits for its end.
+ * adds the op's request. client_open() opens a stream. With waits_for, the range of a lock's keys,
+ * that stream has only this request, and the client waits for its end as for a call.
  */
 void client_perform(struct etcd_client *client, const struct model_op *op, bool is_serializable);
 void client_invoke(struct etcd_client *client, const char *path, const char *what);
@@ -210,11 +216,12 @@ void client_close(struct etcd_client *client);
 void client_half_close(struct etcd_client *client);
 void client_read_on(struct etcd_client *client);
 
-/* Returns the response, or fails the run and returns NULL. */
+/* Decodes a response. If it is malformed, this fails the run and returns NULL. */
 void *client_read(struct etcd_client *client, const ProtobufCMessageDescriptor *descriptor,
                   const uint8_t *message, size_t size);
 
-/* Returns true if the text refuses the client's user or its token. It logs in again if that may help. */
+/* Returns true if the error's text refuses the client's user or its token. The client then logs in
+ * again if that may help. */
 bool client_is_refused(struct etcd_client *client, const char *text);
 
 __attribute__((format(printf, 3, 4))) void client_trace(const struct etcd_client *client,

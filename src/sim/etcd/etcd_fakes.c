@@ -92,7 +92,7 @@ static bool fake_jwt_verify(const struct jwt_keys *keys, struct kv_bytes text, u
     return now_seconds < ret_claims->expires_seconds;
 }
 
-/* The services only pass the keys on. */
+/* The field `keys` is a dummy, because the services only pass it on. */
 struct etcd_jwt etcd_fake_jwt(uint64_t life_seconds)
 {
     return (struct etcd_jwt){.keys = (const void *)&etcd_fake_crypto,

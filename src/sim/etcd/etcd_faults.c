@@ -75,10 +75,8 @@ static void member_reload(struct etcd_member *member)
                          member->node->id);
 }
 
-/*
- * A checkpoint of a peer comes rarely, and almost never while watches are behind or in a large
- * revision. So this fault aims at those moments.
- */
+/* A real load of a peer's checkpoint is rare, and almost never comes while watches are behind or in
+ * a large revision. So this fault aims at those moments. */
 void etcd_member_try_reload(struct etcd_member *member)
 {
     struct watch_stats stats;

@@ -7,7 +7,8 @@
 #include "random_range.h"
 #include "sim_node_inside.h"
 
-#define TIMEOUT_ELECTIONS 2u /* a connection is checked LINK_CHECKS times within this time */
+/* A connection is checked LINK_CHECKS times within this many election timeouts. */
+#define TIMEOUT_ELECTIONS 2u
 
 static void links_renew(struct etcd_links *links, unsigned from, unsigned to, bool is_urgent)
 {
@@ -18,7 +19,8 @@ static void links_renew(struct etcd_links *links, unsigned from, unsigned to, bo
                                                                         cluster->nodes[to].life};
 }
 
-/* A receipt comes back if the connection is alive, the way is free in both directions, and the peer is not frozen. */
+/* Checks a connection as its sender would. A receipt comes back if the connection is alive, neither
+ * direction is cut, and the peer is not frozen. */
 static void links_check(struct etcd_links *links, unsigned from, unsigned to, bool is_urgent)
 {
     struct sim_cluster *cluster = links->cluster;
@@ -64,7 +66,8 @@ static void links_on_check(void *context, uint64_t number, void *memory)
              links_on_check, links, number, NULL);
 }
 
-/* A firewall forgets idle connections first, and the urgent one always has heartbeats. So the other one dies more often. */
+/* Kills a random connection. The one that is not urgent dies more often, because a firewall forgets
+ * idle connections first, and the urgent one always has heartbeats. */
 static void links_kill(struct etcd_links *links)
 {
     struct sim_cluster *cluster = links->cluster;

@@ -12,7 +12,9 @@
 #include "sim_cluster.h"
 
 struct etcd_connection {
-    uint64_t lives; /* the sum of the lives of the two nodes when it was made */
+    /* This is the sum of the two nodes' `life` when the connection was made, so a restart of either
+     * shows. */
+    uint64_t lives;
     struct link_silence silence;
 };
 
@@ -24,10 +26,8 @@ struct etcd_links {
     struct etcd_connection all[SIM_NODES_MAX + 1][SIM_NODES_MAX + 1][2];
 };
 
-/*
- * If the knob dead_link is set, connections begin to die, and the members begin to check them.
- * `cluster` is borrowed.
- */
+/* If the option dead_link is set, connections begin to die, and the members begin to check them.
+ * `cluster` is borrowed. */
 void etcd_links_start(struct etcd_links *links, struct sim_cluster *cluster);
 
 /* Returns true if no connection between these nodes is dead. */

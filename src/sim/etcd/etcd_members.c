@@ -16,8 +16,9 @@
 #define MS SIM_MILLISECOND
 #define WALL_START_MS UINT64_C(1700000000000)
 #define JOB_MS_MAX 60u
-#define STEPS_PER_CHECK \
-    64u /* The whole store is checked only rarely, because reading it may do work that was left. */
+/* The whole store is checked only once in this many steps, because reading it may do work that was
+ * left. */
+#define STEPS_PER_CHECK 64u
 #define SIZE_BYTES 8u
 
 /* ---- the ports of the services ---- */
@@ -87,7 +88,8 @@ static void *port_resize(void *context, void *block, size_t size)
     return NULL;
 }
 
-/* The simulated network counts no bytes for each link, so a packet stands for one. */
+/* Reports the node's figures. The simulated network counts no bytes for each link, so each packet
+ * counts as one byte. */
 static bool port_read_node(struct backend *backend, struct node_figures *ret_figures)
 {
     const struct etcd_member *member = list_owner(backend, struct etcd_member, backend.base);
@@ -115,10 +117,8 @@ static struct etcd_checks *member_runs(struct etcd_member *member)
     return member->members->checks;
 }
 
-/*
- * Sometimes the leader is deposed right after it proposes a command about leases. That command then
- * reaches the log late, through its successor.
- */
+/* Tells the checker and the clients of a proposed command about leases. Sometimes it also deposes
+ * the leader at once, so that the command reaches the log late, through its successor. */
 static void member_on_proposal(struct etcd_member *member, const struct decree_value *value)
 {
     struct etcd_members *members = member->members;
@@ -149,7 +149,9 @@ static void member_on_proof(void *argument, int error, decree_slot slot, void *r
     member->on_proof(etcd_services(member->etcd)->lessor, error, slot, result);
 }
 
-/* A renewal at another member may still get ahead of the expiry that follows the proof. */
+/* Wraps the backend's read, so that the checker sees those of the lessor. If a lease is due, it may
+ * provoke a renewal at another member, which may still get ahead of the expiry that follows the
+ * read. */
 static int read_in_view(struct backend *backend, decree_done *done, void *argument)
 {
     struct etcd_member *member = list_owner(backend, struct etcd_member, backend.base);
@@ -185,7 +187,8 @@ static struct kv_options port_store_options(void *context)
     return options;
 }
 
-/* Within a turn, the node itself asks for the next one. */
+/* Returns the node's engine, or NULL if the member has ended. It schedules no turn, because within
+ * a turn the node itself asks for the next one. */
 static struct engine *port_engine(void *context)
 {
     struct etcd_member *member = context;
@@ -225,7 +228,8 @@ static int propose_in_envelope(struct backend *backend, struct decree_value *com
 
 /* ---- the state machine: the simulator's own, and the store ---- */
 
-struct both_states { /* Both are being saved or loaded. */
+/* This is a save or a load of both states. */
+struct both_states {
     struct byte_buffer own;
     size_t at;
     void *store;
@@ -288,7 +292,7 @@ static void *member_begin_with(struct etcd_member *member, void *store)
     size_t part;
     void *save;
 
-    if (store == NULL) /* it is incomplete */
+    if (store == NULL) /* the store is incomplete */
         return NULL;
     states = states_new(store);
     save = own.save_begin(own.context);
@@ -420,7 +424,8 @@ static struct etcd_member *member_of(struct sim_node *node)
     return &((struct etcd_members *)node->cluster->options->guest->context)->all[node->id];
 }
 
-/* A member whose commands wait may have decided more than the state has. */
+/* Ends a load of the simulator's own state, and checks the store. A member whose commands wait may
+ * have decided more than the loaded state has, so those decisions are added again. */
 static int own_load_end(void *context, void *load, bool accept)
 {
     struct etcd_member *member = member_of(context);
@@ -440,7 +445,7 @@ static int own_load_end(void *context, void *load, bool accept)
     return error;
 }
 
-/* The store sees commands without their envelopes, as in member_apply(). */
+/* Passes commands to the store's prefetch without their envelopes, as member_apply() does. */
 static void prefetch_unwrapped(void *context, const struct decree_value *const *commands,
                                uint32_t count)
 {
@@ -458,7 +463,7 @@ static void prefetch_unwrapped(void *context, const struct decree_value *const *
     kv_exchange_port(context).prefetch(context, unwrapped, count);
 }
 
-/* Small portions let commands and faults come between them. */
+/* Sends the store's stream in small portions, so that commands and faults come between them. */
 static int store_give_next(void *context, void *give, uint8_t *data, size_t size, size_t *ret_size)
 {
     struct etcd_member *member = list_owner(context, struct etcd_member, backend);
@@ -468,7 +473,8 @@ static int store_give_next(void *context, void *give, uint8_t *data, size_t size
                                                ret_size);
 }
 
-/* Until the last slice, the store must show the state of its old slot. */
+/* Runs a slice of the switch to a received store. Sometimes it checks that the store still shows
+ * the state of its old slot, as it must until the last slice. */
 static int store_take_switch(void *context, void *take, decree_slot slot)
 {
     struct etcd_member *member = list_owner(context, struct etcd_member, backend);
@@ -615,7 +621,8 @@ static void member_exit(void *context, uint64_t life, void *memory)
              member_restart, node, node->life, NULL);
 }
 
-/* The order is that of the server's loop: the node, the backend, the workers, and the services' tasks. */
+/* Runs a turn of the member, in the order of the server's loop: the node, the backend, the workers,
+ * and the services' tasks. */
 static uint64_t guest_turn(void *context, struct sim_node *node)
 {
     struct etcd_members *members = context;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_members.h -- the shipped store and etcd's services as the guest of the simulated nodes.
+/* etcd_members.h -- runs the real store and etcd's services on the simulated nodes (sim_guest.h).
  *
  *     clients -> etcd.h -> kv_backend.h -> engine -> sim_state.h and the log's checkers
  *                  \-> etcd_fakes.h                \-> the store, the model and etcd_checks.h
@@ -50,7 +50,7 @@ struct etcd_member {
     uint64_t leader_changes;
     uint64_t epoch; /* the epoch of the roster that the backend has followed */
     struct list_link jobs;
-    uint64_t job_ms; /* when the first of them ends */
+    uint64_t job_ms; /* when the first of `jobs` ends */
     /* This is the longest time between two slices of work. Commands may arrive in between. */
     uint64_t turn_ns;
     size_t step;           /* the step of the model that its store has made */
@@ -115,7 +115,8 @@ static inline uint64_t member_now(const struct etcd_member *member)
 
 /* ---- etcd_slabs.c ---- */
 
-/* Draws small limits. Returns NULL if the run has no slab files. */
+/* Opens the member's slab files, with small random limits. Returns NULL if the run has no slab
+ * files. */
 struct slab_folder *etcd_slabs_open(struct etcd_member *member);
 
 /* Scrubs a little, and runs the jobs that are due. Returns the time of the next one. */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_outage.c -- an outage that lasts, and the checker "margin"; see etcd_run.h.
+/* etcd_outage.c -- checks what `decree diagnose` says about a lasting outage (the checker
+ * "margin"); see etcd_run.h.
  *
  * Some nodes stop, and some links are cut. After a while the shipped judge joins the diagnoses of the running members, as
  * `decree diagnose` does. Its verdict must equal what a search through all subsets of the nodes finds. Then the verdict is
@@ -24,7 +25,8 @@ struct outage {
 
 /* ---- the truth ---- */
 
-/* These nodes can elect a leader and decide if one of them reaches enough of them in both directions. */
+/* Returns true if these nodes can elect a leader and decide. For that, one of them must reach
+ * enough of them in both directions. */
 static bool truth_can_decide(const struct sim_cluster *cluster, unsigned set)
 {
     uint32_t needed = roster_quorums_need(cluster->roster.quorums, cluster->node_count);
@@ -97,7 +99,8 @@ static void outage_on_diagnosis(void *context, enum grpc_status status, const ch
             &outage->heap, &decree__v1__diagnosis__descriptor, message, size);
 }
 
-/* Returns false if the run has failed. No call is open afterwards. */
+/* Asks each running member for its diagnosis. Returns false if the run has failed. No call is open
+ * afterwards. */
 static bool outage_diagnose(struct outage *outage)
 {
     struct etcd_run *etcd = outage->etcd;
@@ -152,7 +155,9 @@ static void outage_check_margin(struct outage *outage)
             judgement->text, fatal);
 }
 
-/* A leader may go on although no election could succeed. The judge names no stop then, and promises nothing. */
+/* Stops as many further nodes as the verdict allows, and checks that writes work exactly if it says
+ * so. A leader may go on although no election could succeed. The verdict then promises nothing, and
+ * is not tested. */
 static void outage_try_verdict(struct outage *outage)
 {
     struct etcd_run *etcd = outage->etcd;

@@ -94,7 +94,8 @@ static void rejoining_ask(struct rejoining *rejoining, struct replica_round *rou
         rejoining_admit(rejoining, other, round->self);
 }
 
-/* The newest member at the node's address is the one that the leader has admitted. */
+/* Starts the node as the newest member at its address, which is the one that the leader has
+ * admitted. */
 static void rejoining_start(struct sim_node *node, const struct roster *roster)
 {
     decree_node_id id = 0;
@@ -106,7 +107,7 @@ static void rejoining_start(struct sim_node *node, const struct roster *roster)
     sim_node_restart(node);
 }
 
-/* Each node without data makes one round. Some node always has data. */
+/* Lets each node without data make one round of replica_plan.h. Some node always has data. */
 static void rejoining_turn(struct rejoining *rejoining)
 {
     struct etcd_run *etcd = rejoining->etcd;

@@ -21,7 +21,7 @@ struct etcd_run {
     uint64_t answers[ETCD_CLIENTS_MAX];
     struct etcd_offer {
         struct etcd_run *run;
-        uint64_t trial;          /* the trial in which the offer was made; 0: none is open */
+        uint64_t trial;          /* the trial in which the command was offered; 0: none is open */
     } offers[SIM_NODES_MAX + 1]; /* etcd_run_takes_writes() uses these */
     uint64_t trial, passed_trial;
     char expected[80]; /* what a phase waits for */

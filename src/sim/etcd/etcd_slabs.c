@@ -17,10 +17,14 @@ static bool others_are_a_quorum(const struct roster *roster)
     return roster_quorums_need(roster->quorums, voters) < voters;
 }
 
-/* Rot must leave a way to mend it. Either a whole member has all records, or a later state, and a power failure would not
- * take them. Or all other members are whole, and get the last slots from this member's journal or from their own votes
- * (abstention.h). Even seeds spare the first node, so that all others are often damaged at once.
- * Beside other faults of the data, or a change of members, rot counts as one of the losses that the quorums tolerate. */
+/* Returns true if a slab file of this member may be damaged, because there is a way to repair it.
+ * Either an undamaged member has all records, or a later state, and a power failure would not take
+ * them. Or all other members are undamaged, and get the last slots from this member's journal or
+ * from their own votes (abstention.h).
+ *
+ * Even seeds spare the first node, so that all others are often damaged at once. Beside other
+ * faults of the data, or a change of members, the damage counts as one of the losses that the
+ * quorums tolerate. */
 static bool slabs_may_rot(const struct etcd_member *member)
 {
     const struct etcd_members *members = member->members;
@@ -71,7 +75,8 @@ static void slabs_inherit_rot(struct etcd_member *member)
         member->rotten.numbers[member->rotten.count++] = slabs->inherited[--slabs->inherited_count];
 }
 
-/* The folder keeps a file until no durable checkpoint names it. */
+/* Forgets the damaged files that the folder has dropped. It keeps a file until no durable
+ * checkpoint names it. */
 static void slabs_forget_rot(struct etcd_member *member)
 {
     for (unsigned i = member->rotten.count; i > 0; i--) {

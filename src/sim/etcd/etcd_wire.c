@@ -165,7 +165,8 @@ const char *pb_request(struct byte_buffer *out, const struct model_op *op, bool 
     }
     if (op->kind == COMMAND_AUTH)
         return write_auth(out, op);
-    /* The time of some one-second leases is left out, because a member raises it to one second. */
+    /* Some leases of one second are asked for without a time, because a member raises that to one
+     * second. */
     if (op->kind != COMMAND_LEASE_GRANT || op->number != 1 || op->lease % 2 == 0)
         pb_number(out, 1, op->kind == COMMAND_LEASE_REVOKE ? op->lease : op->number);
     if (op->kind == COMMAND_LEASE_GRANT) {

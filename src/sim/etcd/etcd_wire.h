@@ -28,10 +28,10 @@ void pb_join_chunks(struct byte_buffer *chunks);
 void *pb_read(struct model_heap *heap, const ProtobufCMessageDescriptor *descriptor,
               const uint8_t *message, size_t size);
 
-/* pair may be NULL; the key is NULL then. */
+/* Converts a pair of the API to the model's form. If `pair` is NULL, the result's key is NULL. */
 struct model_pair pb_pair(struct model_heap *heap, const Mvccpb__KeyValue *pair);
 
-/* Adds the response to an op as model_store.h would write it. */
+/* Appends the response to `text`, in the form in which the model writes its results. */
 void pb_add_result(struct byte_buffer *text, struct model_heap *heap, const struct model_op *op,
                    const uint8_t *message, size_t size);
 

@@ -203,7 +203,8 @@ void text_add(struct byte_buffer *text, const char *words)
     byte_buffer_append(text, words, strlen(words));
 }
 
-/* snprintf() would take a tenth of a run's time. */
+/* Appends the words and the number. It avoids snprintf(), which would take a tenth of a run's
+ * time. */
 void text_add_number(struct byte_buffer *text, const char *words, int64_t number)
 {
     uint64_t rest = number < 0 ? -(uint64_t)number : (uint64_t)number;
@@ -218,7 +219,7 @@ void text_add_number(struct byte_buffer *text, const char *words, int64_t number
     byte_buffer_append(text, at, (size_t)(end - at));
 }
 
-/* A long value shows its beginning and a checksum. */
+/* Appends a value. A long one is shown as its beginning and a checksum. */
 static void text_add_value(struct byte_buffer *text, struct kv_bytes value)
 {
     text_add(text, " ");

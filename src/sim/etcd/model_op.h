@@ -47,7 +47,8 @@ struct model_op {
     const char *key, *end; /* end is empty for one key */
     struct kv_bytes value;
     int64_t lease;
-    int64_t number; /* the revision of a range or a compaction; the seconds of a grant */
+    /* This is the revision of a range or a compaction, or the seconds of a grant. */
+    int64_t number;
     int64_t limit, min_mod;
     enum model_order order;
     bool prev_kv, ignore_value, ignore_lease, keys_only, count_only;
@@ -87,7 +88,8 @@ const char *model_role_name(unsigned role);
 bool model_pairs_are_equal(const struct model_pair *a, const struct model_pair *b);
 bool model_range_has(const char *key, const char *end, const char *other);
 
-/* As in etcd, a txn with another txn in it counts as a write. */
+/* Returns true if the op counts as a write. As in etcd, that includes any txn with another txn in
+ * it. */
 bool model_op_writes(const struct model_op *op);
 
 /* Converts a decoded command. The op keeps no pointer into it. */

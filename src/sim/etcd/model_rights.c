@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* model_rights.c -- see model_rights.h. Clients never take anything from root, so its protection is left out. */
+/* model_rights.c -- see model_rights.h. Clients never take anything from root, so the model lacks
+ * the rules that protect root. */
 #include "model_rights.h"
 
 /* ---- changes ---- */

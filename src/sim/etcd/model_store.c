@@ -275,7 +275,7 @@ static void perform_delete(struct evaluation *run, const struct model_op *op)
     text_add_number(&model->text, " count ", count);
 }
 
-/* Returns true if the later key comes first. */
+/* Returns true if the op's sort order puts the pair with the later key first. */
 static bool comes_first(const struct model_op *op, const struct model_pair *later,
                         const struct model_pair *earlier)
 {
@@ -382,7 +382,8 @@ static enum kv_error grant_lease(struct model *model, const struct model_op *op)
     return KV_OK;
 }
 
-/* A command with an older stamp was made without knowledge of a renewal, or by an earlier leader. */
+/* Returns true if a command about the lease has no effect, because its stamp is old. It was then
+ * made without knowledge of a renewal, or by an earlier leader. */
 static bool is_void(const struct model *model, const struct model_lease *lease, uint64_t stamp)
 {
     return stamp < lease->stamp || stamp < model->begun_stamp;

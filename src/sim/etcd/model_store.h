@@ -40,7 +40,9 @@ struct model_lease {
     size_t first_step, end_step; /* end_step is 0 while the lease exists. */
     /* The steps of its last renewal and checkpoint in the log. */
     size_t renewed_step, checkpoint_step;
-    size_t question_step; /* the step of the first question after both of these */
+    /* This is the step of the first question about the lease after its last renewal and
+     * checkpoint. */
+    size_t question_step;
     bool is_expired;
     uint64_t promised_ns, promise_made_ns, touched_ns, inherited_ns; /* for check_leases.c */
     unsigned timing_node; /* For check_lessors.c, this node has seen the lease's time begin. */
@@ -104,7 +106,8 @@ static inline int64_t model_seconds_of(const struct model_lease *lease)
     return lease->remaining > 0 ? lease->remaining : lease->granted;
 }
 
-/* Returns true if the log has a question about the lease, and nothing about it since. */
+/* Returns true if the log has a COMMAND_LEASE_QUESTION about the lease, and nothing about it
+ * since. */
 static inline bool model_is_questioned(const struct model *model, const struct model_lease *lease)
 {
     return lease->question_step > lease->renewed_step &&

@@ -11,7 +11,7 @@
 #define LIMIT_ELECTIONS 80u
 #define LIMIT_NS (20 * SIM_SECOND)
 #define STEADY_NS SIM_SECOND
-/* This slack is a few ticks of the lessor. */
+/* A lease may end this much too late, plus some heartbeats. That is a few ticks of the lessor. */
 #define SLACK_NS (300 * SIM_MILLISECOND)
 #define SLACK_HEARTBEATS 6u
 
@@ -32,7 +32,7 @@ static void run_on_probe(void *argument, int error, decree_slot slot, void *resu
     etcd->probed = error == 0 ? slot : 0;
 }
 
-/* Returns true if the member has taken a command without an effect. */
+/* Proposes a command that has no effect. Returns true if the member has accepted it. */
 static bool run_offer(struct etcd_member *member, decree_done *done, void *argument)
 {
     const struct command question = {.op = COMMAND_LEASE_QUESTION,
@@ -46,7 +46,8 @@ static bool run_offer(struct etcd_member *member, decree_done *done, void *argum
     return is_taken;
 }
 
-/* A disk that has stalled may still be in its last slow sync. So a command has to pass first. */
+/* Proposes a test command at the leader. The cluster is not steady until that passes, because a
+ * disk that has stalled may still be in its last slow sync. */
 static void run_probe(struct etcd_run *etcd, struct etcd_member *leader)
 {
     if (!etcd->is_probing)
@@ -78,7 +79,8 @@ bool etcd_run_takes_writes(struct etcd_run *etcd, unsigned nodes, uint64_t withi
     return etcd->passed_trial == trial;
 }
 
-/* A checker may be the first reader that meets a damaged value. */
+/* Returns true if the member's store is damaged, or still waits for a repair. It hashes the store
+ * first, because otherwise a checker might be the first reader that meets a damaged value. */
 static bool run_is_damaged(const struct etcd_member *member)
 {
     const struct kv *kv = member->backend.stores.kv;
@@ -93,7 +95,8 @@ static bool run_is_damaged(const struct etcd_member *member)
            engine_machine_slot(member->node->engine) < engine_applied(member->node->engine);
 }
 
-/* A node that still waits for a checkpoint soon has no room for further votes. */
+/* Returns true if all nodes that clients use are undamaged, and have applied the test command. A
+ * node that still waits for a checkpoint soon has no room for further votes. */
 static bool run_has_caught_up(struct etcd_run *etcd)
 {
     for (unsigned id = 1; id <= etcd->run.cluster.node_count; id++) {
@@ -107,7 +110,8 @@ static bool run_has_caught_up(struct etcd_run *etcd)
     return true;
 }
 
-/* The cluster is steady for as long as the clients' nodes have the same leader, in one ballot. */
+/* Tracks whether the cluster is steady. The cluster is steady for as long as the clients' nodes
+ * have the same leader, in one ballot. */
 static void run_follow_leader(struct etcd_run *etcd)
 {
     const struct sim_cluster *cluster = &etcd->run.cluster;
@@ -134,7 +138,8 @@ static void run_until(struct etcd_run *etcd, bool (*is_done)(struct etcd_run *et
 
     etcd->leader = 0;
     while (!world->stopped) {
-        /* A member may still end for a difference that it has seen before. */
+        /* Restart nodes that are down, because a member may still end for a difference in its state
+         * that it has seen earlier. */
         for (unsigned id = 1; id <= etcd->run.cluster.node_count; id++)
             if ((etcd->clients.nodes >> id & 1) != 0)
                 sim_node_restart(sim_cluster_node(&etcd->run.cluster, id));
@@ -185,7 +190,8 @@ static bool run_is_quiet(struct etcd_run *etcd)
     return true;
 }
 
-/* One node stays out in some runs, if majorities are the quorums. */
+/* Returns the set of nodes that are healed. In some runs with majority quorums, one node is left
+ * out. */
 static unsigned run_draw_survivors(struct etcd_run *etcd, struct prng *prng)
 {
     const struct sim_options *options = &etcd->run.options;
@@ -220,10 +226,8 @@ static bool run_has_old_lease(struct etcd_run *etcd)
     return run_is_quiet(etcd);
 }
 
-/*
- * The lead is handed over once a lease is old. That would show if the next leader gave the lease
- * its full time again.
- */
+/* Runs the quiet phases. The lead is handed over once a lease is old, to test that the next leader
+ * does not give the lease its full time again. */
 static void run_quietly(struct etcd_run *etcd)
 {
     unsigned nodes = etcd->clients.nodes;

@@ -22,7 +22,8 @@ void sim_slabs_path(const struct sim_slabs *slabs, uint64_t number, char *path)
     (void)snprintf(path, FS_PATH_MAX, "%s/%016" PRIx64 FS_SLABS_ENDING, slabs->folder, number);
 }
 
-/* Returns false if the process has ended. */
+/* Counts a change of the disk. Returns false if the process has crashed, so that the change must
+ * not happen. */
 static bool slabs_change(struct sim_slabs *slabs)
 {
     if (slabs->changes_left == 0)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_slabs.h -- slab_disk.h on a simulated disk, for one life of a process. Its owner decides when a job runs.
+/* sim_slabs.h -- implements slab_disk.h on a simulated disk, from a process's start to its end. Its
+ * owner decides when a job runs.
  *
  * A mapping is a copy of the file, in which a hole shows at once, as in a shared mapping. It is freed when it is unmapped, so a
  * sanitizer finds a reader that keeps its bytes.

@@ -117,7 +117,8 @@ void admin_start_newcomers(struct admin *admin)
     }
 }
 
-/* A member may never hear of its fate, so the operator does not wait for that for ever. */
+/* Now and then restarts the node, wipes it if its member was removed, or asks to replace a lost
+ * member. A member may never hear of its fate, so the operator does not wait for that for ever. */
 static void admin_tend(struct admin *admin, struct sim_node *node)
 {
     const struct roster *roster = &admin->cluster->roster;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* admin.h -- the operator of a cluster with a roster. It asks for changes, starts newcomers, replaces members
- * whose folder is lost, and wipes the nodes of removed members for their next use.
+/* admin.h -- simulates the operator of a cluster with a roster. It asks for changes, starts
+ * newcomers, replaces members whose folder is lost, and wipes the nodes of removed members for
+ * their next use.
  *
  * It also knows how many more members the cluster can lose, so that faults and changes together never take
  * away a quorum for ever.
@@ -55,8 +56,9 @@ void admin_ask(struct admin *admin, struct sim_node *node, const struct roster_c
 /* Returns true if a request has no answer yet. */
 bool admin_waits(const struct admin *admin);
 
-/* Takes a step towards a roster at rest in which all nodes vote, with the quorums of the options. Returns
- * true if all nodes have applied it, and no earlier request can change it. */
+/* Takes a step towards a roster without a pending change, in which all nodes vote, with the quorums
+ * of the options. Returns true if all nodes have applied it, and no earlier request can change
+ * it. */
 bool admin_restore(struct admin *admin);
 
 /* ---- admin_risk.c ---- */
@@ -73,7 +75,8 @@ bool admin_is_pending(const struct admin *admin, const struct admin_request *req
 bool admin_survives_change(struct admin *admin, const struct roster_change *change);
 bool admin_survives_loss(const struct admin *admin, const struct sim_node *node);
 
-/* Returns true if all nodes vote in a roster at rest, and no fault but rot in slab files has hit their data. */
+/* Returns true if all nodes vote, no change of members is pending, and their data have had no fault
+ * but damage in slab files. */
 bool admin_has_only_rot(const struct admin *admin);
 
 #endif

@@ -83,10 +83,8 @@ static bool risk_is_bearable(const struct risk *risk)
     return risk->losses == 0 || risk->losses + risk->removals <= risk->tolerance;
 }
 
-/*
- * An old copy is only detected by members that have seen a later state, and a new member has not;
- * see fault_old_copy().
- */
+/* Returns true if a node runs on an old copy of its folder. Only members that have seen a later
+ * state detect that, and a new member has not; see fault_old_copy(). */
 static bool risk_has_old_copy(const struct sim_cluster *cluster)
 {
     for (unsigned id = 1; id <= cluster->node_count; id++)
@@ -128,7 +126,7 @@ bool admin_survives_loss(const struct admin *admin, const struct sim_node *node)
     struct risk risk = risk_now(admin);
 
     if (listed == NULL || risk_has_old_copy(admin->cluster) ||
-        sim_tally_has_suspects(admin->cluster)) /* an error may spread */
+        sim_tally_has_suspects(admin->cluster)) /* a wrong state may spread */
         return false;
     risk.losses += !risk_is_impaired(admin->cluster, listed);
     return risk_is_bearable(&risk);

@@ -97,10 +97,8 @@ static void on_partition_over(void *context, uint64_t number, void *memory)
     sim_trace_put(faults->cluster->trace, faults_now(faults), 0, "partition over");
 }
 
-/*
- * `side` is the set of nodes on one side. With one_way, only messages from that side to the other
- * are lost.
- */
+/* Cuts the network in two. `side` is the set of nodes on one side. With one_way, only messages from
+ * that side to the other are lost. */
 static void partition_sides(struct faults *faults, unsigned side, bool one_way)
 {
     struct network *network = &faults->cluster->network;
@@ -119,7 +117,7 @@ static void partition_sides(struct faults *faults, unsigned side, bool one_way)
                   one_way ? "one way" : "partition", side >> 1);
 }
 
-/* Cuts each link by itself, which leaves bridges, chains and worse. */
+/* Cuts random single links, which leaves bridges, chains and worse. */
 static void partition_links(struct faults *faults, bool one_way)
 {
     struct network *network = &faults->cluster->network;
@@ -191,7 +189,7 @@ static void on_unclog(void *context, uint64_t number, void *memory)
                  NETWORK_CUT_CLOG);
 }
 
-/* One direction of one link is silent. */
+/* Cuts one direction of one link for a random time. */
 static void fault_clog(struct faults *faults)
 {
     struct network *network = &faults->cluster->network;
@@ -270,8 +268,9 @@ static void on_blink(void *context, uint64_t life, void *memory)
         blink(context, node);
 }
 
-/* The node is back before others have noticed, so they repeat their questions to it. In one of three
- * cases it crashes again soon: two runs that begin alike must not use the same numbers. */
+/* Crashes the node so briefly that the others do not notice, and repeat their questions to it. In
+ * one of three cases it crashes again soon, to test that two starts that begin alike do not use the
+ * same numbers. */
 static void blink(struct faults *faults, struct sim_node *node)
 {
     uint64_t down_ns = random_between(&faults->prng, 0, SIM_MILLISECOND);
@@ -310,9 +309,10 @@ static void on_promise_crash(void *context, uint64_t life, void *memory)
         crash_for(faults, node, true, down_ns);
 }
 
-/* A node that forgets a promise breaks it most easily if it loses power before the record is
- * durable, and returns before the old leader has heard of the new one. So the node is connected to
- * all others, and in half of the cases it is the only one that reaches the new leader. */
+/* May cut a node's power right after its promise. A node that forgets a promise breaks it most
+ * easily if it loses power before the record is durable, and returns before the old leader has
+ * heard of the new one. So the node is connected to all others, and in half of the cases it is the
+ * only one that reaches the new leader. */
 static void on_promised(struct faults *faults, struct sim_node *node, unsigned to)
 {
     const struct sim_options *options = faults->cluster->options;
@@ -348,8 +348,9 @@ static void on_register_promise(void *context, struct sim_node *node)
                  on_blink, faults, life_of(node), NULL);
 }
 
-/* A crash between two steps of a checkpoint or a load must leave the old state or the new one. If the disk
- * is full, the node must go on with the old file, though its machine may have the new state. */
+/* May crash the node or fill its disk during a checkpoint or a load. A crash between two steps must
+ * leave the old state or the new one. If the disk is full, the node must go on with the old file,
+ * though its machine may have the new state. */
 static void on_checkpoint(void *context, struct sim_node *node)
 {
     struct faults *faults = context;
@@ -365,9 +366,8 @@ static void on_checkpoint(void *context, struct sim_node *node)
                  life_of(node), NULL);
 }
 
-/*
- * Cuts the node off together with another, which then has only this one to ask for what it lacks.
- */
+/* After a node has loaded a peer's state, this may cut it off together with another node. That one
+ * then has only this node to ask for what it lacks. */
 static void on_transfer(void *context, struct sim_node *node)
 {
     struct faults *faults = context;
@@ -422,7 +422,8 @@ static struct sim_node *pick_asked(struct faults *faults)
     return faults_pick_node(faults);
 }
 
-/* The new leader may be any node, also the asked one or one that is down. Some requests come twice. */
+/* Asks a node to hand over the lead. The new leader may be any node, also the asked one or one that
+ * is down. Some requests come twice. */
 static void fault_hand_over(struct faults *faults)
 {
     struct sim_node *node = pick_asked(faults);
@@ -448,7 +449,8 @@ static void on_leader_loss(void *context, uint64_t life, void *memory)
     faults_isolate(faults, node);
 }
 
-/* Two leaders in a row that leave half-accepted values behind are the hard case of phase 1. */
+/* May crash or isolate a new leader soon. Two leaders in a row that leave half-accepted values
+ * behind are the hard case of phase 1. */
 static void on_adopted(struct faults *faults, struct sim_node *node)
 {
     const struct sim_options *options = faults->cluster->options;
@@ -472,8 +474,8 @@ static void on_trace(void *context, struct sim_node *node, const struct decree_t
         on_adopted(faults, node);
 }
 
-/* A node has a new roster, begins a repair or ends one. It loses power before that is durable, or it is cut
- * off together with the only other node that knows. */
+/* May hit a node that has a new roster, or begins or ends a repair. It loses power before that is
+ * durable, or it is cut off together with the only other node that knows. */
 static void on_member_event(void *context, struct sim_node *node, const struct engine_event *event)
 {
     struct faults *faults = context;
@@ -531,7 +533,7 @@ static void draw_members(struct faults *faults, struct decree_members *members)
     members->prepare_quorum = count + 1 - members->vote_quorum;
 }
 
-/* Sometimes two operators ask at the same time. */
+/* Asks for a random change of the voters. Sometimes two operators ask at the same time. */
 static void fault_members(struct faults *faults)
 {
     uint64_t count = prng_below(&faults->prng, 3) == 0 ? 2 : 1;
@@ -604,7 +606,8 @@ static void changes_draw(struct faults *faults, struct roster_change *change)
     }
 }
 
-/* Sometimes two operators ask at the same time. */
+/* Asks for a random change of the roster that the cluster can survive. Sometimes two operators ask
+ * at the same time. */
 static void fault_change(struct faults *faults)
 {
     struct sim_cluster *cluster = faults->cluster;
@@ -622,7 +625,8 @@ static void fault_change(struct faults *faults)
 
 /* ---- data folders that are wiped or damaged, as far as the cluster can survive it ---- */
 
-/* This many election timeouts are long enough for a renewal. */
+/* Another node may stay down for this many election timeouts. That is long enough for a repair
+ * through the leader (a "renewal"). */
 #define AWAY_ELECTIONS 4u
 
 static void fault_wipe(struct faults *faults)
@@ -637,8 +641,9 @@ static void fault_wipe(struct faults *faults)
     sim_member_wipe(node);
 }
 
-/* A lost end is noticed only if the end mark was written (journal/format.h). So the power stays on, and a node
- * whose writes may have failed stops in order. */
+/* Crashes a node, and damages its folder. A lost end of the journal is noticed only if the end mark
+ * was written (journal/format.h). So the power stays on, and a node whose writes may have failed
+ * stops in order. */
 static void fault_damage(struct faults *faults)
 {
     static const char *const texts[] = {"", "SEGMENT ROTS", "CHECKPOINT ROTS", "SEGMENT DELETED",
@@ -668,10 +673,12 @@ static void fault_damage(struct faults *faults)
  * may be a quorum that no protocol can stop (member/peers/marks.h). Then the others may lose power or
  * freeze, and the copy may start many times before it meets one of them. */
 
-/* This is more starts than a member's record of its earlier ones (its lineage) can list. */
+/* An old copy starts up to this many times before it meets a peer. That is more than a member's
+ * record of its earlier starts can list. */
 #define LONELY_STARTS_MAX 40u
 
-/* A copy of a node that is a quorum by itself would ask no witness. */
+/* Returns true if a copy of the node's disk would need its peers. One that is a quorum by itself
+ * would ask nobody who could expose it. */
 static bool copy_needs_peers(const struct sim_node *node)
 {
     return node->member.can_repair && node->member.kept_epoch == node->cluster->roster.epoch;
@@ -853,7 +860,7 @@ static void faults_bench(struct faults *faults, struct sim_node *node)
 {
     switch (node->state == SIM_NODE_DOWN ? 0 : prng_below(&faults->prng, 3)) {
     case 0:
-        sim_node_crash(node, true); /* one that is down stops trying to start */
+        sim_node_crash(node, true); /* a node that is down stops trying to start */
         return;
     case 1:
         sim_node_freeze(node);

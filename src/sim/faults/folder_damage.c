@@ -80,7 +80,8 @@ static void damage_overwrite_end(struct disk_file *file, struct prng *prng)
 /* Deletes two files, which may be the same. */
 static void damage_delete(struct fs *fs, const struct disk_name *one, const struct disk_name *other)
 {
-    struct disk_name names[] = {*one, *other}; /* an unlink moves the originals */
+    /* The names are copied, because an unlink moves the originals. */
+    struct disk_name names[] = {*one, *other};
 
     (void)fs->ops->unlink(fs, names[0].path);
     (void)fs->ops->unlink(fs, names[1].path);

@@ -4,8 +4,9 @@
  *
  * A client has one operation at a time. It gives up after its timeout, or when its node crashes;
  * then the result of a set is unknown. Half of the requests carry a deadline for the node, too.
- * A set may come with a burst of further sets, for which no client waits. The node proposes them as a run.
- * With register_mix, some sets become deletes, and on every other key also sets of a named version near the latest.
+ * A set may come with a burst of further sets, for which no client waits. The node proposes them as
+ * one batch. With register_mix, some sets become deletes, and on every other key also sets of a
+ * named version near the latest.
  */
 #ifndef DECREE_SIM_REGISTER_CLIENTS_H
 #define DECREE_SIM_REGISTER_CLIENTS_H
@@ -29,10 +30,14 @@ struct register_call {
     uint64_t called_ns;
     /* This is the highest version of the key that any client had seen at the call. */
     uint64_t highest;
-    uint64_t gone;         /* After a forget, this says which versions are surely gone. */
-    unsigned node, client; /* `client` is 0 for a call of a sweep or a burst. */
+    /* If the call deletes versions, this says which ones are surely gone when it returns. */
+    uint64_t gone;
+    /* `client` is 0 for a call of the final reading of all versions (the "sweep"), or of a
+     * burst. */
+    unsigned node, client;
     bool answered;
-    bool absent;  /* it has found the key without a version */
+    /* The call has found the key without a version. */
+    bool absent;
     bool refused; /* The call has certainly had no effect. */
     bool done;    /* The call has done what was asked. */
 };
@@ -51,7 +56,7 @@ struct register_sweep {
     unsigned node;
     uint64_t key;                         /* the next key to read */
     uint64_t versions[REGISTER_KEYS_MAX]; /* the next version to read of each key */
-    uint64_t first;                       /* the name of the sweep's first call */
+    uint64_t first;                       /* the number of the sweep's first call */
     /* The versions up to these were set before the sweep asked for them. */
     uint64_t known[REGISTER_KEYS_MAX];
 };
@@ -64,7 +69,7 @@ struct register_clients {
     uint64_t calls_limit;
     struct register_client client[SIM_CLIENTS_MAX + 1]; /* by id, from 1 */
     unsigned client_count;
-    struct register_call **calls; /* by name, from 1 */
+    struct register_call **calls; /* by number, from 1 */
     uint64_t count;
     size_t room;
     uint64_t moments, acknowledged;
@@ -99,7 +104,8 @@ unsigned register_clients_waiting(const struct register_clients *clients);
 /* Begins to read each version of each key through this node, and one more version of each. */
 void register_clients_sweep(struct register_clients *clients, unsigned node);
 
-/* Goes on with the sweep as far as the node takes requests. Returns true if all are answered. */
+/* Continues the reads of register_clients_sweep(), as far as the node takes requests. Returns true
+ * if all are answered. */
 bool register_clients_swept(struct register_clients *clients);
 
 /* Returns the number of versions that clients have seen. */

@@ -96,7 +96,8 @@ static bool nobody_is_behind(struct sim_cluster *cluster)
     return true;
 }
 
-/* No client need have seen the latest version. */
+/* Returns true if the engine keeps a version above `highest`. That can happen, because no client
+ * need have seen the latest version. */
 static bool keeps_unseen_version(const struct register_clients *clients,
                                  const struct engine *engine, struct decree_register_key key,
                                  uint64_t highest)

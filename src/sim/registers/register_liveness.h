@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* register_liveness.h -- registers need no leader: once a quorum is healthy, every operation is
- * done within a bounded number of retransmission intervals.
+/* register_liveness.h -- checks that registers make progress without a leader. Once a quorum is
+ * healthy, every operation must be done within a bounded number of retransmission intervals.
  *
  * Each function runs the world until its condition holds, and fails the verdict if that takes too
  * long. All do nothing in a stopped world.

@@ -20,7 +20,8 @@ static uint64_t fingerprint_unordered(const struct byte_buffer *bytes)
     return checksum(counts, sizeof(counts), 0);
 }
 
-/* A real node never begins a save during a save or a load, so only a digest can show the state then. */
+/* Takes a fingerprint of the machine's state, from its digest or else from a save. During a save or
+ * a load only a digest can be used, because a real node never begins a save then. */
 static struct user_fingerprint fingerprint_take(struct user_machine *machine)
 {
     const struct decree_sim_options *options = machine->sim->options;
@@ -56,7 +57,8 @@ static struct user_step *reference_add_step(struct decree_sim *sim)
     return &sim->steps[sim->step_count++];
 }
 
-/* A fingerprint that changes by itself would put the blame on whatever is compared next. */
+/* Takes the reference machine's fingerprint twice, and fails the run if the two differ. A
+ * fingerprint that changes by itself would put the blame on whatever is compared next. */
 static struct user_fingerprint reference_fingerprint(struct decree_sim *sim)
 {
     struct user_fingerprint first = fingerprint_take(&sim->reference);

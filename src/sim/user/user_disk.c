@@ -22,7 +22,8 @@ static const struct decree_disk_machine *disk_enter(const struct user_machine *m
     return machine->sim->disk;
 }
 
-/* Returns 0, or CLOSED if the run has failed. */
+/* Ends a call of the user's machine, and fails the run on an error. Returns 0, or CLOSED if the run
+ * has failed. */
 static int disk_leave(const struct user_machine *machine, const char *call, int error)
 {
     struct decree_sim *sim = machine->sim;

@@ -16,7 +16,8 @@
 #include "sim_node_inside.h"
 #include "sim_witness.h"
 
-#define HISTORY_FACTOR UINT64_C(0x9e3779b97f4a7c15) /* see applier.h */
+/* This is the factor in the formula for a position's history; see applier.h. */
+#define HISTORY_FACTOR UINT64_C(0x9e3779b97f4a7c15)
 #define APPLIES_PER_TRIAL 24u
 
 static struct user_node *guest_of(const struct sim_node *node)
@@ -132,7 +133,8 @@ static void guest_try_call(struct user_node *guest, const char *call, size_t dur
 
 /* ---- the machine for the engine; the context is a struct user_node ---- */
 
-/* An operator who empties a data directory deletes the machine's files too. */
+/* Opens the user's machine. If the node has a new data directory, the machine's files are deleted
+ * first, as an operator would do. */
 static int guest_open(void *context, struct decree_position *ret_position)
 {
     struct user_node *guest = context;
@@ -268,7 +270,8 @@ static int guest_save_begin(void *context, uint64_t *ret_bytes)
     return guest->refuses ? DECREE_FULL : 0;
 }
 
-/* An empty portion ends the job, so that commands come in between. */
+/* Returns the next portion of a save. One in four is empty, which ends the job, so that commands
+ * come in between. */
 static int guest_save_next(void *context, uint8_t *data, size_t size, size_t *ret_size)
 {
     struct user_machine *machine = &((struct user_node *)context)->machine;
@@ -407,7 +410,8 @@ static void runner_wait(void *context)
 
 /* ---- the functions of struct sim_guest ---- */
 
-/* A second engine of one start begins with the first slot again. */
+/* Gives the engine the user's machine. It also resets the node's decisions, because a second engine
+ * of one start begins with the first slot again. */
 static void guest_configure(void *context, struct sim_node *node, struct engine_config *config,
                             struct engine_checks *checks)
 {
@@ -481,7 +485,8 @@ static uint64_t guest_turn(void *context, struct sim_node *node)
     return UINT64_MAX;
 }
 
-/* Another member must be left with a state that is recent enough. */
+/* Returns true if this crash may delete the machine's files, or bring back old ones. Only one node
+ * at a time may lose them, so that another member has a state that is recent enough. */
 static bool guest_may_set_back(struct decree_sim *sim, const struct user_node *guest)
 {
     for (unsigned id = 1; id <= SIM_NODES_MAX; id++)
@@ -490,7 +495,8 @@ static bool guest_may_set_back(struct decree_sim *sim, const struct user_node *g
     return sim->sets_back && guest_has_faults(guest) && prng_below(&sim->prng, 3) == 0;
 }
 
-/* The machine's close runs later, and frees its memory. What it writes does not count. */
+/* Notes which files the node's crash leaves. The machine's close still runs later to free its
+ * memory, but what it writes then does not count. */
 static void guest_halt(void *context, struct sim_node *node)
 {
     struct decree_sim *sim = context;

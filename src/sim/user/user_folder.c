@@ -64,7 +64,8 @@ static void model_copy(struct folder_model *to, const struct folder_model *from)
     to->last_look = from->last_look;
 }
 
-/* Makes the names of this look the durable and the present ones, and forgets the other files. */
+/* Makes the names in this listing ("look") of the folder both the durable and the present ones, and
+ * forgets the other files. */
 static void model_keep_look(struct folder_model *model, size_t look)
 {
     size_t count = 0;
@@ -92,7 +93,8 @@ static void model_keep_look(struct folder_model *model, size_t look)
     }
 }
 
-/* The draws do not depend on the contents, which may differ between two runs of a seed. */
+/* Simulates a loss of power for one file. The random draws do not depend on the contents, which may
+ * differ between two runs of a seed. */
 static void file_lose_power(struct folder_file *file, struct prng *prng)
 {
     const struct byte_buffer *now = &file->present;
@@ -145,7 +147,7 @@ static int folder_compare_names(const struct dirent **one, const struct dirent *
     return strcmp((*one)->d_name, (*other)->d_name);
 }
 
-/* Returns file_count if the model does not know the file. */
+/* Returns the index of the file with this inode, or file_count if the model does not know it. */
 static size_t model_find(const struct folder_model *model, ino_t inode)
 {
     size_t i = 0;
@@ -182,7 +184,7 @@ static void folder_note_name(struct user_folder *folder, const char *text)
     model->names[model->name_count++] = name;
 }
 
-/* Returns true if the names from first on repeat those of the last look. */
+/* Returns true if the names from the index `first` on repeat those of the folder's last listing. */
 static bool model_repeats_look(const struct folder_model *model, size_t first)
 {
     size_t count = model->name_count - first, before = 0;
@@ -307,7 +309,8 @@ static void folder_empty(struct user_folder *folder)
     (void)folder_expect(folder, remove_contents(folder->path), NO_FILE);
 }
 
-/* A second name of a file becomes a file of its own. */
+/* Writes a file of the model to the real folder. A second name of a file becomes a file of its
+ * own. */
 static void folder_write(struct user_folder *folder, const struct folder_name *name)
 {
     struct folder_file *file = &folder->model.files[name->file];

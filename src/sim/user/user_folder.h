@@ -32,7 +32,8 @@ struct folder_name {
     char text[FOLDER_NAME_BYTES];
 };
 
-/* The model is empty when it is all zero. Look 0 has the durable names, and last_look the present ones. */
+/* The model is empty when it is all zero. A "look" is one listing of the folder. Look 0 has the
+ * durable names, and last_look the present ones. */
 struct folder_model {
     struct folder_file *files;
     size_t file_count, file_room;

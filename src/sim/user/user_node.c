@@ -3,8 +3,9 @@
  *
  *     state    step u64 | size of the host's part u64 | the host's part | the user's part
  *
- * The host's part is that of sim_state.h. A small state would be saved before the next command comes,
- * so a save lets turns of the engine pass until the machine has applied one. */
+ * The host's part is the simulator's own state (sim_state.h). A small state would be saved before
+ * the next command comes, so a save lets turns of the engine pass until the machine has applied
+ * one. */
 #include "user_run.h"
 
 #include <inttypes.h>
@@ -19,7 +20,7 @@
 
 struct guest_save {
     struct byte_buffer head, user; /* `head` has the header and the host's part. */
-    size_t given;                  /* the bytes of both that the engine has got */
+    size_t given;                  /* how many bytes of `head` and `user` the engine has got */
     size_t step, awaited_step;
     uint64_t idle_turns; /* the idle turns that are left */
     bool complete;
@@ -73,7 +74,7 @@ static void *guest_save_begin(void *context)
     return save;
 }
 
-/* Returns as save_next. */
+/* Continues the user's save in this turn, unless it waits for a command. Returns as save_next. */
 static int guest_save_turn(struct user_machine *machine, struct guest_save *save)
 {
     int more = 1;
@@ -337,7 +338,8 @@ void user_node_stop(void *context, struct sim_node *node)
     user_machine_close(machine);
 }
 
-/* Returns the cause of a wrong state, for the case that apply alone is deterministic. */
+/* Returns the likely cause of a wrong state, assuming that apply by itself is deterministic. It may
+ * return NULL. */
 static const char *guest_suspect(const struct user_machine *machine)
 {
     if (machine->has_loaded)

@@ -17,7 +17,7 @@
 _Static_assert(DECREE_SIM_NODES_MAX == SIM_NODES_MAX, "sim.h names the limit");
 _Static_assert(DECREE_SIM_CLIENTS_MAX == SIM_CLIENTS_MAX, "sim.h names the limit");
 
-/* Moves text past the seed. Returns 0 if no seed is there. */
+/* Parses a seed, and moves *text past it. Returns 0 if there is none. */
 static uint64_t options_read_seed(const char **text)
 {
     char *end;
@@ -109,7 +109,8 @@ static void knobs_set_load(struct sim_options *knobs, const struct decree_sim_op
     if (options->clients != 0)
         knobs->clients = options->clients;
     knobs->register_clients = knobs->broadcast = 0;
-    knobs->unequal = knobs->late_founder = 0; /* they concern no machine */
+    /* These two options do not affect a user's machine. */
+    knobs->unequal = knobs->late_founder = 0;
     knobs->operations = options->requests;
     knobs->think = knobs->heartbeat / 4;
     knobs->reads = options->query != NULL ? knobs->reads / 2 : 0;
@@ -142,7 +143,7 @@ static void knobs_leave_out(struct sim_options *knobs, uint32_t without)
         knobs->stall = knobs->disk_full = knobs->write_fails = knobs->write_short = 0;
     if ((without & DECREE_SIM_MEMBERS) != 0)
         knobs->change = knobs->founders = knobs->hand_over = knobs->wipe = 0;
-    /* These faults belong to two kinds at once. */
+    /* These faults belong to two kinds at once, so leaving out either kind switches them off. */
     if ((without & (DECREE_SIM_CRASHES | DECREE_SIM_NETWORK)) != 0)
         knobs->leader_loss = knobs->change_crash = 0;
     if ((without & (DECREE_SIM_CRASHES | DECREE_SIM_DISKS)) != 0)
@@ -154,7 +155,7 @@ void user_options_draw(const struct decree_sim_options *options, uint64_t seed,
                        struct sim_options *ret_knobs)
 {
     sim_options_draw(ret_knobs, seed);
-    ret_knobs->roster = 1; /* as in each node of node.h */
+    ret_knobs->roster = 1; /* each node of node.h has a roster */
     if (options->nodes != 0) {
         ret_knobs->nodes = options->nodes;
         ret_knobs->prepare_quorum = ret_knobs->vote_quorum = 0;
@@ -165,8 +166,9 @@ void user_options_draw(const struct decree_sim_options *options, uint64_t seed,
     assert(sim_options_check(ret_knobs) == NULL);
 }
 
-/* The faults of diverge are in the simulator's own machine, which no checkpoint has here. A seed that takes a machine's
- * files spares the data directories and the members, so a state is always left. */
+/* The option diverge is switched off: its faults are in the simulator's own machine, which no
+ * checkpoint has here. A seed that deletes a machine's files spares the data directories and the
+ * members, so a state is always left. */
 bool user_options_for_disk(const struct decree_sim_options *options, struct sim_options *knobs)
 {
     knobs->diverge = 0;

@@ -81,7 +81,9 @@ struct user_disk_node {    /* This struct outlives a crash. */
     struct folder_model backup;
     uint64_t owner;
     size_t durable_step;
-    bool is_set_back; /* a fault has taken its state, and it has not synced since */
+    /* A fault has deleted the machine's files or brought back old ones, and it has not synced
+     * since. */
+    bool is_set_back;
     /*
      * is_halting says that the node crashes. ends_within says that it does so within the last call,
      * at folder.moment.
@@ -99,11 +101,12 @@ struct user_node {
     struct decree_machine host; /* the simulator's own machine */
     void *result;               /* the result of the last apply */
     bool refuses;               /* its last save has failed */
-    uint32_t entered;           /* the version that the engine has last named */
+    uint32_t entered;           /* the version that the engine last told the machine */
     struct user_disk_node disk;
 };
 
-/* These are copies of the options. They are all zero for a program that names no versions. */
+/* These are copies of the versions in the user's options. They are all zero for a program that
+ * names no versions. */
 struct user_programs {
     struct decree_machine_versions latest, old;
     uint32_t oldest, newest, old_newest;
@@ -112,7 +115,8 @@ struct user_programs {
 struct user_host { /* This records the programs that a node has run, and outlives a crash. */
     bool runs_old, has_run_new;
     bool wants_old, wants_new; /* These choose the program of its next start. */
-    /* Its data directory was replaced, and may have lost an agreement to a switch. */
+    /* The node's data directory was replaced, and may have lost its agreement to a switch of the
+     * version. */
     bool was_set_back;
     decree_node_id switched_as; /* its id in the roster of the switch; 0: none */
 };
@@ -142,7 +146,8 @@ struct user_place { /* for the report of a failure */
 };
 
 struct decree_sim {
-    const struct decree_sim_options *options; /* The defaults are filled in. */
+    /* These are the user's options, with the defaults filled in. */
+    const struct decree_sim_options *options;
     const struct user_programs *programs;
     struct user_upgrade upgrade;
     struct decree_sim_result *result;
@@ -165,18 +170,21 @@ struct decree_sim {
     decree_sim_make *make;
     struct sim_state log;    /* all decisions */
     uint32_t version_in_log; /* the version after the last switch; 0: there was none */
-    uint64_t next_history;   /* the history of the step that is added next */
-    bool sets_back;          /* this seed deletes the files of machines, or brings back old ones */
+    /* This is the `history` of the next step's position; see applier.h. */
+    uint64_t next_history;
+    bool sets_back; /* this seed deletes the files of machines, or brings back old ones */
 };
 
 /* ---- user_options.c ---- */
 
-/* Adds the environment and the defaults. Returns NULL, or the mistake. */
+/* Completes the options from the environment and the defaults. Returns NULL, or the text of an
+ * error. */
 const char *user_options_complete(struct decree_sim_options *options, bool is_on_disk);
 void user_options_draw(const struct decree_sim_options *options, uint64_t seed,
                        struct sim_options *ret_knobs);
 
-/* Adapts the knobs to a machine on disk. Returns true if the seed may take a machine's files. */
+/* Adapts the simulator's options to a machine on disk. Returns true if this seed may delete a
+ * machine's files, or bring back old ones. */
 bool user_options_for_disk(const struct decree_sim_options *options, struct sim_options *knobs);
 
 /* ---- user_report.c ---- */
@@ -193,7 +201,7 @@ bool user_traces(const struct decree_sim *sim);
 __attribute__((format(printf, 3, 4))) void user_trace(struct decree_sim *sim, unsigned node,
                                                       const char *format, ...);
 
-/* Both return text, which has USER_COMMAND_TEXT_BYTES. */
+/* Both describe a command in `text`, which holds USER_COMMAND_TEXT_BYTES, and return it. */
 const char *user_describe_bytes(const uint8_t *data, size_t size, char *text);
 const char *user_describe(const struct decree_sim *sim, const uint8_t *data, size_t size,
                           char *text);
@@ -236,10 +244,10 @@ void user_machine_save_end(struct user_machine *machine);
 bool user_machine_save(struct user_machine *machine, struct byte_buffer *bytes);
 
 void user_machine_load_begin(struct user_machine *machine);
-/* With `split`, the machine gets the bytes in portions of random sizes. */
+/* Passes bytes to the machine's load. With `split`, they come in portions of random sizes. */
 int user_machine_load_next(struct user_machine *machine, const uint8_t *data, size_t size,
                            bool split);
-/* `step` is that of the loaded state. */
+/* Ends the machine's load. `step` is that of the loaded state. */
 int user_machine_load_end(struct user_machine *machine, bool accept, size_t step);
 
 /* ---- user_disk.c; after a failure, these return CLOSED ---- */
@@ -261,14 +269,15 @@ static inline void user_take_back(uint8_t *copy, size_t size)
     free(copy - 1);
 }
 
-/* The machine must have its sim and node. It borrows the folder, and must not be moved. */
+/* Makes a user's machine on disk, whose fields sim and node must be set. It borrows the folder, and
+ * must not be moved. */
 void user_disk_make(struct user_machine *machine, struct user_folder *folder);
 
-/* Sets the machine's step from the position. */
+/* Calls the machine's open, and sets machine->step from the position that it reports. */
 int user_disk_open(struct user_machine *machine, struct decree_position *ret_position);
 void user_disk_close(struct user_machine *machine);
 
-/* Applies the next steps. The caller sets only is_awaited. */
+/* Applies the next steps of the run. In the entries, the caller sets only is_awaited. */
 int user_disk_apply(struct user_machine *machine, struct decree_entry *entries, uint32_t count);
 int user_disk_convert(struct user_machine *machine, uint32_t from, uint32_t to);
 int user_disk_sync(struct user_machine *machine);
@@ -301,13 +310,15 @@ void user_reference_apply(struct decree_sim *sim, decree_slot slot, const uint8_
 void user_reference_switch(struct decree_sim *sim, decree_slot slot, uint32_t version);
 void user_reference_close(struct decree_sim *sim);
 
-/* Fails the run if the state is not that of the reference at the same step. If that also happens
- * without saves and loads, or cause is NULL, the report blames apply instead. */
+/* Fails the run if the state is not that of the reference at the same step. The report names
+ * `cause`. But it blames apply if the states also differ without saves and loads, or if `cause` is
+ * NULL. */
 void user_compare(struct user_machine *machine, const char *when, const char *cause);
 
 /* ---- user_upgrade.c ---- */
 
-/* Copies and checks the two options. sentence has SENTENCE_BYTES. Errors: INVALID. */
+/* Copies and checks the versions of the new and the old program from the options. `sentence` holds
+ * SENTENCE_BYTES. Errors: INVALID. */
 int user_programs_read(struct user_programs *ret_programs, const struct decree_sim_options *options,
                        bool is_on_disk, char *sentence);
 

@@ -75,12 +75,15 @@ static void trial_run(const struct trial *trial, struct decree_sim *sim,
     if (error != 0 && !trial->cut)
         user_fail(sim, trial->cause, "%s returns %d (%s) for the %zu bytes that save_next wrote",
                   trial->name, error, decree_error_name(error), bytes->size);
-    else if (error != 0 || !trial->cut) /* the first bytes of a state may be a valid state */
+    /* A state that was cut short and still loads is not compared, because its first bytes may be a
+     * valid state. */
+    else if (error != 0 || !trial->cut)
         user_compare(&spare, when, trial->cause);
     user_machine_close(&spare);
 }
 
-/* A machine on disk gets only checked bytes. */
+/* Returns true if the trial applies to this machine. A machine on disk never gets a state that is
+ * cut short, because its bytes are checked first. */
 static bool trial_is_due(const struct trial *trial, const struct user_machine *machine)
 {
     const struct decree_sim *sim = machine->sim;

@@ -83,7 +83,8 @@ static bool upgrade_asks(struct user_upgrade *upgrade)
                                : prng_below(&upgrade->prng, 2) == 0;
 }
 
-/* A patient operator may roll one node back in the moment of the request, when the others still trust its greeting. */
+/* Counts for how long all nodes have run the new program. At the moment of the request to switch,
+ * it may roll one node back, while the others still trust its greeting. */
 static void upgrade_be_patient(struct decree_sim *sim)
 {
     struct user_upgrade *upgrade = &sim->upgrade;
@@ -162,8 +163,9 @@ static void upgrade_begin(struct decree_sim *sim)
 
 /* ---- starts ---- */
 
-/* An old copy of a data directory does not know of a switch. With the old program, it would open files of a machine
- * on disk that are converted already, and that program may fail as it likes. */
+/* Returns true if the node starts with the old program. After the request to switch, a node with an
+ * old copy of its data directory never does. That copy does not know of the switch, so the old
+ * program would open files that are converted already, and may fail as it likes. */
 static bool upgrade_chooses_old(struct decree_sim *sim, const struct sim_node *node)
 {
     struct user_host *host = &sim->upgrade.hosts[node->id];
@@ -197,7 +199,8 @@ bool user_upgrade_start(struct decree_sim *sim, struct sim_node *node,
         upgrade_begin(sim);
     host->runs_old = upgrade_is_planned(sim) && upgrade_chooses_old(sim, node);
     host->wants_old = false;
-    host->wants_new = host->runs_old && sim->upgrade.is_asked; /* if this start is refused */
+    /* If this start is refused, the next one uses the new program. */
+    host->wants_new = host->runs_old && sim->upgrade.is_asked;
     node->may_be_unfit = host->runs_old && sim->upgrade.is_asked;
     if (programs->newest == 1)
         return false;
@@ -216,7 +219,8 @@ bool user_upgrade_start(struct decree_sim *sim, struct sim_node *node,
 
 /* ---- checks ---- */
 
-/* Each member of the switch has agreed on its disk, so its old program cannot run any more. */
+/* Fails the run if a member that took part in the switch runs the old program. It has recorded its
+ * agreement on disk, so that program cannot start any more. */
 static void upgrade_expect_new(struct decree_sim *sim, const struct sim_node *node)
 {
     const struct user_host *host = &sim->upgrade.hosts[node->id];

@@ -24,7 +24,7 @@ struct packet_flight *packet_control_find(const struct packet_control *control, 
                    control_compare);
 }
 
-/* Returns the packet, which the caller frees. */
+/* Ends a flight, and returns its packet, which the caller frees. */
 static struct network_packet *control_end(struct packet_control *control,
                                           struct packet_flight *flight, enum packet_fate fate)
 {
@@ -83,7 +83,7 @@ static void control_carry(void *context, struct network_packet *packet, uint64_t
     struct packet_control *control = context;
     struct packet_flight flight = {.due_ns = arrival_ns, .packet = packet};
 
-    if (packet->number == control->last_number) /* the weather has duplicated it */
+    if (packet->number == control->last_number) /* the network has duplicated the packet */
         flight.copy_of = control->last_id;
     control->last_number = packet->number;
     control_start(control, flight, arrival_ns == NETWORK_NEVER);

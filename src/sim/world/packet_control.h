@@ -37,12 +37,14 @@ struct packet_control {
     uint64_t last_id, last_number;
 };
 
-/* Becomes the carrier of the network. The release does not touch the network. */
+/* Makes the network pass all its packets to this control. packet_control_release() does not touch
+ * the network. */
 void packet_control_init(struct packet_control *control, struct network *network,
                          const struct packet_owner *owner);
 void packet_control_release(struct packet_control *control);
 
-/* Returns NULL if no such packet is under way. The flight is valid until any packet starts or ends. */
+/* Returns the flight with this id, or NULL if it is not under way. The flight is valid until any
+ * packet starts or ends. */
 struct packet_flight *packet_control_find(const struct packet_control *control, uint64_t id);
 
 /* Sets a new time of arrival, which is not in the past. NETWORK_NEVER holds the packet. */

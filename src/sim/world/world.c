@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* world.c -- a binary heap; the root is what happens next. */
+/* world.c -- see world.h. The events are in a binary heap, whose root is the next one to happen. */
 #include "world.h"
 
 #include <assert.h>
@@ -41,7 +41,8 @@ uint64_t world_seed(const struct world *world, const char *part, uint64_t number
     return checksum(part, strlen(part), checksum(&number, sizeof(number), world->seed));
 }
 
-/* This has no branches, because a processor could not predict them here. */
+/* Returns true if event a happens before b. It has no branches, because a processor could not
+ * predict them here. */
 static bool event_before(const struct world_event *a, const struct world_event *b)
 {
     unsigned earlier = a->at_ns < b->at_ns, equal = a->at_ns == b->at_ns;
@@ -49,7 +50,8 @@ static bool event_before(const struct world_event *a, const struct world_event *
     return (earlier | (equal & (a->order < b->order))) != 0;
 }
 
-/* Puts an event into the free place at index, or above it. */
+/* Puts an event into the heap at the free index, or further up if it is earlier than its
+ * parents. */
 static void heap_up(struct world_event *events, size_t index, const struct world_event *event)
 {
     while (index > 0 && event_before(event, &events[(index - 1) / 2])) {
@@ -59,7 +61,7 @@ static void heap_up(struct world_event *events, size_t index, const struct world
     events[index] = *event;
 }
 
-/* Puts an event into the place of the root. */
+/* Replaces the root by this event, which sinks to its place in the heap. */
 static inline void heap_down(struct world_event *events, size_t count,
                              const struct world_event *event)
 {
@@ -98,8 +100,9 @@ void world_at(struct world *world, uint64_t at_ns, world_action *action, void *c
     heap_up(world->events, world->count++, &event);
 }
 
-/* Most actions ask for an event that is due soon. That event takes the place of the root, and stays
- * near it. Otherwise the last event does, and sinks through the whole heap. */
+/* Runs the next event. Most actions schedule an event that is due soon, which takes the place of
+ * the root and stays near it. Otherwise the last event takes that place, and sinks through the
+ * whole heap. */
 static inline void world_run_next(struct world *world)
 {
     struct world_event event = world->events[0];
