@@ -40,9 +40,10 @@ static const struct client_row CALLS[] = {
 struct run {
     struct migrate_arguments arguments;
     struct client *client;
-    Decree__V1__MigrationReport *report; /* the latest */
-    struct remote remote;                /* owns the source */
-    char line[MIGRATE_LINE_BYTES];       /* of progress, the last one printed */
+    Decree__V1__MigrationReport *report; /* the latest report of the cluster */
+    /* This is the client of etcd. It owns the source, which has etcd's addresses and credentials. */
+    struct remote remote;
+    char line[MIGRATE_LINE_BYTES]; /* the last line of progress that was printed */
     uint64_t line_ms;
 };
 
@@ -203,7 +204,7 @@ static void print_progress(struct run *run)
 
     migrate_describe_progress(run->report, line);
     activity = strcspn(line, ":");
-    /* During a trouble, the mover's tries would alternate with it. */
+    /* Do not repeat the last line, not even without the error after its ';'. During retries the two forms would alternate. */
     if (strncmp(line, run->line, strlen(line)) == 0 &&
         (run->line[strlen(line)] == '\0' || run->line[strlen(line)] == ';'))
         return;
@@ -214,7 +215,8 @@ static void print_progress(struct run *run)
     migrate_print_line(stderr, "", line);
 }
 
-/* Members may die and elect meanwhile. */
+/* Sends the order, or asks for the status if it is NULL. Retries after a failure, because members may die and elect a new
+ * leader meanwhile. */
 static int ask_patiently(struct run *run, const ProtobufCMessage *order)
 {
     uint64_t began_ms = now_ms();
@@ -269,7 +271,7 @@ static int give_order(struct run *run, Decree__V1__MigrationOrder__Kind kind)
     return ask_patiently(run, &order.base);
 }
 
-/* Waits while the migration is in one of the phases, and is_under_way() says so too. That may be NULL. */
+/* Prints the progress while the migration is in one of the phases, and is_under_way() returns true. is_under_way may be NULL. */
 static int await_end(struct run *run, const char *phases,
                      bool (*is_under_way)(const struct run *run))
 {
@@ -283,7 +285,8 @@ static int await_end(struct run *run, const char *phases,
     return status;
 }
 
-/* The leader notes the length of a pause a moment after its end. */
+/* Shows the status if the migration is in one of the phases in `goals`, and fails otherwise. It first waits a moment,
+ * because the leader records the length of a pause only after its end. */
 static int conclude(struct run *run, const char *goals, const char *otherwise)
 {
     for (unsigned i = 0; i < 20 && is_in(run, "serving passing") && run->report->progress != NULL &&
@@ -321,7 +324,8 @@ static int cut_over(struct run *run)
                                         "decree does not follow an etcd; begin with --from");
 }
 
-/* The members pass calls on to all addresses, so one of another cluster would swallow writes. */
+/* Returns true if etcd's addresses all belong to one cluster. Members pass calls on to every address, so writes that reach
+ * another cluster would be lost. */
 static bool urls_name_one_cluster(struct remote *remote)
 {
     uint64_t cluster_id = 0;
@@ -340,7 +344,7 @@ static bool urls_name_one_cluster(struct remote *remote)
     return are_alike;
 }
 
-/* Whether --from names the etcd of the present migration. If it does not answer, only its addresses can tell. */
+/* Returns true if --from names the etcd of the present migration. If etcd does not answer, the addresses are compared. */
 static bool names_known_etcd(struct run *run)
 {
     const Decree__V1__MigrationSource *source = run->remote.source;
@@ -354,7 +358,8 @@ static bool names_known_etcd(struct run *run)
     return false;
 }
 
-/* A migration that is under way may have fenced etcd, so only a new one is checked. */
+/* Orders the cluster to follow etcd. A running migration may have fenced etcd, so only a new one, or --check, checks etcd
+ * first. */
 static int begin_to_follow(struct run *run)
 {
     if (!is_in(run, "none passing") && !names_known_etcd(run))
@@ -427,7 +432,8 @@ static int order_back(struct run *run)
                                              : "the way back was called off");
 }
 
-/* A try would overwrite the changes that only the old etcd has, and the operator may want to look at them. */
+/* Refuses to go back if the old etcd lacks too many revisions, or has changes that decree lacks. The way back would
+ * overwrite these, and the operator may want to look at them first. */
 static int check_old_etcd(const struct run *run)
 {
     const Decree__V1__MigrationProgress *progress = run->report->progress;
@@ -459,7 +465,8 @@ static int go_back(struct run *run)
     return status;
 }
 
-/* After a commit there is nothing to call off, and the side that serves is not the one that the operator expects. */
+/* Carries out --cancel. It fails if the data have already passed to the other side, because the side that serves is then
+ * not the one that the operator expects. */
 static int cancel(struct run *run)
 {
     bool was_outward = is_in(run, "returning closed opening recalling");
@@ -542,7 +549,8 @@ static int serve_without_etcd(struct run *run)
     return show(run);
 }
 
-/* A cluster that refuses the operator is not lost. One that has never had a migration is a new one at the old addresses. */
+/* Fails unless the cluster of decree is really gone. A cluster that refuses the operator's login is still there. A cluster
+ * that has never had a migration is a new one at the old addresses. */
 static int check_decree_is_lost(struct run *run)
 {
     enum grpc_status code = ask_status(run);
@@ -622,7 +630,7 @@ static int carry_out(struct run *run)
         code = GRPC_UNIMPLEMENTED;
     if (code != GRPC_OK)
         return fail_call(run, code);
-    /* The checks of a new migration name such addresses themselves. */
+    /* A new migration needs no check of the addresses here, because its own checks report those of another cluster. */
     if (run->remote.url_count > 1 && (arguments->to != NULL || !is_in(run, "none passing")) &&
         !urls_name_one_cluster(&run->remote))
         return refuse(run, "the addresses of etcd belong to different clusters");

@@ -191,7 +191,7 @@ static int read_pem(const char *path, ProtobufCBinaryData *ret_contents)
                                      strerror(error));
 }
 
-/* Returns whether any of them uses TLS. */
+/* Copies the endpoints into the source as URLs. Returns true if any of them uses TLS. */
 static bool fill_urls(const struct migrate_arguments *arguments, const struct endpoints *endpoints,
                       Decree__V1__MigrationSource *source)
 {

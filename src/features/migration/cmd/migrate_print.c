@@ -37,7 +37,8 @@ static const Decree__V1__MigrationProgress *progress_of(const Decree__V1__Migrat
     return report->progress != NULL ? report->progress : &none;
 }
 
-/* Of the side that follows. etcd's revision is noted only twice a second. */
+/* Returns by how many revisions the side that follows is behind. The result is never negative, although etcd's revision is
+ * recorded only twice a second. */
 static int64_t lag_of(const Decree__V1__MigrationReport *report)
 {
     int64_t lag = progress_of(report)->etcd_revision - report->revision;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* migrate_print.h -- the state of a migration, for people and for programs. */
+/* migrate_print.h -- prints the state of a migration, as text or as JSON. */
 #ifndef DECREE_CMD_MIGRATE_PRINT_H
 #define DECREE_CMD_MIGRATE_PRINT_H
 
@@ -24,7 +24,7 @@ bool migrate_etcd_is_away(const Decree__V1__MigrationReport *report);
 void migrate_print_status(const Decree__V1__MigrationReport *report);
 void migrate_print_json(const Decree__V1__MigrationReport *report);
 
-/* Prints the steps of a way back by a snapshot to standard error. endpoint is an address of decree. */
+/* Prints to standard error how to go back to a new etcd that is restored from a snapshot. endpoint is an address of decree. */
 void migrate_print_new_etcd(const Decree__V1__MigrationReport *report, const char *endpoint);
 
 #endif

@@ -98,7 +98,7 @@ bool alarm_fences_end_fullness(struct remote *remote, const struct fence_owner *
     return true;
 }
 
-/* No lease has the id 0. */
+/* The test revokes the lease 0, which never exists. */
 bool alarm_fence_test(struct remote *remote, bool *ret_holds)
 {
     Etcdserverpb__LeaseRevokeRequest request = ETCDSERVERPB__LEASE_REVOKE_REQUEST__INIT;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* alarm_fence.h -- the fence that is an alarm: etcd refuses all changes of keys and leases while any CORRUPT alarm is raised.
+/* alarm_fence.h -- fences etcd with an alarm. etcd refuses all changes of keys and leases while any CORRUPT alarm is raised.
  *
  * The member id of a fence has 12 bits 0xdec, 28 bits of its owner's identity, and 24 bits of the attempt. Each attempt raises
  * its own alarm, so a late call that lifts an earlier one does no harm.
@@ -24,7 +24,7 @@ struct alarm_fences {
         Etcdserverpb__AlarmType type;
     } own[ALARM_FENCES_MAX];
     size_t own_count;
-    bool has_foreign_fence; /* Another cluster of decree has raised it. */
+    bool has_foreign_fence; /* Another cluster of decree has fenced etcd. */
     bool has_other_alarm;   /* This includes foreign fences. */
     bool is_full;           /* etcd has a NOSPACE alarm that is no fence. */
     uint64_t full_member;   /* That alarm names this member. */
@@ -33,7 +33,7 @@ struct alarm_fences {
 bool alarm_fences_find(struct remote *remote, const struct fence_owner *owner,
                        struct alarm_fences *ret_fences);
 
-/* Returns true if the CORRUPT alarm of this attempt is among them. */
+/* Returns true if `fences` contains the CORRUPT alarm of this attempt. */
 bool alarm_fences_have(const struct alarm_fences *fences, const struct fence_owner *owner,
                        uint64_t attempt);
 
@@ -47,7 +47,8 @@ bool alarm_fence_raise(struct remote *remote, const struct fence_owner *owner, u
 /* Disarms the NOSPACE alarms that are no fences. etcd raises such an alarm again when a write finds it still full. */
 bool alarm_fences_end_fullness(struct remote *remote, const struct fence_owner *owner);
 
-/* Asks etcd for a change that cannot have an effect. An alarm in etcd's list does not prove that etcd obeys it. */
+/* Tests whether etcd refuses writes, by sending one that cannot have an effect. An alarm in etcd's list does not prove
+ * that etcd obeys it. */
 bool alarm_fence_test(struct remote *remote, bool *ret_holds);
 
 #endif

@@ -50,7 +50,7 @@ static void changes_add(struct changes *changes, enum auth_action action, struct
             .action = action, .user = user, .role = role};
 }
 
-/* Frees the changes too. */
+/* Sends the changes of users and roles to etcd in batches, and frees them. */
 static bool changes_send(struct remote *remote, struct changes *changes)
 {
     bool is_done = !changes->failed || remote_fail(remote, "out of memory");
@@ -146,7 +146,8 @@ static void write_grants(struct writer *writer, const struct kv *users)
     }
 }
 
-/* The first record decides whether the lock changes root's password. Only at that time is the source's password known to be root's. */
+/* Computes the flags of the lock's record. The first record decides whether the lock changes root's password, because only
+ * then is the operator's password known to be root's. */
 static uint8_t flags_of(const struct etcd_lock *lock, const struct kv *users)
 {
     const Decree__V1__MigrationSource *source = lock->remote->source;
@@ -206,7 +207,7 @@ bool etcd_lock_record(struct etcd_lock *lock, const struct kv *users)
 
 /* ---- the own user, and root ---- */
 
-/* The user may be left from an earlier lock, with another password. */
+/* The user may still exist from an earlier lock, with another password. */
 bool etcd_lock_add_own_user(struct etcd_lock *lock, const struct kv *present)
 {
     struct remote *remote = lock->remote;
@@ -282,7 +283,8 @@ bool etcd_lock_close(struct etcd_lock *lock, const struct kv *present)
     return changes_send(lock->remote, &changes) && etcd_lock_set_root(lock, true);
 }
 
-/* Returns true if root is to keep its role. A user or a role that is gone by now gets nothing. */
+/* Plans the grants that give the users their recorded roles back, unless the user or role is gone by now. Returns true if
+ * root is to keep its role. */
 static bool plan_grants(struct changes *changes, const struct etcd_lock *lock,
                         const struct kv *present)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_lock.h -- the fence that takes rights away: etcd's authentication is on, and only the mover's own user has a role.
+/* etcd_lock.h -- fences etcd by taking its users' rights away. Authentication is on, and only the migration's own user has a role.
  *
  * etcd does not let the user root lose its role. If the operator has given root's password, the lock changes that too.
  *
@@ -20,7 +20,7 @@
 #include "fence_owner.h"
 #include "remote.h"
 
-/* From etcd 3.6 on, an alarm leaves the check of rights and other alarms alone. */
+/* From etcd 3.6 on, etcd still checks rights and obeys other alarms while an alarm is raised. */
 #define MINOR_WITH_RIGHTS 6u
 
 struct etcd_lock {
@@ -49,11 +49,12 @@ bool etcd_lock_changes_root(const struct etcd_lock *lock);
 /* Gives root a password that no client has, or the operator's again. It does nothing unless the lock changes root. */
 bool etcd_lock_set_root(struct etcd_lock *lock, bool is_shut);
 
-/* Does all of the above, and takes the roles. */
+/* Locks etcd: writes the record, adds the migration's own user, takes the roles of the other users, and changes root's
+ * password. */
 bool etcd_lock_close(struct etcd_lock *lock, const struct kv *present);
 bool etcd_lock_is_closed(const struct etcd_lock *lock, const struct kv *present);
 
-/* Gives back what the record names. The record and the own user stay. */
+/* Unlocks etcd: gives back the rights that the lock's record lists. The record and the migration's own user stay. */
 bool etcd_lock_open(struct etcd_lock *lock, const struct kv *present);
 
 bool etcd_lock_remove_record(struct etcd_lock *lock);

@@ -34,8 +34,8 @@ static bool open_locks(struct remote *remote, bool *ret_had_lock)
     return is_done;
 }
 
-/* The last calls of decree's members may still be on their way, so it waits for them first. The mover's user goes last, because
- * no other may have the right to do all this. */
+/* This first waits, because the last calls of decree's members may still be on their way. The migration's own user is
+ * deleted last, because no other user may have the rights for the steps before. */
 bool etcd_rescue_run(struct remote *remote, struct etcd_rescue *ret_rescue)
 {
     uint64_t until_ms = remote_now_ms(remote) + REMOTE_DOUBT_MS;

@@ -9,7 +9,7 @@ struct etcd_rescue {
     int64_t revision;
     bool was_fenced;
     bool has_other_alarm; /* etcd refuses writes for a reason of its own. */
-    /* The mover's user was there without a record, so a lock of the release 0.3.0 may have taken roles. */
+    /* etcd had the migration's own user, but no record of a lock. So a lock of the release 0.3.0 may have taken roles. */
     bool lacks_record;
 };
 

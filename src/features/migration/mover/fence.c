@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* fence.c -- chooses the fence that an etcd gets, raises and lifts it, and guards it while decree serves; see mover_inside.h. */
+/* fence.c -- keeps clients from writing to etcd. It chooses an alarm or a lock as the fence, raises and lifts it, and
+ * checks it while decree serves. See mover_inside.h.
+ */
 #include <inttypes.h>
 
 #include "etcd_lock.h"
@@ -53,7 +55,8 @@ bool fence_refuse_foreign(struct mover *mover, enum mover_verdict verdict)
 
 /* ---- raising ---- */
 
-/* A member of the release 0.3.0 would neither lift a NOSPACE alarm, nor hide it from its clients. */
+/* An old etcd also gets a NOSPACE alarm, unless a member runs the release 0.3.0. Such a member would neither lift that
+ * alarm, nor hide it from its clients. */
 bool fence_raise_alarm(struct mover *mover, bool is_old_etcd)
 {
     return mover_may_act(mover) && (alarm_fence_raise(&mover->remote, &mover->owner, mover->attempt,
@@ -71,14 +74,15 @@ bool fence_close_lock(struct mover *mover, const struct kv *present)
     return is_done || mover_fail_remote(mover);
 }
 
-/* Under a NOSPACE alarm, an old etcd checks no rights and takes deletions, so that alarm opens a lock. */
+/* Disarms etcd's own NOSPACE alarms. Under such an alarm, an etcd before 3.6 checks no rights and accepts deletions, which
+ * defeats a lock. */
 static bool end_fullness(struct mover *mover)
 {
     return mover_may_act(mover) &&
            (alarm_fences_end_fullness(&mover->remote, &mover->owner) || mover_fail_remote(mover));
 }
 
-/* An alarm that etcd lists but does not obey has to end before another can take effect. */
+/* An alarm that etcd lists but does not obey is lifted first, because a new one would have no effect otherwise. */
 bool fence_raise(struct mover *mover)
 {
     struct kv *present = NULL;
@@ -99,7 +103,7 @@ bool fence_raise(struct mover *mover)
 
 /* ---- lifting ---- */
 
-/* This lifts the fences of later attempts too. The mover confirms its attempt after it has read the list, so such a fence can only
+/* This lifts the alarms of later attempts too. The mover confirms its attempt after it has read the list, so such a fence can only
  * stem from a part of the log that `decree recover` has lost. */
 bool fence_lift_alarms(struct mover *mover)
 {
@@ -114,7 +118,7 @@ bool fence_lift_alarms(struct mover *mover)
            (alarm_fences_lift(&mover->remote, &fences, UINT64_MAX) || mover_fail_remote(mover));
 }
 
-/* A late call of another mover may still take a role, so the record stays until none can come any more. */
+/* A late call of another mover may still take a role from a user. So the lock's record stays until no such call can arrive. */
 bool fence_open_lock(struct mover *mover, bool *ret_is_gone)
 {
     struct remote *remote = &mover->remote;
@@ -139,7 +143,8 @@ bool fence_open_lock(struct mover *mover, bool *ret_is_gone)
 
 /* ---- guarding ---- */
 
-/* No call shows whether root has got a password again, so each change of the users closes the lock anew. */
+/* Checks whether the lock still keeps clients out. No call shows whether root has a usable password again, so that
+ * password is replaced after each change of the users. */
 static bool check_lock(struct mover *mover, struct etcd_lock *lock, bool *ret_holds)
 {
     struct remote *remote = &mover->remote;
@@ -207,7 +212,8 @@ static void log_breach(void *argument, const struct member_view *view)
         "etcd has lost its fence or has changed, although decree serves; stop etcd, and see `decree migrate --status`");
 }
 
-/* An etcd that does not answer is fine, because the operator is to stop it. One that refuses the mover may be open to others. */
+/* Decides whether a failed test of the fence is an error. An etcd that does not answer is fine, because the operator is to
+ * stop it. An etcd that refuses the mover's login may be open to others. */
 static bool judge_failed_test(struct mover *mover)
 {
     enum grpc_status status = mover->remote.status;
@@ -219,7 +225,8 @@ static bool judge_failed_test(struct mover *mover)
                       mover->remote.text);
 }
 
-/* An etcd that was made anew at the same addresses has the same cluster id, but a shorter log. It is not decree's to fence. */
+/* Checks that etcd is still fenced, and fences it again if not. An etcd that was created anew at the same addresses has
+ * the same cluster id, but a shorter log. It is left alone. */
 static bool guard(struct mover *mover)
 {
     Decree__V1__MigrationProgress *progress = &mover->progress;

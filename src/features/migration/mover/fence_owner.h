@@ -9,8 +9,9 @@
 #define FENCE_IDENTITY_MASK ((UINT64_C(1) << 28) - 1)
 
 struct fence_owner {
-    uint64_t identity; /* New fences carry this one. */
-    /* A migration of the release 0.3.0 has not noted its identity, and `decree recover` changes the cluster's. 0 is none. */
+    uint64_t identity; /* New fences are marked with this identity. */
+    /* Fences with these identities belong to the cluster too; 0 is none. A migration of the release 0.3.0 has not recorded
+     * its identity, and `decree recover` changes the cluster's. */
     uint64_t others[2];
     bool is_anybody; /* The operator has given decree up, so every fence counts. */
 };

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* first_copy.c -- turns a snapshot of etcd into steps, and has the batches that following uses too; see mover_inside.h.
+/* first_copy.c -- copies a snapshot of etcd into the store, in batches of changes. move_in.c uses the same batches for
+ * etcd's later changes. See mover_inside.h.
  *
  * The snapshot waits in a file, and is walked twice: for users, leases and the compacted revision, and then for the changes.
  * No call of etcd returns the hash of a password, so each change of users takes a snapshot too.
@@ -39,8 +40,8 @@ static void drop_known_leases(void *argument, const struct member_view *view)
     rows->count = count;
 }
 
-/* A watch does not show the time of a lease. The store gets that time before the first key of the lease. Otherwise the loss of etcd
- * could leave a lock that never ends. */
+/* Copies the TTLs of the leases that the batch names, because a watch does not show them. The store must get a TTL before
+ * the lease's first key. Otherwise the loss of etcd could leave a lock that never expires. */
 static bool copy_named_leases(struct mover *mover)
 {
     struct lease_rows *rows = &mover->named_leases;
@@ -84,7 +85,7 @@ bool first_copy_flush(struct mover *mover, bool is_partial)
            mover_is_current(mover);
 }
 
-/* last_main is the revision of the change before it. */
+/* Appends a change to the batch, and sends a full batch first. last_main is the revision of the previous change. */
 bool first_copy_add(struct mover *mover, const struct kv_change *change, int64_t last_main)
 {
     size_t bytes = kv_change_bytes_max(change);
@@ -125,7 +126,8 @@ bool first_copy_leases(struct mover *mover, const struct lease_rows *rows)
 struct copy {
     struct mover *mover;
     struct bolt_file file;
-    struct kv *rest; /* all but the changes */
+    /* This store gets everything from the snapshot except the changes of keys. */
+    struct kv *rest;
     int64_t last_main;
 };
 
@@ -247,7 +249,7 @@ bool first_copy_download(struct mover *mover, struct bolt_file *ret_file)
     char reason[LINK_TEXT_BYTES] = "";
     int64_t revision;
 
-    /* After this read the token is fresh, and the member has all that the store has. */
+    /* This read renews the login token if needed, and makes etcd's member catch up with all that decree has copied. */
     if (!remote_revision(&mover->remote, &revision))
         return mover_fail_remote(mover);
     if (link->snapshot(link->context, mover->remote.token, on_download, mover, ret_file, reason)) {
@@ -268,7 +270,8 @@ void first_copy_drop_download(struct mover *mover)
     mover->progress.done_bytes = mover->progress.total_bytes = 0;
 }
 
-/* The mark of the users is read before the snapshot. If they change in between, the mover only takes one more snapshot. */
+/* The users' version (remote_users_mark()) is read before the snapshot. If they change in between, that only costs one
+ * more snapshot. */
 bool first_copy_run(struct mover *mover, bool takes_keys)
 {
     struct copy copy = {.mover = mover};

@@ -16,7 +16,7 @@
 #define LINE_BYTES 512u
 #define VALUE_MAX (INT64_C(1) << 48)
 
-/* Reads such as "12" and "1.234567e+06", without the fraction. */
+/* Parses a number such as "12" or "1.234567e+06", and drops its fraction. */
 static int64_t read_value(const char *text)
 {
     int64_t value = 0, exponent = 0;
@@ -46,7 +46,8 @@ static bool is_metric(const char *line, const char *name)
     return strncmp(line, name, size) == 0 && (line[size] == '{' || line[size] == ' ');
 }
 
-/* start is the label with its equals sign and its first quote. Returns its value, up to the end of the line. */
+/* Returns the rest of the line from the value of a label on, or "". `start` is the label's name with its equals sign and
+ * opening quote. */
 static const char *label_of(const char *line, const char *start)
 {
     const char *found = strstr(line, start);

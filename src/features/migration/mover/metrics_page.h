@@ -9,12 +9,13 @@
 
 struct metrics_page {
     uint64_t member_id;                /* 0: this is no page of etcd */
-    uint64_t peers[METRICS_PEERS_MAX]; /* the members that it is connected to */
+    uint64_t peers[METRICS_PEERS_MAX]; /* the members that this one is connected to */
     size_t peer_count;
-    uint64_t started;       /* seconds since 1970 */
-    uint64_t auth_revision; /* plus 1; 0: the page lacks it */
+    uint64_t started;       /* when the process started, in seconds since 1970 */
+    uint64_t auth_revision; /* etcd's auth revision plus 1; 0: the page lacks it */
     unsigned cluster_minor; /* The oldest member has the version 3.N; 0: unknown. */
-    bool counts_clients;    /* it has the counters for the next two */
+    /* The page has the counters from which foreign_calls and open_renewals are computed. */
+    bool counts_clients;
     /* Since its start, the member has had so many calls for keys, watches, leases and locks that were not decree's. */
     int64_t foreign_calls;
     int64_t open_renewals; /* So many of the open streams renew leases. */

@@ -93,7 +93,7 @@ static bool check_alarms(struct migration_check *check)
     return response != NULL;
 }
 
-/* Only root may list the users, so this checks the rights too. */
+/* Checks that etcd's users fit into decree's limits. Only root may list them, so this checks the operator's rights too. */
 static bool check_users(struct migration_check *check)
 {
     struct kv *users = kv_new(NULL);
@@ -106,7 +106,8 @@ static bool check_users(struct migration_check *check)
     return true;
 }
 
-/* etcd lets nobody take the role of the user root. So the lock stops root only by a change of its password. */
+/* Reports a lock that an earlier migration has left, and the clients that a new lock could not stop. etcd lets nobody take
+ * the role of the user root, so a lock stops root only by changing its password. */
 static bool check_lock(struct migration_check *check)
 {
     struct remote *remote = check->remote;
@@ -168,8 +169,8 @@ static bool measure(struct migration_check *check, struct etcd_size *size)
     return is_done;
 }
 
-/* No call shows etcd's limits, so it gets a txn that is just too large for decree. That txn can change nothing: no key has a
- * negative version. It has no put either, which could raise the alarm of a nearly full etcd. */
+/* Tests whether etcd accepts a txn of this size, because no call shows etcd's limits. The txn can change nothing: it
+ * requires a negative version of a key. It has no put either, which could raise the alarm of a nearly full etcd. */
 static bool takes_txn(struct remote *remote, size_t bytes, size_t op_count)
 {
     Etcdserverpb__Compare never = ETCDSERVERPB__COMPARE__INIT, *compares = &never;
@@ -221,7 +222,8 @@ static void check_requests(struct migration_check *check)
                ops->room->txn_ops, ops->name);
 }
 
-/* The leader keeps etcd's snapshot, and each member has the store in its journal, a checkpoint and slab files. */
+/* Checks the member's quota, memory and disk. The disk needs room for etcd's snapshot, and for three copies of the data:
+ * in the journal, a checkpoint and slab files. */
 static void check_room(struct migration_check *check, const struct checked_member *member,
                        const struct etcd_size *size)
 {

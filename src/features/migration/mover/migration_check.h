@@ -13,14 +13,16 @@ struct checked_member {
 };
 
 struct migration_check {
-    struct remote *remote;                /* has its source; its cluster_id is etcd's afterwards */
-    const struct checked_member *members; /* one at least */
+    /* The caller has set the remote's source. After the check, its cluster_id is etcd's. */
+    struct remote *remote;
+    const struct checked_member *members; /* at least one member of decree */
     size_t member_count;
-    bool must_be_empty; /* false: the store is an old copy of etcd's */
+    /* This is false if the store holds an old copy of etcd's data. */
+    bool must_be_empty;
     void *context;
     void (*found)(void *context, enum finding_kind kind,
-                  const char *text); /* the text may have any bytes */
-    size_t obstacles;                /* the result */
+                  const char *text); /* The text may contain any bytes. */
+    size_t obstacles;                /* the number of obstacles that were found */
 };
 
 /* Returns false if etcd cannot be asked; the remote then has the reason. */

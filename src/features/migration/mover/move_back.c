@@ -60,7 +60,8 @@ static void look_for_sample(void *argument, const struct member_view *view)
         kv_unpin(sample->walk.kv);
 }
 
-/* The hash proves it later. Some keys are enough to keep the mover from changing a stranger's etcd. */
+/* Checks that some of etcd's keys occur in decree's history. That is enough to keep the mover from changing an unrelated
+ * etcd. The hashes are compared later. */
 static bool check_keys(struct mover *mover)
 {
     Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
@@ -69,7 +70,7 @@ static bool check_keys(struct mover *mover)
 
     request.key = request.range_end = remote_bytes(REMOTE_ZERO);
     request.limit = SAMPLE_KEYS;
-    mover->remote.timeout_ms = MOVER_HASH_MS; /* etcd counts all keys */
+    mover->remote.timeout_ms = MOVER_HASH_MS; /* This is slow, because etcd counts all keys. */
     response = remote_ask(&mover->remote, &request.base);
     mover->remote.timeout_ms = 0;
     if (response == NULL)
@@ -110,14 +111,15 @@ static bool find_position(struct mover *mover)
                           "etcd is at revision %" PRId64
                           ", and decree has compacted up to %" PRId64 MOVER_RESTORE,
                           work->position, mover->forgotten);
-    work->is_proven = false; /* the last revisions may be somebody else's */
+    /* Somebody else may have written etcd's last revisions, so the hashes must be compared again. */
+    work->is_proven = false;
     work->knows_position = true;
     return mover_list_leases_of_etcd(mover, &mover->leases);
 }
 
 /* ---- unfencing ---- */
 
-/* A new leader gives all leases their time again. The call has to go to the old one. */
+/* Makes etcd change its leader, because a new leader restarts the TTLs of all leases. The call has to go to the present leader. */
 static bool change_leader(struct mover *mover)
 {
     Etcdserverpb__MoveLeaderRequest request = ETCDSERVERPB__MOVE_LEADER_REQUEST__INIT;
@@ -142,7 +144,8 @@ static bool change_leader(struct mover *mover)
         "leases have run out in etcd, and it would delete their keys; restart etcd, which renews them");
 }
 
-/* Without the fence, etcd would end a lease that has run out, and so make a revision that decree lacks. */
+/* Gives etcd's leases their full time again before the fence is lifted. Otherwise etcd would revoke an expired lease, and
+ * so make a revision that decree lacks. */
 static bool check_leases(struct mover *mover)
 {
     struct lease_rows rows = {0};
@@ -158,7 +161,8 @@ static bool check_leases(struct mover *mover)
     return is_fine;
 }
 
-/* An etcd without the fence comes from a snapshot. In 3.4, its auth revision says which passwords it has. */
+/* Records in the log that the way back is about to change etcd, and whether etcd's authentication is on. An etcd without a
+ * fence was restored from a snapshot. In 3.4, its auth revision then shows which passwords it has. */
 static bool touch(struct mover *mover, bool is_fenced)
 {
     uint64_t mark, passwords_revision = mover->state.passwords_revision;
@@ -193,8 +197,9 @@ static bool prepare(struct mover *mover)
                               touch(mover, has_alarm || has_lock) &&
                               return_users_set(mover, USERS_LOCKED) &&
                               (!has_alarm || check_leases(mover)) && fence_lift_alarms(mover);
-    if (has_lock && mover->work.next_try_ms <
-                        mover->work.alone_ms) /* A late call of the guard could close it again. */
+    if (has_lock &&
+        mover->work.next_try_ms <
+            mover->work.alone_ms) /* A late call from fence_guard() could lock etcd again. */
         mover->work.next_try_ms = mover->work.alone_ms;
     return mover->work.is_prepared;
 }
@@ -232,7 +237,8 @@ static bool call_for_missing(struct mover *mover, enum lease_action action,
     return is_done;
 }
 
-/* etcd gets the store as it is now. At that revision, a lease that decree lacks has no keys in etcd either. */
+/* Brings etcd up to the store's present revision and leases. At that revision, a lease that decree lacks has no keys in
+ * etcd either. */
 static bool run_round(struct mover *mover)
 {
     struct lease_rows here = {0};
@@ -294,9 +300,10 @@ static bool list_leases_by_length(struct mover *mover, struct lease_rows *short_
     return true;
 }
 
-/* Clients count from their last renewal in decree, so etcd has to count from a later time. Tending has left each lease three
- * quarters of its time, so many long ones can wait until after the pause. The own user stays in etcd until then,
- * because the operator's may have lost its rights in decree. */
+/* Renews etcd's leases during the pause. Clients count from their last renewal in decree, so etcd has to count from a
+ * later time. mover_tend() has left each lease three quarters of its TTL, so long leases can wait until after the pause if
+ * there are many. The migration's own user stays in etcd until then, because the operator's user may have lost its rights
+ * in decree. */
 static bool renew_in_pause(struct mover *mover)
 {
     struct lease_rows short_ones = {0}, long_ones = {0};
@@ -329,7 +336,8 @@ static bool leave_etcd(struct mover *mover)
            mover_fail_remote(mover);
 }
 
-/* The shortest leases go first. If the own user is gone, an earlier mover has done all of it. */
+/* Renews the leases that the pause has left out, the shortest first. If the migration's own user is gone from etcd, an
+ * earlier mover has done this already. */
 bool move_back_renew_the_rest(struct mover *mover)
 {
     struct lease_rows short_ones = {0}, long_ones = {0};
@@ -376,7 +384,8 @@ static bool send_the_rest(struct mover *mover)
     return mover_is_current(mover);
 }
 
-/* Unlocking comes after the commit and cannot be taken back, so its time is set aside. The next try measures it anew. */
+/* Fails this try, because unlocking etcd would take too long. Unlocking comes after the commit and cannot be undone, so
+ * the pause must have room for it. The next try estimates it again. */
 static bool refuse_long_opening(struct mover *mover)
 {
     struct mover_work *work = &mover->work;
@@ -417,8 +426,8 @@ static bool hand_over(struct mover *mover)
     return mover_fail(mover, verdict, "the hand-over was taken back: %s", trouble);
 }
 
-/* The round in the pause takes about as long as the round before it, so the hand-over waits for a short round. The bound rises with
- * each round, so that there is a try in the end. */
+/* Does one round of the way back, and hands over to etcd if the round was short. The round in the pause takes about as
+ * long as the one before it. The limit rises with each round, so that a hand-over is tried in the end. */
 static bool go_back(struct mover *mover)
 {
     struct mover_work *work = &mover->work;
@@ -446,7 +455,8 @@ static bool go_back(struct mover *mover)
            hand_over(mover);
 }
 
-/* From this step on, no other mover can prove its attempt. Calls that one has proved before may still be on their way. */
+/* Begins a new attempt, so that no other mover gets permission to change etcd any more. Its earlier calls may still be on
+ * their way. */
 static bool begin_own_attempt(struct mover *mover)
 {
     if (!mover_enter(mover, (enum migration_phase)mover->state.phase, mover->revision))
@@ -458,7 +468,8 @@ static bool begin_own_attempt(struct mover *mover)
     return true;
 }
 
-/* An alarm is the better fence, because it also stops root and the ends of leases. But it must not open anything. */
+/* Fences etcd again after the way back was called off. An alarm is preferred, because it also stops root and the expiry of
+ * leases. But an etcd before 3.6 with users is locked, because it checks no rights under an alarm. */
 static bool fence_again(struct mover *mover)
 {
     bool is_old = false;
@@ -472,7 +483,7 @@ static bool fence_again(struct mover *mover)
            return_users_set(mover, USERS_AS_BEFORE);
 }
 
-/* A mover that finds the phase CLOSED has not entered it itself, and knows nothing of that try. */
+/* If the phase is CLOSED here, an earlier mover has begun a hand-over. This one knows nothing of that try, so it takes it back. */
 bool move_back_step(struct mover *mover)
 {
     uint64_t now_ms = mover_now_ms(mover);

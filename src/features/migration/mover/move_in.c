@@ -2,7 +2,7 @@
 /* move_in.c -- follows etcd, proves that the stores are equal, and cuts over; see mover_inside.h.
  *
  * A watch of all keys brings the changes. It begins before the snapshot, and the link keeps its messages, so no compaction
- * during the first copy can pass it. What a watch does not show is asked for in chores: compactions, leases and users.
+ * during the first copy can pass it. A watch does not show compactions, leases and users, so do_chores() polls for those.
  */
 #include <inttypes.h>
 
@@ -11,7 +11,7 @@
 #define FOLLOWING "following etcd"
 #define PUMP_MS 50u
 #define CHORES_MS 500u
-/* A watch that still owes changes counts as broken after so long without a message. */
+/* A watch that is behind etcd counts as broken after this long without a message. */
 #define SILENCE_MS 5000u
 #define RETRY_MS 1000u
 #define GAP_ROUNDS_MAX 16u
@@ -30,8 +30,8 @@ static void close_watch(struct mover *mover)
     byte_buffer_reset(&mover->batch, 0);
 }
 
-/* Before 3.4.36 and 3.5.18, a watch that begins at a compacted revision lacks that revision's deletions. So the hashes must be compared
- * again after each new watch. */
+/* Opens a watch of all keys. Before etcd 3.4.36 and 3.5.18, a watch that begins at a compacted revision lacks that
+ * revision's deletions. So the hashes must be compared again after each new watch. */
 static bool open_watch(struct mover *mover, int64_t revision)
 {
     Etcdserverpb__WatchCreateRequest create = ETCDSERVERPB__WATCH_CREATE_REQUEST__INIT;
@@ -65,7 +65,7 @@ static bool has_change(const struct mover *mover, const struct kv_change *change
     return mover->state.is_partial == 0 || (uint64_t)change->sub <= mover->state.last_sub;
 }
 
-/* The place of an event in its revision is its sub revision. */
+/* Adds an event of the watch to the batch. The event's position within its revision gives its sub revision. */
 static bool take_event(struct mover *mover, const Mvccpb__Event *event)
 {
     const Mvccpb__KeyValue *pair = event->kv;
@@ -111,7 +111,7 @@ static bool take_response(struct mover *mover, struct kv_bytes message, bool *re
     return is_taken;
 }
 
-/* Copies what the watch has, for about as long as it would wait for the first message. */
+/* Copies the changes that the watch has received, for about PUMP_MS at most. It waits up to wait_ms for the first message. */
 static bool pump(struct mover *mover, uint64_t wait_ms)
 {
     const struct link_port *link = &mover->remote.link;
@@ -171,7 +171,8 @@ static bool compact_to(struct mover *mover, int64_t revision)
            mover_propose(mover, MIGRATION_COMPACT, (uint64_t)revision, 0, 0, (struct kv_bytes){0});
 }
 
-/* The store keeps an ended lease without an end for as long as it has keys. So the deletions of those keys are copied first. */
+/* If a lease has ended in etcd, this first copies etcd's changes, which delete its keys. The store would otherwise keep
+ * the lease, without a TTL, for as long as it has keys. */
 static bool catch_up_with_ended_leases(struct mover *mover, const struct lease_rows *here)
 {
     int64_t revision;
@@ -183,8 +184,8 @@ static bool catch_up_with_ended_leases(struct mover *mover, const struct lease_r
     return true;
 }
 
-/* A client can revoke a lease and grant its id again with another time. Only a question finds that, so the last chores ask for
- * all leases, unless that would lengthen the pause. */
+/* Copies etcd's new and ended leases. A client can also revoke a lease and grant its id again with another TTL. So the
+ * last call (is_last) asks for the TTLs of all leases, unless that would lengthen the pause. */
 static bool follow_leases(struct mover *mover, bool is_last)
 {
     struct lease_rows here = {0}, changed = {0}, *there = &mover->leases;
@@ -223,7 +224,8 @@ static bool compare_users(struct mover *mover, uint64_t own_changes, bool *ret_a
     return true;
 }
 
-/* etcd's users may differ because an earlier try has left its lock. So the lock is opened before the users are copied. */
+/* Copies etcd's users if they differ from the store's. A lock from an earlier try may cause the difference, so that is
+ * opened first. */
 static bool follow_users(struct mover *mover)
 {
     bool are_equal = false, is_unlocked = false;
@@ -233,7 +235,8 @@ static bool follow_users(struct mover *mover)
                           (!is_unlocked || first_copy_run(mover, false))));
 }
 
-/* The copy of the users still guards decree's own calls. While nobody checks rights, it is not worth a snapshot. */
+/* Keeps the copy of etcd's users up to date, because decree's own calls are still checked against it. While authentication
+ * is off, that is not worth a snapshot. */
 bool move_in_keep_users(struct mover *mover)
 {
     bool is_enabled = false;
@@ -247,7 +250,8 @@ bool move_in_keep_users(struct mover *mover)
            (mover->noted_sum == 0 || mover_note(mover, ""));
 }
 
-/* Under the fence, the store then has all keys and leases that etcd has. */
+/* Catches up with what etcd has now: its changes, compaction and leases. If etcd is fenced, the store then has all of its
+ * keys and leases. */
 static bool do_chores(struct mover *mover, bool is_last)
 {
     int64_t revision, compacted;
@@ -265,7 +269,8 @@ static bool do_chores(struct mover *mover, bool is_last)
            (is_last || follow_users(mover));
 }
 
-/* Hashes differ for a moment if etcd compacts a store without keys, so one mismatch means nothing. */
+/* Compares the hashes of both stores. They differ for a moment if etcd compacts a store without keys, so one mismatch
+ * means nothing. */
 static bool prove(struct mover *mover)
 {
     uint64_t order = mover->state.order;
@@ -292,7 +297,8 @@ static bool prove(struct mover *mover)
 
 struct cut {
     bool is_old_etcd, locks;
-    uint64_t users_changed; /* The remote had made so many changes before the fence. */
+    /* This is remote.users_changed as it was before the fence was raised. */
+    uint64_t users_changed;
 };
 
 static bool check_alarms(struct mover *mover, bool needs_own)
@@ -311,7 +317,7 @@ static bool check_alarms(struct mover *mover, bool needs_own)
            mover_fail(mover, MOVER_TRIES_AGAIN, "somebody has disarmed the alarm that fences etcd");
 }
 
-/* A change of users is never copied from a fenced etcd. It ends the try instead. */
+/* Fails this try if etcd's users have changed, because users are never copied from a fenced etcd. */
 static bool check_users(struct mover *mover, const struct cut *cut)
 {
     bool are_equal = false;
@@ -336,7 +342,8 @@ static bool raise_fence(struct mover *mover, const struct cut *cut)
     return is_done;
 }
 
-/* A lock stops neither root's certificate nor the end of a lease. */
+/* Fails if etcd has changed while it was locked. A lock stops neither a client with root's certificate nor the expiry of a
+ * lease. */
 static bool check_revision(struct mover *mover)
 {
     int64_t revision;
@@ -349,14 +356,16 @@ static bool check_revision(struct mover *mover)
                       "writes to it, or a lease has ended");
 }
 
-/* The guard counts etcd's later revisions from this note, so the note must not get lost with a leader that dies after the commit. */
+/* Records etcd's last revision in the log before the commit, so that it survives the leader. fence_guard() counts stray
+ * writes from there. */
 static bool note_fence(struct mover *mover)
 {
     mover->progress.fenced_revision = mover->progress.etcd_revision;
     return mover_note(mover, "taking over");
 }
 
-/* The checks at the end show that the fence has held all the time, and that no other cluster of decree takes over too. */
+/* Fences etcd, and copies its last changes. The checks at the end show that the fence has held all the time, and that no
+ * other cluster of decree takes over too. */
 static bool take_the_rest(struct mover *mover, const struct cut *cut)
 {
     return raise_fence(mover, cut) && do_chores(mover, true) && other_clients_stay_away(mover) &&
@@ -369,8 +378,8 @@ static bool take_the_rest(struct mover *mover, const struct cut *cut)
             mover_fail(mover, MOVER_TRIES_AGAIN, "the watch of etcd broke during the pause"));
 }
 
-/* A lock is opened before calls pass again, because clients would take its refusals for true ones. An alarm can be lifted afterwards,
- * because the relay recognizes its refusals and repeats those calls. */
+/* Takes back a cut-over that has failed. A lock is opened before calls pass again, because clients would take its refusals
+ * for true ones. An alarm can be lifted afterwards, because the relay recognizes its refusals and repeats those calls. */
 static bool withdraw(struct mover *mover)
 {
     bool is_unlocked;
@@ -400,7 +409,8 @@ static bool close_the_gap(struct mover *mover)
     }
 }
 
-/* A locked etcd still ends leases. None must end before the members begin to tend them, or the way back is lost. */
+/* Checks that etcd can be locked, and renews its leases, because they still expire in a locked etcd. If one expired before
+ * the members begin to renew them, the way back would be lost. */
 static bool prepare_lock(struct mover *mover)
 {
     if (!mover_has_new_peers(mover))
@@ -473,7 +483,7 @@ static bool cut_over(struct mover *mover)
 
 /* ---- steps ---- */
 
-/* From this step on, no other mover can prove its attempt, and open a lock that this one closes. */
+/* Begins a new attempt, so that no other mover gets permission to open a lock that this one closes. */
 static bool begin_own_attempt(struct mover *mover)
 {
     if (!mover_enter(mover, MIGRATION_FOLLOWING, 0))
@@ -501,7 +511,8 @@ static void look_at_wish(void *argument, const struct member_view *view)
     remote_free(note);
 }
 
-/* An operator who has just lost most of the cluster must decide anew whether it is to serve. */
+/* Drops the operator's request for a cut-over if `decree recover` has run since. After the loss of most of the cluster,
+ * the operator must decide again whether it is to serve. */
 static bool keep_wish(struct mover *mover)
 {
     Decree__V1__MigrationProgress *progress = &mover->progress;
@@ -577,7 +588,7 @@ static bool copy(struct mover *mover)
     return true;
 }
 
-/* A mover that finds the phase FENCED has not entered it itself, and knows nothing of that try. */
+/* If the phase is FENCED here, an earlier mover has begun a cut-over. This one knows nothing of that try, so it takes it back. */
 bool move_in_step(struct mover *mover)
 {
     char trouble[MOVER_TEXT_BYTES];

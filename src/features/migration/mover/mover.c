@@ -12,11 +12,12 @@
 #define TEND_MS 250u
 #define LIST_MS 500u
 #define FENCED_LIST_MS 5000u
-#define RENEW_MS 1000u /* for a call */
+#define RENEW_MS 1000u /* the timeout of a call that renews leases */
 /* After so long without a leader, a member may have missed the end of the migration, and stops renewing leases. */
 #define LEADERLESS_MS 60000u
 
-/* The attempt must be confirmed after etcd has read the headers of the calls, so an earlier confirmation does not count. */
+/* Returns true if the mover may change etcd now. The attempt must be confirmed after etcd has read the headers of the
+ * calls, so an earlier confirmation does not count. */
 static bool may_act_now(void *actor)
 {
     struct mover *mover = actor;
@@ -67,7 +68,7 @@ static void forget_work(struct mover *mover)
     lease_rows_release(&mover->leases);
 }
 
-/* The history that the way back needs must not be the reason why writes fail. */
+/* Gives up the history that is kept for the way back when it grows too large, so that it never makes writes fail. */
 static bool bound_history(struct mover *mover)
 {
     uint64_t most = mover->view.quota_bytes < 0 ? HISTORY_BYTES_MAX
@@ -79,7 +80,8 @@ static bool bound_history(struct mover *mover)
     return mover_propose(mover, MIGRATION_HOLD, 0, 0, true, (struct kv_bytes){0});
 }
 
-/* In these phases, all fences up to the attempt are void for ever, however old this member's state is. */
+/* Returns true in the phases in which any member may lift fences. All fences up to the present attempt are then obsolete
+ * for ever, however old this member's state is. */
 static bool lifts_fences(enum migration_phase phase)
 {
     return phase == MIGRATION_COPYING || phase == MIGRATION_FOLLOWING ||
@@ -140,7 +142,8 @@ static void report_trouble(struct mover *mover)
 
     if (checksum(text.data, text.size, 0) != mover->logged_sum) {
         (void)mover_visit(mover, log_trouble, mover);
-        mover->noted_ms = 0; /* A new trouble is noted at once, because the next step forgets it. */
+        /* A new error is published at once, because the next step forgets it. */
+        mover->noted_ms = 0;
     }
     mover->logged_sum = checksum(text.data, text.size, 0);
     if (mover->verdict == MOVER_GIVES_UP && (is_inward || is_outward)) {
@@ -151,7 +154,8 @@ static void report_trouble(struct mover *mover)
         (void)mover_propose(mover, MIGRATION_ENTER, MIGRATION_FOLLOWING, 0, true, text);
     } else {
         if (phase == MIGRATION_RETURNING &&
-            mover->state.delay_ms > 0) /* No writer waits for an etcd that takes nothing. */
+            mover->state.delay_ms >
+                0) /* Stop slowing writers down for an etcd that accepts nothing. */
             (void)mover_propose(mover, MIGRATION_HOLD, mover->state.floor, 0, 0,
                                 (struct kv_bytes){0});
         (void)mover_note(mover, mover->progress.activity);
@@ -218,7 +222,8 @@ static void renew_due_leases(struct mover *mover)
     lease_rows_release(&due);
 }
 
-/* While decree serves, another etcd may have the addresses. Only the fence shows that it is the one that waits for a return. */
+/* Returns true if etcd has this cluster's fence. While decree serves, another etcd may have taken the addresses, and only
+ * the fence identifies the original one. */
 static bool has_own_fence(struct mover *mover)
 {
     struct alarm_fences fences;
@@ -253,7 +258,8 @@ static bool lift_void_alarms(struct mover *mover)
            alarm_fences_lift(&mover->remote, &fences, mover->attempt);
 }
 
-/* A locked etcd ends leases, so its tending must not depend on one member. */
+/* Returns true if this member renews etcd's leases while decree serves. Leases expire in a locked etcd, so with
+ * authentication all members do it, and not only the leader. */
 static bool tends_while_serving(const struct mover *mover)
 {
     return mover->state.holds != 0 && (mover->view.leads || mover->is_auth_enabled);

@@ -20,13 +20,13 @@
 
 struct mover;
 
-/* The ports are copied. logger is borrowed, and may be NULL; only looks at the member write to it. Returns NULL when out of
- * memory. */
+/* The ports are copied. logger is borrowed, and may be NULL; it is used only within member_port.look(). Returns NULL when
+ * out of memory. */
 struct mover *mover_new(const struct link_port *link, const struct member_port *member,
                         const struct logger *logger);
 void mover_free(struct mover *mover);
 
-/* Each does some work, or rests. They return false if the member stops. */
+/* Each of these does some of its work (see the head of this file), or sleeps. They return false if the member stops. */
 bool mover_step(struct mover *mover);
 bool mover_tend(struct mover *mover);
 bool mover_tell_users(struct mover *mover);

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* mover_base.c -- what both directions share: the member, steps, notes, fences and hashes; see mover_inside.h. */
+/* mover_base.c -- helpers for both directions of a migration: they read the member's state, propose steps, publish
+ * progress and compute hashes. See mover_inside.h.
+ */
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -23,7 +25,7 @@ bool mover_fail(struct mover *mover, enum mover_verdict verdict, const char *for
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof(text), format, arguments);
     va_end(arguments);
-    /* The text quotes etcd, and goes to logs and terminals. */
+    /* Replace unsafe characters, because the text quotes etcd, and goes to logs and terminals. */
     for (size_t i = 0; (mover->trouble[i] = text[i]) != '\0'; i++)
         if (text[i] < ' ' || text[i] > '~' || text[i] == '"')
             mover->trouble[i] = text[i] == '"' ? '\'' : '?';

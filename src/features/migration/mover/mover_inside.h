@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* mover_inside.h -- the inside of struct mover, and the functions that work on it, from the top down.
  *
- *     mover.c           tell_users.c           what to do in each phase; tending; etcd's users for the relay
+ *     mover.c           tell_users.c           what to do in each phase; renewals; etcd's users for the relay
  *       move_in.c         move_back.c          following and the cut-over; returning
  *         first_copy.c      replay.c   return_users.c       the snapshot; decree's changes as txns; locking etcd
- *         snapshot_hash.c                      the proof that stops no writer
+ *         snapshot_hash.c                      etcd's hash, computed from a snapshot
  *         other_clients.c                      whether etcd has clients of its own
  *           fence.c                            which fence etcd gets; guarding it
  *             mover_leases.c   mover_base.c    lists of leases; the member, steps, hashes
@@ -23,25 +23,27 @@
 #include "remote.h"
 
 #define MOVER_TEXT_BYTES 1000u
-/* A step has about this size, so that a member applies it in a few milliseconds. */
+/* A batch of changes has about this size, so that a member applies it in a few milliseconds. */
 #define MOVER_BATCH_BYTES ((size_t)256 << 10)
 /* A cut-over or a hand-over is given up after so many tries. */
 #define MOVER_TRIES_MAX 5u
 #define MOVER_HASH_MS 3600000u
 
-/* A lease that has ended in etcd gets this time, if a change that is still to be copied names it. */
+/* A lease that has ended in etcd gets this TTL, if a change that is still to be copied names it. */
 #define MOVER_ENDED_LEASE_SECONDS 1
 
 enum mover_verdict {
     MOVER_TRIES_AGAIN = 0,
-    MOVER_COPIES_AGAIN, /* the store cannot follow etcd from where it is */
-    MOVER_DROPS_WISH,   /* no cut-over, but it goes on following */
+    /* The store cannot follow etcd from its present state, and needs a new copy. */
+    MOVER_COPIES_AGAIN,
+    /* The cut-over is called off, but decree goes on following etcd. */
+    MOVER_DROPS_WISH,
     MOVER_GIVES_UP
 };
 
 struct lease_row {
     int64_t id;
-    /* This is the lease's time in seconds, or in mover_tend() the time of its next renewal. */
+    /* This is the lease's TTL in seconds, or in mover_tend() the time of its next renewal. */
     int64_t number;
 };
 
@@ -63,35 +65,40 @@ struct other_clients {
     uint64_t began_ms, quiet_since_ms, looked_ms, seen_all_ms;
 };
 
-struct mover_work { /* all zero when the mover meets an attempt that it has not begun itself */
+/* The mover's state for one attempt. It is reset to zero when the mover meets an attempt that it has not begun itself. */
+struct mover_work {
     bool is_proven;
     unsigned mismatches, tries;
     uint64_t next_try_ms;
     bool has_own_attempt;
     uint64_t alone_ms; /* From then on, no change by another mover can reach etcd; 0: unknown. */
 
-    /* While decree serves: */
-    uint64_t guarded_ms;   /* The fence was last checked then. */
-    uint64_t guarded_mark; /* etcd's users had this mark when the lock was last found closed. */
+    /* The next two fields are used while decree serves. */
+    uint64_t guarded_ms; /* when the fence was last checked */
+    /* This was the result of remote_users_mark() when the lock was last found closed. */
+    uint64_t guarded_mark;
 
-    /* Of the users that the relay was told last: */
-    uint64_t told_mark; /* 0: none */
+    /* The next two fields describe the users that were last passed to the relay. */
+    uint64_t told_mark; /* from remote_users_mark(); 0: none yet */
     bool told_enabled;
 
-    /* From etcd: */
-    bool has_lifted;          /* It has lifted the alarms that `decree recover` may have left. */
-    uint64_t paused_since_ms; /* A try that is being taken back began then; 0: there is none. */
-    bool knows_wish;          /* Its progress has the wish of the note that it has found. */
+    /* The following fields are for the move from etcd to decree. */
+    bool has_lifted; /* The alarms that `decree recover` may have left are lifted. */
+    /* This is when the pause of a failed cut-over began, while that is being taken back. Otherwise it is 0. */
+    uint64_t paused_since_ms;
+    /* `progress` has taken wish_order and wish_identity from the note in the store. */
+    bool knows_wish;
     bool is_watching;
     uint64_t watched_member;
-    int64_t watch_main, watch_sub; /* of the last event */
+    /* These are the revision and sub revision of the watch's last event. */
+    int64_t watch_main, watch_sub;
     unsigned copies, refusals;
     uint64_t next_chores_ms, chores_ms;
     /* `tries` and `clients` belong to the order with this number. */
     uint64_t order;
     struct other_clients clients;
 
-    /* To etcd: */
+    /* The following fields are for the way back to etcd. */
     bool is_prepared, knows_position;
     int64_t position, etcd_compacted;
     size_t rounds;
@@ -100,9 +107,11 @@ struct mover_work { /* all zero when the mover meets an attempt that it has not 
     /* The lock has revoked so many roles in so much time. Unlocking is estimated from that, as opening_ms. */
     uint64_t revocations, revocations_ms, opening_ms;
     struct pace pace;
-    size_t extra_revisions; /* A window may be so much longer than a chain; see replay.c. */
+    /* A window of txns may have this many revisions more than CHAIN_REVISIONS; see replay.c. */
+    size_t extra_revisions;
     unsigned resting_windows;
-    int64_t bare_revision; /* etcd has found this revision too large with its guards. */
+    /* etcd has refused this revision as too large, so it is sent without compares. */
+    int64_t bare_revision;
 };
 
 struct mover {
@@ -111,7 +120,7 @@ struct mover {
     const struct logger *logger;
     bool is_stopping;
 
-    /* As of the last look; the pointers in the first two are not to be used: */
+    /* mover_look() has copied these from the member. The pointers in `state` and `view` must not be used. */
     struct migration state;
     struct member_view view;
     int64_t revision, compacted, forgotten;
@@ -127,7 +136,7 @@ struct mover {
     struct mover_work work;
     /* This collects the data of the next step. */
     struct byte_buffer batch;
-    /* etcd has these leases. */
+    /* These are the leases that etcd had when it was last asked. */
     struct lease_rows leases;
     struct lease_rows named_leases; /* The watch's changes in the batch name these leases. */
     /* At these times, mover_tend() has last listed the leases, seen a leader, and seen a new attempt. */
@@ -143,7 +152,7 @@ struct mover {
 
 #define MOVER_PRINTS(first) __attribute__((format(printf, first, (first) + 1)))
 
-/* These three return false. */
+/* These record the reason of a failure in mover->trouble, and return false. */
 MOVER_PRINTS(3)
 bool mover_fail(struct mover *mover, enum mover_verdict verdict, const char *format, ...);
 bool mover_fail_remote(struct mover *mover);
@@ -161,19 +170,20 @@ static inline void mover_rest(struct mover *mover, uint64_t ms)
 
 bool mover_visit(struct mover *mover, member_look *look, void *argument);
 
-/* Reads the state anew. The second also fails if the attempt is over, or the time of a pause. */
+/* Both read the member's state again. mover_is_current() also fails if the attempt is over, or if a pause has used up its time. */
 bool mover_look(struct mover *mover);
 bool mover_is_current(struct mover *mover);
 
-/* To be called before each change to etcd: shows that the attempt was not over a moment ago. */
+/* Confirms that the mover's attempt was still the current one a moment ago. Call it before each change to etcd. */
 bool mover_may_act(struct mover *mover);
 
-/* Proposes a step of the attempt, and looks at the result. */
+/* Proposes a command for the mover's attempt, waits until it is applied, and reads the member's state again. */
 bool mover_propose(struct mover *mover, enum migration_kind kind, uint64_t first, uint64_t second,
                    uint64_t third, struct kv_bytes data);
 bool mover_enter(struct mover *mover, enum migration_phase phase, int64_t revision);
 
-/* Tells the operator what the mover does, a static text. Changes of numbers alone wait for half a second. */
+/* Publishes the mover's progress for the operator. `activity` is a static text. If only numbers have changed, it publishes
+ * at most twice a second. */
 bool mover_note(struct mover *mover, const char *activity);
 
 /* Appends to the batch. Returns NULL when out of memory; otherwise mover_wrote() has to follow. */
@@ -192,7 +202,7 @@ struct store_hash {
     uint32_t hash;
 };
 
-/* A revision of 0 is the newest. */
+/* These compute the hash of the member's store, and of etcd's. A revision of 0 means the newest. */
 bool mover_hash_here(struct mover *mover, int64_t revision, struct store_hash *ret_hash);
 bool mover_hash_etcd(struct mover *mover, struct store_hash *ret_hash);
 /* Notes a pause that ends now. The longest of all tries is reported. */
@@ -205,27 +215,28 @@ struct kv *mover_copy_users(struct mover *mover);
 /* ---- mover_leases.c ---- */
 
 struct lease_row *lease_rows_find(const struct lease_rows *rows, int64_t id);
-bool lease_rows_add(struct lease_rows *rows, int64_t id, int64_t number); /* at the end */
+/* Appends a row, without sorting. */
+bool lease_rows_add(struct lease_rows *rows, int64_t id, int64_t number);
 void lease_rows_sort(struct lease_rows *rows);
 void lease_rows_release(struct lease_rows *rows);
 
-/* Both replace the rows. The member's have their seconds, and are of the store at *ret_revision. */
+/* Both replace the rows with a list of leases. The member's list has their TTLs, and shows the store at *ret_revision. */
 bool mover_list_leases_here(struct mover *mover, struct lease_rows *rows, int64_t *ret_revision);
 bool mover_list_leases_of_etcd(struct mover *mover, struct lease_rows *rows);
 
 enum lease_action {
-    LEASES_GRANT = 1, /* for the row's seconds; one that exists is fine */
+    LEASES_GRANT = 1, /* grants each with the row's TTL; one that exists is fine */
     LEASES_REVOKE,
-    LEASES_RENEW,   /* the rows get the granted seconds; 0: there is no such lease */
-    LEASES_ASK,     /* likewise, without a renewal */
-    LEASES_ASK_LEFT /* the rows get the seconds that are left; INT64_MAX: there is no such lease */
+    LEASES_RENEW,   /* renews each, and stores its TTL in the row; 0: there is no such lease */
+    LEASES_ASK,     /* stores each TTL in its row, without a renewal */
+    LEASES_ASK_LEFT /* stores the seconds that are left; INT64_MAX: there is no such lease */
 };
 
 bool mover_call_for_leases(struct mover *mover, enum lease_action action, struct lease_rows *rows);
 
 /* ---- fence.c ---- */
 
-/* An old etcd, one before 3.6, checks no rights under an alarm. */
+/* Finds out whether etcd is older than 3.6. Such an etcd checks no rights under an alarm. */
 bool fence_finds_old_etcd(struct mover *mover, bool *ret_is_old);
 bool fence_find_alarms(struct mover *mover, struct alarm_fences *ret_fences);
 bool fence_find_lock(struct mover *mover, bool *ret_is_own, bool *ret_is_foreign);
@@ -233,10 +244,11 @@ bool fence_refuse_foreign(struct mover *mover, enum mover_verdict verdict);
 
 bool fence_raise_alarm(struct mover *mover, bool is_old_etcd);
 bool fence_close_lock(struct mover *mover, const struct kv *present);
-bool fence_raise(struct mover *mover); /* It takes whichever of the two fits etcd as it is now. */
+/* Fences etcd with an alarm or a lock, whichever fits etcd as it is now. */
+bool fence_raise(struct mover *mover);
 
 bool fence_lift_alarms(struct mover *mover);
-/* etcd's users have their rights afterwards. Unless the lock is gone too, the call has to be repeated later. */
+/* Gives etcd's users their rights back. Unless *ret_is_gone says that the lock is removed too, call it again later. */
 bool fence_open_lock(struct mover *mover, bool *ret_is_gone);
 
 bool fence_guard(struct mover *mover);
@@ -247,24 +259,27 @@ bool first_copy_flush(struct mover *mover, bool is_partial);
 bool first_copy_add(struct mover *mover, const struct kv_change *change, int64_t last_main);
 bool first_copy_leases(struct mover *mover, const struct lease_rows *rows);
 bool first_copy_run(struct mover *mover,
-                    bool takes_keys); /* without keys, it takes only the users */
+                    bool takes_keys); /* copies only the users unless takes_keys is set */
 
-/* first_copy_drop_download() has to follow, also after a failure. */
+/* Downloads a snapshot of etcd. first_copy_drop_download() has to follow, also after a failure. */
 bool first_copy_download(struct mover *mover, struct bolt_file *ret_file);
 void first_copy_drop_download(struct mover *mover);
 
-/* The result is that of mover_hash_etcd(), but no writer of etcd waits for it. */
+/* Computes the same hash as mover_hash_etcd(), but from a snapshot, so that etcd's writers need not wait. */
 bool snapshot_hash(struct mover *mover, struct store_hash *ret_hash);
 
-/* It makes the members hold their streams back, and leaves them so. */
+/* Checks that no client has a stream open directly at etcd. For that it makes the members hold back the streams that they
+ * pass on, and leaves them held back. */
 bool other_clients_have_no_streams(struct mover *mover);
 bool other_clients_are_gone(struct mover *mover, bool *ret_are_gone);
 bool other_clients_stay_away(struct mover *mover);
 
 bool move_in_step(struct mover *mover);
-bool move_in_keep_users(struct mover *mover); /* in the phase PASSING */
+/* Keeps the copy of etcd's users up to date in the phase PASSING. */
+bool move_in_keep_users(struct mover *mover);
 bool move_back_step(struct mover *mover);
-bool move_back_renew_the_rest(struct mover *mover); /* while renewals are owed */
+/* Renews etcd's leases after the way back, while state.owes_renewals is set. */
+bool move_back_renew_the_rest(struct mover *mover);
 
 bool replay_up_to(struct mover *mover, int64_t revision);
 
@@ -273,7 +288,8 @@ enum users_goal { USERS_LOCKED = 1, USERS_OPEN, USERS_AS_BEFORE };
 bool return_users_can_travel(struct mover *mover, uint64_t passwords_revision);
 bool return_users_set(struct mover *mover, enum users_goal goal);
 
-/* A refused login does not name its cluster. So at new addresses, which may be another etcd's, it does not show that the user is gone. */
+/* Returns true if the migration's own user was deleted from etcd. A refused login shows that, except at new addresses,
+ * which may be another etcd's: a refusal does not name its cluster. */
 static inline bool mover_own_user_is_gone(const struct mover *mover)
 {
     return mover->remote.lacks_own_user && mover->state.is_on_trial == 0;

@@ -135,7 +135,8 @@ static bool take_answer(enum lease_action action, const struct remote_call *call
     return true;
 }
 
-/* etcd does not answer the renewal of a lease that has run out. So renewals go on after a failure, and all other actions stop. */
+/* Applies the action to each lease in etcd. Renewals go on after a failure, because etcd does not answer for an expired
+ * lease. All other actions stop at a failure. */
 bool mover_call_for_leases(struct mover *mover, enum lease_action action, struct lease_rows *rows)
 {
     union lease_request requests[REMOTE_BATCH];

@@ -14,7 +14,7 @@
 #include "relay_port.h"
 
 #define LINK_PATH_BYTES 64u
-#define LINK_TEXT_BYTES 384u /* of each reason below */
+#define LINK_TEXT_BYTES 384u /* the size of each `reason` buffer below */
 
 /* A call has one message each way. The link appends to answer, and the caller releases both. */
 struct link_call {
@@ -27,7 +27,8 @@ struct link_call {
 struct link_terms {
     const char *token; /* empty: none */
     uint64_t timeout_ms;
-    /* If this is set, the calls begin without their messages. It is asked once etcd has begun to count their time, and the messages
+    /* If this is set, the calls begin without their messages. The function is called once etcd has begun to count their time, and the
+     * messages
      * leave only if it returns true. Otherwise the calls end as ABORTED. */
     bool (*may_send)(void *argument);
     void *argument;
@@ -41,12 +42,13 @@ typedef bool link_progress(void *argument, uint64_t bytes, uint64_t total_bytes)
 struct link_port {
     void *context;
     uint64_t (*now_ms)(void *context);
-    void (*rest)(void *context, uint64_t ms); /* news from the member end it early */
+    /* Sleeps for this time, or until the state of the migration changes. */
+    void (*rest)(void *context, uint64_t ms);
 
     /* Replaces the connection, which ends its watch. */
     bool (*connect)(void *context, const Decree__V1__MigrationSource *source, const char *url,
                     uint64_t timeout_ms, char *reason);
-    /* Makes all calls at once. */
+    /* Makes all the calls concurrently, and waits for their results. */
     void (*exchange)(void *context, struct link_call *const *calls, size_t count,
                      const struct link_terms *terms);
 
@@ -55,7 +57,7 @@ struct link_port {
     void (*watch_open)(void *context, struct kv_bytes request, const char *token);
     enum link_news (*watch_next)(void *context, uint64_t wait_ms, struct kv_bytes *ret_message,
                                  char *reason);
-    void (*watch_close)(void *context); /* also if none is open */
+    void (*watch_close)(void *context); /* harmless if no watch is open */
 
     /* Downloads a snapshot. The file is valid until snapshot_close(), which follows a failure too. */
     bool (*snapshot)(void *context, const char *token, link_progress *progress, void *argument,
@@ -69,14 +71,15 @@ struct link_port {
 
 struct member_view {
     const struct kv *kv;
-    struct relay_users *users; /* only mover_tell_users() needs them */
+    struct relay_users *users; /* etcd's users, for mover_tell_users() */
     uint64_t cluster_id;
     uint64_t identity;        /* unlike the id, it differs between clusters with one token */
     uint64_t former_identity; /* The cluster had it before `decree recover`; 0: none. */
     bool all_are_after_0_3;
     bool leads, has_leader;
-    int64_t quota_bytes;  /* negative: none */
-    bool is_memory_tight; /* the state has two thirds of its part */
+    int64_t quota_bytes; /* negative: none */
+    /* The store has used two thirds of the memory that it may use. */
+    bool is_memory_tight;
     bool is_memory_full;
 };
 

@@ -34,8 +34,9 @@ static struct watched_member *watched(struct other_clients *clients, uint64_t id
     return NULL;
 }
 
-/* The calls of other clients are the difference of two counters, which do not rise at the same instant. So a page can show a call of
- * decree as a stranger's. A real call stays, so the page is read again while it shows more calls than the member is known to have. */
+/* Reads the metrics of a member of etcd. The calls of other clients are the difference of two counters, which do not rise
+ * at the same instant. So a page can show a call of decree as another client's. A real call stays in the count, so a page
+ * with new calls is read again. */
 static bool read_page(struct mover *mover, size_t url, struct metrics_page *ret_page)
 {
     for (unsigned reads = 1; remote_metrics(&mover->remote, url, ret_page); reads++) {
@@ -48,7 +49,8 @@ static bool read_page(struct mover *mover, size_t url, struct metrics_page *ret_
     return false;
 }
 
-/* Returns the number of new calls. A page can also show too few, so the highest count so far is the base. */
+/* Returns the number of new calls by other clients. A page can also show too few, so they are counted from the highest
+ * count so far. */
 static int64_t count_calls(struct watched_member *member, const struct metrics_page *page)
 {
     int64_t calls;
@@ -61,7 +63,7 @@ static int64_t count_calls(struct watched_member *member, const struct metrics_p
     return calls > 0 ? calls : 0;
 }
 
-/* Returns false if a member that the others are connected to has shown nothing. */
+/* Returns false if the pages name a peer whose own metrics were not read. */
 static bool has_seen_all(struct other_clients *clients, const struct metrics_page *pages,
                          size_t count)
 {
@@ -73,7 +75,7 @@ static bool has_seen_all(struct other_clients *clients, const struct metrics_pag
     return count > 0;
 }
 
-/* *ret_busy is the URL of a member with new calls, or NULL. */
+/* Reads the metrics of all members of etcd. *ret_busy is the URL of a member with new calls by other clients, or NULL. */
 static bool look_at_members(struct mover *mover, const char **ret_busy)
 {
     struct other_clients *clients = &mover->work.clients;
@@ -102,7 +104,7 @@ static bool look_at_members(struct mover *mover, const char **ret_busy)
         if (count_calls(member, &pages[count++]) > 0)
             *ret_busy = mover->remote.urls[url];
     }
-    /* A member that is cut off knows no peers. */
+    /* A member that is cut off lists no peers, so the member that the mover uses must be among those seen. */
     return has_seen_all(clients, pages, count) &&
            watched(clients, mover->remote.member_id) != NULL &&
            watched(clients, mover->remote.member_id)->runs;
@@ -157,7 +159,8 @@ static bool await_silence(struct mover *mover, struct watched_member *member, ui
         if (mover_now_ms(mover) >= until_ms || !mover_is_current(mover))
             break;
     }
-    mover->work.tries += MOVER_TRIES_MAX / 2; /* Such a client seldom leaves by itself. */
+    /* A client with an open stream seldom leaves by itself, so give up sooner. */
+    mover->work.tries += MOVER_TRIES_MAX / 2;
     return mover_fail(mover,
                       mover->work.tries >= MOVER_TRIES_MAX ? MOVER_DROPS_WISH : MOVER_TRIES_AGAIN,
                       STREAMS, streams, url, page.open_renewals);

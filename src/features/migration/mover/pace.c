@@ -2,7 +2,7 @@
 /* pace.c -- see pace.h. */
 #include "pace.h"
 
-/* If etcd lacks fewer revisions, it waits for the writers, and its rate does not show what it could take. */
+/* If etcd lags by fewer revisions than this, it often waits for the writers. Its rate then does not show what it could take. */
 #define SMALL_LAG 128
 #define BREAK_MS 5000u  /* After so long without an update, the mover has done something else. */
 #define TRIAL_MS 15000u /* Within this time, a limit has to make the lag smaller. */

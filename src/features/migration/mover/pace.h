@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define PACE_MS 500u /* pace_update() wants at least so long between its calls. */
+#define PACE_MS 500u /* the least time between two calls of pace_update() */
 
 struct pace {        /* It begins all zero. */
     uint64_t gap_us; /* Each member leaves so long between two writes; 0: writers are free. */

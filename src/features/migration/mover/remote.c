@@ -112,8 +112,8 @@ static void fail_call(struct remote_call *call, enum grpc_status status, const c
     (void)snprintf(call->wire.text, sizeof(call->wire.text), "%s", text);
 }
 
-/* Every response has a header as its first field, and callers rely on that. etcd 3.4 leaves some out, so each answer begins with an
- * empty one, which the real one replaces. */
+/* Encodes the request. Callers rely on a header in every response, but etcd 3.4 leaves some out. So each answer begins
+ * with an empty header, which the real one replaces. */
 static bool pack_call(struct remote_call *call)
 {
     size_t size = protobuf_c_message_get_packed_size(call->request);
@@ -137,13 +137,15 @@ static void unpack_call(struct remote_call *call)
         call->response = protobuf_c_message_unpack(type, NULL, answer->size, answer->data);
     if (call->wire.status == GRPC_OK && call->response == NULL)
         fail_call(call, GRPC_INTERNAL, "the answer is malformed");
-    if (call->wire.request.size > 0) /* it may hold a password */
+    /* Wipe the request, because it may hold a password. */
+    if (call->wire.request.size > 0)
         explicit_bzero(call->wire.request.data, call->wire.request.size);
     byte_buffer_release(&call->wire.request);
     byte_buffer_release(&call->wire.answer);
 }
 
-/* Only the text counts, because the codes differ between methods and versions. Such a call has changed nothing. */
+/* Returns true if etcd has refused the call for its login, so that it has changed nothing. Only the text counts, because
+ * the codes differ between methods and versions. */
 static bool lacks_login(const struct remote_call *call)
 {
     static const char *const texts[] = {"user name is empty", "invalid auth token",
@@ -220,7 +222,8 @@ const char *remote_own_password(const struct remote *remote)
     return remote->has_private_data && remote->secret[0] != '\0' ? remote->secret : REMOTE_OWN_USER;
 }
 
-/* The lock may stem from a time when another password applied. The release 0.3.0 always took decree's secret. */
+/* Logs in as REMOTE_OWN_USER. It also tries earlier passwords, because the lock may be older than the present one. The
+ * release 0.3.0 always used remote->secret. */
 static struct remote_call authenticate_own_user(struct remote *remote)
 {
     const char *present = remote_own_password(remote);
@@ -251,7 +254,7 @@ static bool log_in(struct remote *remote)
                ? authenticate_own_user(remote)
                : authenticate(remote, remote->source->user, remote->source->password);
     if (call.response == NULL) {
-        remote->has_former_password = true; /* Nothing has shown that the present one works. */
+        remote->has_former_password = true; /* Nothing has shown that the present password works. */
         return is_switched_off(&call) || note_failure(remote, &call);
     }
     (void)snprintf(remote->token, sizeof(remote->token), "%s",
@@ -290,7 +293,8 @@ static bool exchange_here(struct remote *remote, struct remote_call *calls, size
 {
     for (unsigned logins = 0;; logins++) {
         uint64_t timeout_ms = remote->timeout_ms > 0 ? remote->timeout_ms : CALL_MS;
-        /* A change that is cut short would block all others for REMOTE_DOUBT_MS, so only may_act() minds the deadline. */
+        /* Changes get their full timeout, and only may_act() looks at the deadline. A change that is cut short would block
+         * all others for REMOTE_DOUBT_MS. */
         const struct link_terms terms = {remote->token,
                                          acts ? timeout_ms : remote_left_ms(remote, timeout_ms),
                                          acts ? remote->may_act : NULL, remote->actor};
@@ -363,7 +367,7 @@ bool remote_connect_to(struct remote *remote, size_t index)
     return remote->is_connected;
 }
 
-/* A refusal says more than that other members cannot be reached. */
+/* If a member has refused the connection, that is the reported reason. It says more than that the others cannot be reached. */
 bool remote_connect(struct remote *remote)
 {
     char refusal[REMOTE_TEXT_BYTES] = "";
@@ -480,7 +484,7 @@ bool remote_count(struct remote *remote, struct kv_bytes key, struct kv_bytes ra
     return true;
 }
 
-/* A search by halves for the oldest revision that can be read. Its first read ends it if nothing has changed. */
+/* This is a binary search for the oldest revision that can be read. If nothing has changed, the first read ends it. */
 bool remote_compacted(struct remote *remote, int64_t known, int64_t revision,
                       int64_t *ret_compacted)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* remote.h -- calls to etcd over a link: it picks a member, logs in, and turns messages into bytes and back.
+/* remote.h -- the migration's client of etcd. It picks a member of etcd, logs in, and encodes and decodes the messages.
  *
  * All calls go to one member until one of them fails there. That failure is always reported, so a series of calls that succeed
  * shows one member. Functions that return false leave the reason in `text`.
@@ -16,7 +16,8 @@
 #define REMOTE_TEXT_BYTES 800u
 #define REMOTE_TOKEN_BYTES 8192u
 #define REMOTE_SECRET_BYTES 33u
-#define REMOTE_OWN_USER "decree-migration" /* This user has a locked etcd to itself. */
+/* The migration creates this user for itself. It keeps its rights while etcd is locked. */
+#define REMOTE_OWN_USER "decree-migration"
 /* The name of the role that holds a lock's record begins with this; see etcd_lock.h. */
 #define REMOTE_LOCK_ROLE REMOTE_OWN_USER "-"
 #define REMOTE_BATCH 64u
@@ -25,15 +26,16 @@
 
 struct remote {
     struct link_port link;
-    Decree__V1__MigrationSource *source; /* NULL: there is none */
-    uint64_t wanted_id;                  /* of the cluster; 0: any */
+    Decree__V1__MigrationSource *source; /* etcd's addresses and credentials, or NULL */
+    uint64_t wanted_id;                  /* the cluster id that etcd must have; 0: any */
     char secret[REMOTE_SECRET_BYTES]; /* Only decree knows this password; empty: there is none. */
     bool has_private_data; /* decree's authentication is on; see remote_own_password(). */
     /* All calls end by this time. If it is 0, each call has only timeout_ms. */
     uint64_t deadline_ms;
     /* A call may take so long; 0 means the default. */
     uint64_t timeout_ms;
-    bool (*may_act)(void *actor); /* for remote_act() */
+    /* remote_act() sends its changes only if this returns true. */
+    bool (*may_act)(void *actor);
     void *actor;
     /* Until then, a change that has got no answer may still reach etcd. */
     uint64_t doubt_until_ms;
@@ -48,15 +50,15 @@ struct remote {
     unsigned minor;
     char token[REMOTE_TOKEN_BYTES];
     bool is_own_user;
-    bool lacks_own_user; /* its last login was refused */
-    /* The own user has logged in with another password than remote_own_password(). */
+    bool lacks_own_user; /* etcd has refused the last login as REMOTE_OWN_USER */
+    /* REMOTE_OWN_USER has logged in with another password than remote_own_password(). */
     bool has_former_password;
     /* This password is derived from the source's private key, and is empty without one. */
     char key_secret[REMOTE_SECRET_BYTES];
     /* etcd has taken so many changes of users and roles from this remote. */
     uint64_t users_changed;
 
-    enum grpc_status status; /* of the last failure */
+    enum grpc_status status; /* the status of the last failure */
     char text[REMOTE_TEXT_BYTES];
 };
 
@@ -66,7 +68,7 @@ struct remote_call {
     struct link_call wire;      /* has the status and its text */
 };
 
-/* Takes over the source, which may be NULL, and frees the one before. */
+/* Takes ownership of the source, which may be NULL, and frees the previous one. */
 void remote_set_source(struct remote *remote, Decree__V1__MigrationSource *source);
 
 static inline uint64_t remote_now_ms(const struct remote *remote)
@@ -74,17 +76,17 @@ static inline uint64_t remote_now_ms(const struct remote *remote)
     return remote->link.now_ms(remote->link.context);
 }
 
-/* The time that a call or a wait may take, by the deadline. At least 1. */
+/* Returns most_ms, or the time until the deadline if that is shorter, but at least 1. */
 uint64_t remote_left_ms(const struct remote *remote, uint64_t most_ms);
 
-/* Tries each member once, unless there is a connection. */
+/* Connects to a member of etcd, unless there is a connection. It tries each member once. */
 bool remote_connect(struct remote *remote);
 
-/* Connects to this one of the URLs alone. */
+/* Connects to the URL with this index, and tries no other. */
 bool remote_connect_to(struct remote *remote, size_t index);
 
-/* The own user has a password that the operator can find without decree: that of the source. A source without one gives a
- * secret from its private key. If decree lets everybody in, the password is the user's name. */
+/* Returns the password of REMOTE_OWN_USER, which the operator can find without decree. It is the source's password, or
+ * else a secret derived from the source's private key. If decree's authentication is off, it is the user's name. */
 const char *remote_own_password(const struct remote *remote);
 void remote_derive_secret(struct kv_bytes bytes, char secret[REMOTE_SECRET_BYTES]);
 bool remote_become_own_user(struct remote *remote);
@@ -92,15 +94,16 @@ bool remote_become_own_user(struct remote *remote);
 /* Sets the reason, and returns false. */
 bool remote_fail(struct remote *remote, const char *text);
 
-/* The next call goes to another member. */
+/* Makes the next call go to another member of etcd. */
 void remote_leave(struct remote *remote);
 
-/* Makes at most REMOTE_BATCH calls at once. Only their requests are set before. Returns false if any has failed. */
+/* Makes up to REMOTE_BATCH calls concurrently. The caller sets only their requests. Returns false if any has failed. */
 bool remote_exchange(struct remote *remote, struct remote_call *calls, size_t count);
 void remote_release(struct remote_call *calls, size_t count);
 
-/* Likewise, for changes that would do harm if they came late. They leave only if may_act() agrees after etcd has begun to count their
- * time, so none comes later than REMOTE_DOUBT_MS after that. A longer timeout_ms weakens this. */
+/* Works like remote_exchange(), for changes that would do harm if they came late. They are sent only if may_act() agrees
+ * after etcd has begun to count their timeout. So none arrives later than REMOTE_DOUBT_MS after that. A longer timeout_ms
+ * weakens this. */
 bool remote_act(struct remote *remote, struct remote_call *calls, size_t count);
 
 /* Makes one call. Returns its response, for remote_free(), or NULL. */
@@ -108,16 +111,16 @@ void *remote_ask(struct remote *remote, const ProtobufCMessage *request);
 bool remote_tell(struct remote *remote, const ProtobufCMessage *request);
 void remote_free(void *response); /* NULL is fine */
 
-/* Whether the last failure has these words of etcd. */
+/* Returns true if etcd's text for the last failure contains these words. */
 bool remote_says(const struct remote *remote, const char *words);
 
-/* By a linearizable read. The member has applied that much afterwards. */
+/* Gets etcd's revision by a linearizable read. The connected member has applied that revision afterwards. */
 bool remote_revision(struct remote *remote, int64_t *ret_revision);
 
 /* The length of etcd's log, as far as this member knows it. */
 bool remote_log_index(struct remote *remote, uint64_t *ret_index);
 
-/* Finds etcd's compacted revision between these two; `known` if it is not above that. */
+/* Finds etcd's compacted revision, which is at most `revision`. The result is `known` if etcd has not compacted beyond that. */
 bool remote_compacted(struct remote *remote, int64_t known, int64_t revision,
                       int64_t *ret_compacted);
 
@@ -130,8 +133,9 @@ Etcdserverpb__MemberListResponse *remote_members(struct remote *remote);
 
 bool remote_metrics(struct remote *remote, size_t index, struct metrics_page *ret_page);
 
-/* The mark changes with each change of users or roles; the switch can turn on without it. etcd 3.4 logs a warning if it is asked
- * for a switch that is on, so `*is_enabled` is first what the caller believes, and true is not checked there. */
+/* Gets a number, the mark, that changes with each change of etcd's users or roles. Authentication can be switched on
+ * without a new mark. On entry, *is_enabled is what the caller believes. In etcd 3.4 a true value is not checked, because
+ * etcd would log a warning. */
 bool remote_users_mark(struct remote *remote, uint64_t *ret_mark, bool *is_enabled);
 
 static inline ProtobufCBinaryData remote_bytes(struct kv_bytes bytes)

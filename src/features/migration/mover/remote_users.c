@@ -18,7 +18,8 @@ static struct kv_bytes bytes_of(const char *text)
 
 /* ---- reading ---- */
 
-/* An empty range and a role that does not exist allow nothing, and are left out. */
+/* Applies one of etcd's users, roles or grants to the store. An empty range and a role that does not exist allow nothing,
+ * and are left out. */
 static bool build(struct remote *remote, struct kv *kv, struct command_auth change)
 {
     enum kv_error error = kv_build_auth(kv, &change, 0);
@@ -215,7 +216,8 @@ static void make_role_request(struct auth_request *request, const struct command
     }
 }
 
-/* The request is all zero, and the change is one that a store has taken. */
+/* Turns a change of users into a request for etcd. The request must be all zero, and the change must be one that a store
+ * has accepted. */
 static void make_request(struct auth_request *request, const struct command_auth *change,
                          char *secret)
 {

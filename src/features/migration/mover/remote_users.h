@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* remote_users.h -- reads and changes the users and roles of etcd by its calls. These never show a password. */
+/* remote_users.h -- reads and changes etcd's users and roles through its API, which never shows a password. */
 #ifndef DECREE_ETCD_REMOTE_USERS_H
 #define DECREE_ETCD_REMOTE_USERS_H
 
 #include "remote.h"
 
-/* Gives a store without users etcd's roles, permissions, users and grants. Each user has an empty hash, and authentication stays
- * off. If etcd exceeds a limit of decree, the remote's status is GRPC_OUT_OF_RANGE. */
+/* Reads etcd's roles, permissions, users and grants into a store that has none. Each user gets an empty hash, and
+ * authentication stays off. If etcd exceeds a limit of decree, the remote's status is GRPC_OUT_OF_RANGE. */
 bool remote_users_read(struct remote *remote, struct kv *kv);
 
 /* Makes at most REMOTE_BATCH changes at once. A new user gets the remote's secret as its password, unless it is to have none. A
@@ -20,7 +20,7 @@ size_t remote_users_batch(const struct command_auth *changes, size_t count);
 bool remote_users_set_password(struct remote *remote, const char *user, const char *password,
                                bool is_new);
 
-/* Returns a new store with etcd's users and its switch of authentication. kv_free() has to follow, also after a failure. */
+/* Returns a new store with etcd's users and its authentication on or off, as in etcd. kv_free() has to follow, also after a failure. */
 bool remote_users_fetch(struct remote *remote, struct kv **ret_users);
 
 /* Returns true for the role that has a lock's record (etcd_lock.h). Reading the users leaves such roles out. */

@@ -31,7 +31,7 @@
 #define REVISIONS_MAX 1024u
 /* A portion that has reached this size ends with its present revision. */
 #define PORTION_BYTES ((size_t)1 << 20)
-/* A revision keeps so many bytes of deletions. Further ones are only counted. */
+/* At most this many bytes of a revision's deletions are kept in memory. Further deletions are only counted. */
 #define DELETED_BYTES_MAX ((size_t)2 << 20)
 /* Every etcd takes a request of this size. */
 #define REQUEST_BYTES ((size_t)1 << 20)
@@ -44,14 +44,14 @@
 /* In a long window, each call has a chain of so many txns. SHORT_CHAIN_AHEAD of them come after its own revision. */
 #define SHORT_CHAIN 8u
 #define SHORT_CHAIN_AHEAD 2u
-/* If a long window has made fewer revisions than a short one would, so many windows stay short. */
+/* If a long window of txns has made fewer revisions than a short one would, this many of the next windows stay short. */
 #define RESTING_WINDOWS 16u
 #define WINDOW_REVISIONS REMOTE_BATCH
-/* A chain has at most about this size. */
+/* A chain of txns has at most about this size. */
 #define WINDOW_BYTES ((size_t)48 << 10)
 #define COMPARES_MAX 3u
 #define RUN_MIN 64u
-/* etcd gets this time for a lease that has already ended in decree. */
+/* etcd gets this TTL for a lease that has already ended in decree. */
 #define STAND_IN_SECONDS 60
 /* Members of the release 0.3.0 delay each write by at most this time. */
 #define DELAY_MS_MAX 512u
@@ -59,7 +59,8 @@
 /* ---- the changes of some revisions ---- */
 
 struct portion {
-    int64_t first, last; /* revisions; last is lowered to what the portion has */
+    /* The portion has these revisions. `last` is lowered if the portion ends early. */
+    int64_t first, last;
     /* These are CHANGEs (change_bytes.h). The first may belong to the revision before, and then has no value. */
     struct byte_buffer bytes;
     struct kv_walk walk;
@@ -238,7 +239,7 @@ struct op {
 struct revision_txn {
     const struct kv_change *changes;
     size_t count;
-    /* This is a change of the revision before, or NULL if none is needed or known. */
+    /* This is a change of the previous revision, or NULL if none is needed or known. */
     const struct kv_change *before;
     uint64_t skipped;
     Etcdserverpb__TxnRequest txn;
@@ -256,7 +257,7 @@ static struct op *op_new(struct arena *arena, Etcdserverpb__RequestOp__RequestCa
         return NULL;
     etcdserverpb__request_op__init(&op->op);
     op->op.request_case = kind;
-    op->op.request_txn = &op->u.txn; /* and so each member of the union */
+    op->op.request_txn = &op->u.txn; /* This sets every pointer of the union. */
     if (kind == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT)
         etcdserverpb__put_request__init(&op->u.put);
     else if (kind == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_DELETE_RANGE)
@@ -321,13 +322,14 @@ static void add_compare(struct revision_txn *txn, struct kv_bytes key,
     compare->target_union_case = target == ETCDSERVERPB__COMPARE__COMPARE_TARGET__MOD
                                      ? ETCDSERVERPB__COMPARE__TARGET_UNION_MOD_REVISION
                                      : ETCDSERVERPB__COMPARE__TARGET_UNION_VERSION;
-    compare->version = number; /* and so each member of the union */
+    compare->version = number; /* This sets every number of the union. */
     txn->compare_list[txn->txn.n_compare++] = compare;
     txn->txn.compare = txn->compare_list;
 }
 
-/* A key that exists and is older than the revision has not been changed by it, now or ever. A key that is missing could have been
- * deleted again; then no compare can tell the two states apart, and only remote_act() stops a txn that comes late. */
+/* Adds the compares that let the txn apply only if etcd is at the previous revision. A key that exists and is older than
+ * the revision proves that the txn has not run. A missing key proves nothing, because it could have been deleted again.
+ * Then only remote_act() stops a late txn. */
 static void add_guards(struct revision_txn *txn)
 {
     const struct kv_change *change = txn->changes;
@@ -347,7 +349,7 @@ static void add_guards(struct revision_txn *txn)
                 ETCDSERVERPB__COMPARE__COMPARE_RESULT__LESS, revision);
 }
 
-/* The number of deletions of rising keys from this change on. */
+/* Returns how many changes from `at` on are deletions with ascending keys. */
 static size_t run_at(const struct revision_txn *txn, size_t at)
 {
     size_t end = at;
@@ -359,7 +361,8 @@ static size_t run_at(const struct revision_txn *txn, size_t at)
     return end - at;
 }
 
-/* etcd is at the revision before. Sets the end of the range that has just the keys of the run; empty if there is none. */
+/* Looks for a range that holds exactly the keys of these `run` deletions, and sets its end, or an empty one if there is
+ * none. etcd must be at the previous revision. */
 static bool find_range(struct mover *mover, struct portion *portion, const struct revision_txn *txn,
                        size_t at, size_t run, struct kv_bytes *ret_end)
 {
@@ -381,7 +384,8 @@ static bool find_range(struct mover *mover, struct portion *portion, const struc
     return true;
 }
 
-/* For a revision that is too large for a txn. The hash shows later whether the guess was right. */
+/* Handles a revision that is too large for a txn. If it only deletes keys, this guesses that a lease has ended, and
+ * revokes the first key's lease. The hashes show later whether the guess was right. */
 static bool make_revocation(struct mover *mover, struct revision_txn *txn)
 {
     Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
@@ -442,7 +446,7 @@ static bool make_txn(struct mover *mover, struct portion *portion, struct revisi
 
 /* ---- sending ---- */
 
-/* Returns the revision that a copy of the chain was meant to make when it ran, or 0 if none of its txns did. */
+/* Returns the revision that a chain of txns has made, or 0 if none of them has applied. `last` is the chain's last revision. */
 static int64_t revision_made(const ProtobufCMessage *message, int64_t last)
 {
     const Etcdserverpb__TxnResponse *response = (const void *)message;
@@ -490,7 +494,8 @@ static bool fail_foreign_change(struct mover *mover, int64_t revision)
                       revision);
 }
 
-/* lasts has the last revision of each call's chain. On success, the position is where etcd is now. */
+/* Works out from the answers which revision etcd has reached, and sets work.position on success. `lasts` has the last
+ * revision of each call's chain. */
 static bool judge_answers(struct mover *mover, const struct remote_call *calls,
                           const int64_t *lasts, size_t count)
 {
@@ -519,7 +524,8 @@ static bool judge_answers(struct mover *mover, const struct remote_call *calls,
     return true;
 }
 
-/* A missing key shows that its deletion has come only if the key exists at the start of the window and all through it. */
+/* Returns true if a compare of this change's key proves that etcd has applied it. For a deletion, that holds only if no
+ * earlier change of the window, from `start` on, has the same key. */
 static bool shows_its_revision(const struct kv_change *start, const struct kv_change *change)
 {
     for (const struct kv_change *earlier = start; change->deleted && earlier < change; earlier++)
@@ -533,7 +539,7 @@ struct chain_link {
     Etcdserverpb__RequestOp earlier, *earlier_list; /* This is the else branch. */
 };
 
-/* Returns NULL when out of memory. */
+/* Joins the txns into one request, in which each is the else branch of the next. Returns NULL when out of memory. */
 static const ProtobufCMessage *make_chain(struct arena *arena, const struct revision_txn *txns,
                                           size_t count)
 {
@@ -558,7 +564,8 @@ static const ProtobufCMessage *make_chain(struct arena *arena, const struct revi
 
 struct window_load {
     size_t ops, bytes;
-    bool has_large, has_passing_key; /* Either keeps the window as short as a chain. */
+    /* Each of these keeps the window as short as one chain. */
+    bool has_large, has_passing_key;
 };
 
 static void add_load(struct window_load *load, const struct kv_change *start,
@@ -576,8 +583,8 @@ static void add_load(struct window_load *load, const struct kv_change *start,
         load->has_passing_key |= !shows_its_revision(start, &first[i]);
 }
 
-/* Returns the number of txns, or 0 after a failure. The ops of nested txns add up in etcd's limit, so a revision with many changes
- * stays alone. */
+/* Builds the txns for the next revisions, from the change `at` on. Returns the number of txns, or 0 after a failure. The
+ * ops of nested txns add up in etcd's limit, so a revision with many changes stays alone. */
 static size_t make_window(struct mover *mover, struct portion *portion, size_t at,
                           struct revision_txn *txns)
 {
@@ -611,7 +618,8 @@ static size_t make_window(struct mover *mover, struct portion *portion, size_t a
     return count;
 }
 
-/* A window grows while nearly all its copies make a revision, and shrinks if many are wasted. */
+/* Adapts the size of the next window. It grows if nearly all `count` calls have made a revision, and shrinks if many were
+ * wasted. */
 static void fit_window(struct mover_work *work, size_t count, size_t made)
 {
     if (work->resting_windows > 0) {
@@ -627,7 +635,7 @@ static void fit_window(struct mover_work *work, size_t count, size_t made)
     }
 }
 
-/* etcd is at the revision before the change `at`. */
+/* Sends a window of revisions, which begins with the change `at`. etcd must be at the revision before that change. */
 static bool send_window(struct mover *mover, struct portion *portion, size_t at)
 {
     struct revision_txn txns[WINDOW_REVISIONS];
@@ -668,7 +676,8 @@ static uint64_t delay_of(const struct mover *mover)
     return gap_us / 100 < DELAY_MS_MAX ? gap_us / 100 : DELAY_MS_MAX;
 }
 
-/* etcd may be slower than decree's clients write. The floor follows etcd, so that compactions free what it has. */
+/* Slows decree's writers down if etcd cannot keep up with them. It also lets compactions free the history that etcd has
+ * received. */
 static bool keep_pace(struct mover *mover)
 {
     struct pace *pace = &mover->work.pace;

@@ -35,7 +35,7 @@ static void edit(struct kv *kv, enum auth_action action, struct kv_bytes user, s
                         0);
 }
 
-/* A user that is added here has an empty hash, which stands for "any password". */
+/* Adds the user if it is missing, and grants it the role root. A new user has an empty hash, which stands for "any password". */
 static void ensure_root_role(struct kv *kv, struct kv_bytes user)
 {
     edit(kv, AUTH_USER_ADD, user, ROOT);
@@ -76,8 +76,9 @@ static bool plan_add(struct plan *plan, struct command_auth change)
     return true;
 }
 
-/* Passwords are left for later, so that changes of one kind go in one batch. Authentication is switched on after them. Otherwise
- * the loss of decree could leave an etcd whose root has a password that nobody knows. */
+/* Adds a change to the plan, unless it sets a password or switches authentication on. Passwords come later, so that
+ * changes of one kind go in one batch. Authentication comes last, or the loss of decree could leave an etcd whose root has
+ * a password that nobody knows. */
 static bool plan_difference(void *context, const struct command_auth *change)
 {
     return change->action == AUTH_USER_SET_PASSWORD || change->action == AUTH_ENABLE ||
@@ -112,7 +113,8 @@ static bool is_newer(const struct plan *plan, const struct kv_user *user)
            (user->no_password || plan->mover->remote.minor >= 5);
 }
 
-/* etcd cannot change whether a user has a password, so a user with a new one is made anew. */
+/* Plans to delete each user whose password has changed, so that it is added again. etcd cannot change whether a user has a
+ * password. */
 static bool delete_changed_users(struct plan *plan)
 {
     struct kv_user user, twin;
@@ -128,7 +130,8 @@ static bool delete_changed_users(struct plan *plan)
     return true;
 }
 
-/* An earlier lock may have made root with the secret as its password. */
+/* Plans to set the password hashes that etcd lacks. root may need one too, because an earlier lock may have created it
+ * with the migration's secret. */
 static bool plan_passwords(struct plan *plan, enum users_goal goal)
 {
     struct kv_user user, twin;
@@ -155,8 +158,8 @@ static bool plan_switch(struct plan *plan)
            plan_add(plan, (struct command_auth){.action = AUTH_ENABLE});
 }
 
-/* The lock takes the role of the operator's user too, so the mover's own comes first. If it only needs another password,
- * it gets that at the end, when root has its own. */
+/* Writes the lock's record, and adds the migration's own user. That comes first, because the lock takes the role of the
+ * operator's user too. If the user only needs another password, it gets that at the end, after root. */
 static bool begin_lock(struct plan *plan)
 {
     struct kv_user own;
@@ -170,7 +173,7 @@ static bool begin_lock(struct plan *plan)
     return true;
 }
 
-/* Only etcd 3.5 and later take the hash of root's password from decree. */
+/* Gives root the operator's password again, unless it gets its hash from decree. Only etcd 3.5 and later accept a hash. */
 static bool give_root_back(struct plan *plan)
 {
     struct kv_user root;
@@ -197,8 +200,8 @@ static uint64_t count_grants(const struct kv *kv, uint64_t *ret_users)
     return grants;
 }
 
-/* Unlocking reads the users, grants what the lock has revoked, and makes a few more calls. A mover that has found etcd locked takes a
- * grant to cost as much as the reading of a user. */
+/* Estimates how long it will take to unlock etcd. That reads the users, grants what the lock has revoked, and makes a few
+ * more calls. If no revocations were timed, a grant is assumed to cost as much as reading a user. */
 static void estimate_opening(struct mover_work *work, uint64_t read_ms, uint64_t users,
                              uint64_t grants)
 {
@@ -211,8 +214,8 @@ static void estimate_opening(struct mover_work *work, uint64_t read_ms, uint64_t
                        (2 * work->revocations >= grants ? as_revocations_ms : as_reads_ms);
 }
 
-/* The mover's own user is deleted last. If it is gone, an earlier mover has done everything. A refused login shows that too, because
- * the operator's user may have lost its rights in decree. */
+/* Brings etcd's users to the goal. The migration's own user is deleted last, so if it is gone, an earlier mover has done
+ * everything. A refused login shows that too, because the operator's user may have lost its rights in decree. */
 static bool reach_goal(struct plan *plan, enum users_goal goal)
 {
     struct mover *mover = plan->mover;

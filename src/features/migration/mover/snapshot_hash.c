@@ -14,7 +14,8 @@
 #include "kv_walk.h"
 #include "mover_inside.h"
 
-#define NOTE_BYTES ((uint64_t)1 << 20) /* After so many, the link gets a turn to read the watch. */
+/* The link may read the watch whenever this many more bytes were hashed or scanned. */
+#define NOTE_BYTES ((uint64_t)1 << 20)
 
 struct sighting {
     uint64_t key_sum;
@@ -27,9 +28,10 @@ struct hashing {
     struct etcd_database database;
     struct sighting *sightings;
     size_t count, room;
-    uint8_t *is_current; /* Each change has a bit. */
+    uint8_t *is_current; /* a bitmap with one bit for each change */
     uint64_t place, noted_bytes;
-    int64_t compacted, keyless; /* keyless is that of kv_keyless(), until it is hashed. */
+    /* keyless is the revision that kv_keyless() returns, until it has been hashed. */
+    int64_t compacted, keyless;
     struct crc32c crc;
 };
 
@@ -94,7 +96,8 @@ static int sighting_order(const void *one, const void *other)
     return (first->place > second->place) - (first->place < second->place);
 }
 
-/* Returns the number of keys that exist. Two keys with one sum could only make equal stores look different. */
+/* Marks the last change of each key that exists, and returns the number of these keys. Two keys with one checksum could
+ * only make equal stores look different. */
 static size_t mark_current(struct hashing *hashing)
 {
     size_t keys = 0;
@@ -146,7 +149,8 @@ static int hash_change(void *context, const struct kv_change *change)
     return 0;
 }
 
-/* The hash of a compacted store without keys follows another rule, so etcd itself is asked for that. */
+/* Computes the hash from the snapshot's file. The hash of a compacted store without keys follows another rule, so etcd
+ * itself is asked for that. */
 static bool hash_file(struct hashing *hashing, struct store_hash *ret_hash)
 {
     if (!walk(hashing, note_change))

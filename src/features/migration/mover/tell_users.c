@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* tell_users.c -- reads etcd's users for the member's relay (struct relay_users); see mover.h.
+/* tell_users.c -- reads etcd's users when the member's relay needs them to check a client's rights (struct relay_users);
+ * see mover.h.
  *
- * One answer serves all questions that came before it began. While the mark of the users stays the same, it costs one or two calls.
+ * One answer serves all requests that came before the reading began. While the users do not change, it costs one or two
+ * calls.
  */
 #include "kv_auth.h"
 #include "kv_build.h"
@@ -14,7 +16,7 @@
 struct telling {
     struct mover *mover;
     uint64_t asked, answered;
-    struct kv *users; /* NULL: they have not changed */
+    struct kv *users; /* etcd's users, or NULL if they have not changed */
     bool has_failed;
 };
 
@@ -45,7 +47,8 @@ static void give_answer(void *argument, const struct member_view *view)
     telling->users = earlier;
 }
 
-/* In etcd 3.4 the mark is a metric of one member, which may lag until it has answered a linearizable read. */
+/* Calls remote_users_mark() so that the result is up to date. In etcd 3.4 the mark is a metric of one member, which may
+ * lag until it has answered a linearizable read. */
 static bool read_mark(struct remote *remote, uint64_t *ret_mark, bool *is_enabled)
 {
     int64_t revision;
@@ -54,7 +57,8 @@ static bool read_mark(struct remote *remote, uint64_t *ret_mark, bool *is_enable
            remote_users_mark(remote, ret_mark, is_enabled);
 }
 
-/* Users that were read during a change may be a mix that etcd has never had. */
+/* Reads etcd's users if their mark has changed. It checks the mark again afterwards, because users that were read during a
+ * change may be a mix that etcd has never had. */
 static bool read_users(struct mover *mover, struct telling *telling)
 {
     struct mover_work *work = &mover->work;
@@ -97,7 +101,7 @@ bool mover_tell_users(struct mover *mover)
     mover->attempt = mover->state.attempt;
     for (unsigned tries = 0; tries < MOVER_TRIES_MAX && telling.has_failed; tries++)
         telling.has_failed = !read_users(mover, &telling);
-    /* The users may have been those of a locked etcd. Calls wait during the pause anyway. */
+    /* Discard the users if etcd may have been locked while they were read. Calls wait during the pause anyway. */
     if (mover_look(mover) &&
         (mover->state.phase == MIGRATION_FENCED || mover->state.attempt != mover->attempt)) {
         mover->work.told_mark = 0;

@@ -16,7 +16,7 @@ METHODS_DECLARE(MIGRATION_METHODS)
 #define URLS_MAX 64u
 #define URL_BYTES_MAX 255u
 #define FAILURE_BYTES 1024u
-#define STAMP_BYTES 16u /* stamp_source() adds no more. */
+#define STAMP_BYTES 16u /* stamp_source() adds at most this many bytes. */
 
 static char *loose(const char *text)
 {
@@ -141,7 +141,7 @@ static bool all_are_after_0_3(const struct grpc_call *call)
     return were || call_backend(call)->ops->all_are_after_0_3(call_backend(call));
 }
 
-/* Returns false if the call was answered. */
+/* Checks the operator's order. Returns false if it is invalid, and the call has been answered with an error. */
 static bool admit_order(struct grpc_call *call, const Decree__V1__MigrationOrder *order)
 {
     bool begins = order->kind == DECREE__V1__MIGRATION_ORDER__KIND__FOLLOW ||
@@ -173,7 +173,8 @@ _Static_assert((int)DECREE__V1__MIGRATION_ORDER__KIND__FOLLOW == (int)MIGRATION_
                    (int)DECREE__V1__MIGRATION_ORDER__KIND__FINISH == (int)MIGRATION_FINISH,
                "orders have the same numbers in both");
 
-/* A migration keeps its identity when the operator corrects the access to etcd. */
+/* Writes into the source the identity for fences, and whether all members are newer than 0.3.0. A running migration keeps
+ * its identity when the operator corrects the access to etcd. */
 static void stamp_source(const struct grpc_call *call, Decree__V1__MigrationSource *source,
                          bool keeps_release)
 {

@@ -9,7 +9,7 @@
 #include "migration.pb-c.h"
 #include "relay_passage.h"
 
-/* Returns true if the call now has the relay as its handler. */
+/* Diverts the call to the relay if it must go to etcd, or wait. Returns true if it has done so. */
 static bool relay_takes(struct relay *relay, struct grpc_call *call)
 {
     const struct migration *migration = relay_migration(relay);
@@ -18,13 +18,12 @@ static bool relay_takes(struct relay *relay, struct grpc_call *call)
         (migration_serves(migration) && !passage_is_delayed(call, migration->delay_ms)))
         return false;
     if (call->has_token && kv_auth_is_enabled(call_kv(call)))
-        (void)call_check_proof(
-            call); /* a token that decree has adopted lives as long as it is used */
+        (void)call_check_proof(call); /* This use keeps the token alive in decree too. */
     grpc_detour(call);
     return true;
 }
 
-/* Returns true, after it has answered the call, if that asks for a snapshot of a copy that is partial or old. */
+/* Refuses a request for a snapshot while the store's copy of etcd is partial or old. Returns true if it has answered the call. */
 static bool relay_refuses_snapshot(const struct relay *relay, struct grpc_call *call)
 {
     const struct migration *migration = relay_migration(relay);
@@ -51,7 +50,8 @@ static void end_local_stream(struct grpc_call *call)
         grpc_stream_end(call, GRPC_UNAVAILABLE, PASSAGE_MOVED_TEXT);
 }
 
-/* Streams outlast the pause before a return, because that may be taken back. */
+/* Follows the state of the migration, and wakes the calls that wait for it. Local streams stay open during the pause of
+ * the way back (CLOSED), because that may be taken back. */
 static void relay_turn(void *context)
 {
     struct relay *relay = context;
@@ -84,7 +84,8 @@ static void relay_stop(void *relay)
     passages_end(relay);
 }
 
-/* A pause is no outage, unless etcd is away so that the pause cannot end. */
+/* Returns why the member cannot serve clients during a migration, or NULL. A pause is no outage, unless etcd is away so
+ * that the pause cannot end. */
 static const char *relay_outage(const struct services *services)
 {
     const struct relay *relay = services->features[service_feature_place(&migration_services)];
@@ -99,7 +100,8 @@ static const char *relay_outage(const struct services *services)
     return "it cannot pass calls on to etcd, and `decree migrate --status` at this member shows why";
 }
 
-/* The guard of the fence (mover/fence.c) writes what it finds into the note. */
+/* Returns a warning if the old etcd is not safely fenced, or NULL. fence_guard() in mover/fence.c writes what it finds
+ * into the migration's note. */
 static const char *fence_danger(const struct services *services)
 {
     const struct migration *migration = kv_migration(services->backend->ops->kv(services->backend));

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* relay.h -- the gate of a member during a migration: it passes the calls of clients on to etcd, or holds them.
+/* relay.h -- passes the calls of a member's clients on to etcd during a migration, or makes them wait.
  *
  *     admit --> the store serves --------------------------------------------------> the method's handler
  *           \-> a passage: waits while nobody serves -> a linearizable read -> etcd     ^
@@ -25,12 +25,14 @@ struct relay {
     struct grpc_server *calls;
     struct relay_port port;
     struct list_link passages;
-    size_t queued_bytes; /* answers of etcd that clients have not taken */
-    unsigned questions;  /* of hearings, under way to etcd */
+    size_t queued_bytes; /* the size of etcd's answers that clients have not read yet */
+    /* This many requests for the keys of a lease are under way to etcd (relay_hearing.h). */
+    unsigned questions;
     /* The relay has last asked for etcd's users at asked_ms, and had seen so many answers in its last turn. */
     uint64_t asked_ms, answered;
-    bool refuses_any_token; /* etcd does so while its authentication is off; see pick_proof() */
-    /* Of the migration, as of the last turn: */
+    /* etcd refuses calls with a token while its authentication is off; see pick_proof(). */
+    bool refuses_any_token;
+    /* These are copied from struct migration in each turn, to notice changes. */
     uint64_t attempt, order, delay_ms;
     bool is_active; /* calls have to pass relay_takes() */
     bool has_local_streams;

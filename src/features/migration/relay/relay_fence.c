@@ -33,7 +33,8 @@ bool relayed_answer_is_doubtful(const struct relayed_answer *answer, const struc
     return answer->refusal == NULL && answer->is_write && kv_auth_is_enabled(kv);
 }
 
-/* The floor of the history is the last revision that the store has taken from etcd, plus 1. */
+/* Returns true if the store contains the effect of a write that etcd has accepted. migration->floor is the last revision
+ * that the store has taken from etcd, plus 1. */
 static bool has_effect(const struct relayed_answer *answer, const struct kv *kv)
 {
     const struct migration *migration = kv_migration(kv);

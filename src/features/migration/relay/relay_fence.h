@@ -20,12 +20,14 @@ struct relayed_answer {
 
 enum relayed_verdict {
     RELAYED_HOLDS = 1,
-    RELAYED_WAITS,   /* Only the end of the pause can tell. */
+    /* The verdict has to wait for the end of the pause. */
+    RELAYED_WAITS,
     RELAYED_UNKNOWN, /* Nothing shows whether the store has the change. */
     RELAYED_REPEATS  /* The call has changed nothing on the side that serves next. */
 };
 
-/* Returns true if the answer needs the read, and then a verdict. */
+/* Returns true if the answer may have met the fence. The caller then makes a linearizable read of decree, and calls
+ * relayed_answer_judge(). */
 bool relayed_answer_is_doubtful(const struct relayed_answer *answer, const struct kv *kv);
 enum relayed_verdict relayed_answer_judge(const struct relayed_answer *answer, const struct kv *kv);
 

@@ -4,7 +4,7 @@
 
 #include "protobuf_wire.h"
 
-/* A member has at most so many questions under way, because an answer has all keys of a lease. */
+/* A member has at most this many requests for the keys of a lease under way, because each answer lists all of those keys. */
 #define QUESTIONS_MAX 8u
 #define QUESTION_MS 5000u
 #define RENEWALS_ASK_MS 1000u

@@ -15,19 +15,23 @@
 #include "relay.h"
 #include "relay_rights.h"
 
-struct relay_hearing { /* the owner sets the first three, and zeros the rest */
+/* The check of one request's rights. The owner sets the first three fields, and zeros the rest. */
+struct relay_hearing {
     struct relay *relay;
     struct grpc_call *call;
-    struct task *task;       /* is woken when the hearing can go on */
+    struct task *task;       /* This task is woken when the check can go on. */
     enum etcd_error verdict; /* ETCD_NOT_MASTER: etcd could not be asked */
-    uint64_t ticket;         /* the question for the users; 0: there was none yet */
+    /* This is the number of its request for etcd's users (relay_users.asked), or 0 before that. */
+    uint64_t ticket;
     bool is_judged, has_renewed;
-    struct relay_leases leases;  /* that are left */
-    struct relay_call *question; /* for the last of them */
+    struct relay_leases leases; /* the leases whose keys are still to be checked */
+    /* This call asks etcd for the keys of the last of those leases. */
+    struct relay_call *question;
     bool is_answered;
 };
 
-/* Returns true, also in later calls, when the verdict is final. The message may be written anew. */
+/* Continues the check of the request's rights. Returns true, also in later calls, when the verdict is final. The message
+ * may be encoded anew. */
 bool relay_hearing_step(struct relay_hearing *hearing, struct byte_buffer *message);
 
 /* Ends a hearing in any state. It can then begin again, for another message of the call. */

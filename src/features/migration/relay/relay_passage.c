@@ -30,30 +30,33 @@ struct passage {
     struct relay *relay;
     struct grpc_call *call; /* NULL: it has ended, or has gone to its own handler */
     struct relay_call *upstream;
-    /* A call that is neither waits for a lock or an election, which can take long. */
+    /* A call that is neither unary nor a stream waits for a lock or an election, which can take long. */
     bool is_unary, is_stream;
-    struct byte_buffer request; /* of a stream, only while a message is on its way */
+    struct byte_buffer request; /* A stream keeps a message here only until it is sent. */
     bool has_request;
-    bool borrows_certificate, has_no_token; /* how it goes to etcd; see pick_proof() */
+    /* These say how the call identifies itself to etcd; see pick_proof(). */
+    bool borrows_certificate, has_no_token;
     struct relay_hearing hearing;
     uint64_t waiting_since_ms;
     uint64_t due_ms;   /* A write waits until then while etcd catches up. */
-    bool is_busy;      /* the backend has a read or a command of it */
-    bool is_confirmed; /* that has come back */
+    bool is_busy;      /* The backend is working on a read or command of this passage. */
+    bool is_confirmed; /* That read or command has succeeded. */
     bool is_sent;
     uint64_t attempt;         /* The migration had this attempt when the call was sent. */
-    bool is_past_fence;       /* The answer holds; see relay_fence.h. */
-    struct byte_buffer queue; /* etcd's messages, each after its prefix */
+    bool is_past_fence;       /* The fence cannot have affected the answer; see relay_fence.h. */
+    struct byte_buffer queue; /* etcd's messages, each after its gRPC prefix */
     /* Large messages wait here. In a stream's queue, a prefix that begins with 1 stands for each. */
     struct relay_spools spools;
     bool takes_pieces;
-    size_t taken; /* by the client */
-    /* A read has confirmed the renewals in the first `cleared` bytes. The running read will confirm `clearing` bytes. */
+    size_t taken; /* the bytes of `queue` that were sent to the client */
+    /* The first `cleared` bytes of `queue` may go to the client. Renewals need a linearizable read for that, and the
+     * running read will raise it to `clearing`. */
     size_t cleared, clearing;
-    /* What a stream has sent before etcd's first answer, each message after its prefix. Another member can get it again. */
+    /* A stream keeps the messages that it has sent before etcd's first answer, so that it can send them again to another
+     * member. Each follows its gRPC prefix. */
     struct byte_buffer unanswered;
     bool is_under_way;     /* a stream has had an answer, or the call is too large to be repeated */
-    size_t token_refusals; /* each came from another member of etcd */
+    size_t token_refusals; /* so many members of etcd have refused the token */
     bool has_end, is_untouched;
     uint64_t ended_ms;
     enum grpc_status status;
@@ -97,7 +100,7 @@ static void passage_leave_etcd(struct passage *passage)
     passage->upstream = NULL;
 }
 
-/* Frees the passage, unless the backend still has something of it. */
+/* Frees the passage. If the backend is still working for it, the completion frees it later. */
 static void passage_free(struct passage *passage)
 {
     passage->call = NULL;
@@ -108,7 +111,8 @@ static void passage_free(struct passage *passage)
     if (passage->is_busy)
         return;
     passage_drop_queue(passage);
-    if (passage->request.size > 0) /* it may hold a password */
+    /* Wipe the request, because it may hold a password. */
+    if (passage->request.size > 0)
         explicit_bzero(passage->request.data, passage->request.size);
     byte_buffer_release(&passage->request);
     byte_buffer_release(&passage->unanswered);
@@ -221,7 +225,8 @@ static void passage_overflow(struct passage *passage)
                        .text = "decree: there is no room for more answers of etcd; try again"});
 }
 
-/* etcd cannot be made to wait. So a stream whose client does not read ends, and the client resumes it later. */
+/* Returns true if too many bytes wait for a stream's client. etcd cannot be made to wait, so such a stream ends, and the
+ * client resumes it later. */
 static bool passage_is_full(const struct passage *passage)
 {
     size_t waiting = passage->is_stream
@@ -232,7 +237,8 @@ static bool passage_is_full(const struct passage *passage)
            (waiting > QUEUED_BYTES_MAX || passage->relay->queued_bytes > 4 * QUEUED_BYTES_MAX);
 }
 
-/* The messages of RangeStream are joined, which gives one message with the same meaning. */
+/* Queues a message of etcd for the client. The messages of RangeStream are joined, which gives one message with the same
+ * meaning. */
 static void passage_enqueue(struct passage *passage, const uint8_t *message, size_t size,
                             bool is_spooled)
 {
@@ -290,7 +296,8 @@ static void passage_on_message(void *owner, const uint8_t *message, size_t size)
         passage_enqueue(passage, message, size, false);
 }
 
-/* Returns false if the token cannot be one of etcd. Cut short, it would leave the certificate of decree as the only proof. */
+/* Copies the call's token into `text`, or returns false if it cannot be one of etcd's. A token that is cut short would
+ * leave decree's certificate as the call's only identity. */
 static bool copy_token(const struct grpc_call *call, char *text)
 {
     const uint8_t *token;
@@ -332,7 +339,8 @@ static void pick_proof(struct passage *passage, struct relay_request *request)
     request->hides_certificate = !passage->borrows_certificate && !passage->has_no_token;
 }
 
-/* Returns true if the request may go to etcd. Otherwise the passage has another turn, or has ended. */
+/* Checks the rights of the request where etcd cannot. Returns true if it may go to etcd. Otherwise the passage runs again
+ * later, or has ended. */
 static bool passage_hear(struct passage *passage)
 {
     enum etcd_error verdict = ETCD_OK;
@@ -347,7 +355,7 @@ static bool passage_hear(struct passage *passage)
     if (verdict == ETCD_NOT_MASTER &&
         passage_waited_ms(passage) < passage->relay->services->request_timeout_ms / 4 * 3) {
         relay_hearing_end(
-            &passage->hearing); /* etcd may be electing, so the next one can succeed */
+            &passage->hearing); /* etcd may be electing a leader, so a retry can succeed. */
         tasks_add_in(passage_tasks(passage), &passage->task, RETRY_MS);
     } else if (verdict == ETCD_NOT_MASTER) {
         passage_end(passage, GRPC_UNAVAILABLE, UNHEARD_TEXT);
@@ -426,7 +434,8 @@ bool passage_is_delayed(const struct grpc_call *call, uint64_t delay_ms)
     return call_method(call)->metric == METHOD_WRITES && delay_ms > 0 && !call->was_detoured;
 }
 
-/* Each write gets the next free moment, so the rate of all writers is limited, however many they are. */
+/* Returns the time at which a delayed write may begin. Each write gets the next free moment, so the rate of all writers is
+ * limited, however many they are. */
 static uint64_t draw_due_ms(struct relay *relay, uint64_t now_ms)
 {
     const struct migration *migration = relay_migration(relay);
@@ -440,7 +449,7 @@ static uint64_t draw_due_ms(struct relay *relay, uint64_t now_ms)
     return due_us / 1000;
 }
 
-/* A client of etcd itself would wait for a connection until its own deadline. */
+/* Lets the call wait for a connection to etcd until the client's own deadline, as a direct client of etcd would. */
 static void passage_await_etcd(struct passage *passage)
 {
     grpc_lift_own_deadline(passage->call);
@@ -456,7 +465,8 @@ static bool lacks_etcd(const struct passage *passage)
            passage->relay->port.context != NULL && passage_member_count(passage) == 0;
 }
 
-/* The fence does not stop changes of users, so these wait during the whole cut-over. */
+/* Decides whether the call goes to the local store, goes to etcd, waits or fails. The fence does not stop changes of
+ * users, so these wait during the whole cut-over. */
 static void passage_depart(struct passage *passage)
 {
     const struct migration *migration = relay_migration(passage->relay);
@@ -502,8 +512,8 @@ static struct kv_bytes field_of(const uint8_t *message, size_t size, uint32_t fi
     return found;
 }
 
-/* All members learn etcd's token, so it serves for decree's own calls too, and after the cut-over. Returns false while the log
- * works on that. If it fails, the client only has to log in again later. */
+/* Puts the token of a login at etcd into the log, so that it is valid for decree's own calls too, and after the cut-over.
+ * Returns false while that command is under way. If it fails, the client only has to log in again later. */
 static bool passage_adopt_token(struct passage *passage)
 {
     const struct services *services = passage->relay->services;
@@ -533,7 +543,8 @@ static void passage_fail_unknown(struct passage *passage)
         grpc_fail_unknown(call, "the store has moved from etcd to decree meanwhile");
 }
 
-/* A change of users that reached etcd late may have missed the last copy. Returns true if its answer holds. */
+/* Returns true if etcd's answer to a change of users may go to the client. A change that reached etcd just before a
+ * cut-over may be missing in decree's copy. */
 static bool passage_settle_users(struct passage *passage)
 {
     const struct migration *migration = relay_migration(passage->relay);
@@ -597,7 +608,8 @@ static bool etcd_says(const struct passage *passage, const char *words)
     return passage->status != GRPC_OK && strstr(passage->text, words) != NULL;
 }
 
-/* Returns true if etcd has refused the call, which has done nothing, and another proof may help. */
+/* Switches to another way of identifying the call if etcd has refused the present one. Returns true if a retry may help.
+ * The refused call has done nothing. */
 static bool passage_change_proof(struct passage *passage)
 {
     if (passage->has_no_token && etcd_says(passage, "invalid auth token"))
@@ -643,7 +655,8 @@ static enum relayed_verdict passage_judge(struct passage *passage)
     return verdict;
 }
 
-/* Each member of etcd forgets a token by itself: at a restart, and if it has not seen the token for some minutes. */
+/* Returns true if the token was refused, but another member of etcd may know it. Each member of etcd forgets a token by
+ * itself: at a restart, and if it has not seen the token for some minutes. */
 static bool another_may_know_token(const struct passage *passage)
 {
     return passage->call->has_token && (passage->is_unary || passage->is_stream) &&
@@ -768,7 +781,8 @@ static void passage_go_on(struct passage *passage)
         grpc_stream_resume(passage->call);
 }
 
-/* A renewal counts only if etcd still had the data after it. Events are true whenever they come. */
+/* Sends the queued messages of a stream to the client. The answer to a renewal waits until a read has shown that etcd was
+ * still in charge. Events of a watch are valid whenever they come. */
 static void passage_stream(struct passage *passage)
 {
     struct byte_buffer *queue = &passage->queue;
@@ -798,7 +812,7 @@ static void passage_stream(struct passage *passage)
         passage_go_on(passage);
 }
 
-/* The new stream uses the same token or certificate as the old one, because its messages were judged for that. */
+/* Opens the stream to etcd again. It uses the same token or certificate as before, because its messages were checked for that. */
 static void passage_reopen(struct passage *passage)
 {
     if (tasks_now_ms(passage_tasks(passage)) < passage->ended_ms + RETRY_MS ||
@@ -828,7 +842,8 @@ static void passage_run(struct task *task)
     else if (passage->has_end)
         passage_answer(passage);
     else if (!passage->is_unary && migration_serves(migration))
-        passage_go_home(passage); /* its key has come along, so it keeps its place in the queue */
+        passage_go_home(
+            passage); /* Its key was copied too, so it keeps its place in the lock's queue. */
 }
 
 static void passage_drop(struct task *task)
@@ -847,7 +862,8 @@ static struct passage *passage_new(struct grpc_call *call)
         etcd_fail(call, ETCD_NO_MEMORY);
         return NULL;
     }
-    passage->relay = call_services(call)->hooks.follower; /* relay_open() has put it there */
+    /* relay_open() has put the relay there. */
+    passage->relay = call_services(call)->hooks.follower;
     passage->call = call;
     passage->spools.heap = memory != NULL ? &memory->spool_heap : NULL;
     passage->hearing = (struct relay_hearing){
@@ -891,7 +907,8 @@ static void relay_on_open(struct grpc_call *call)
         passage_wake(*passage_place(call));
 }
 
-/* The message of a lock is never taken, so the method's own handler can still get it. */
+/* Receives a client's message. That of a lock call is only copied and left unread, so that the method's own handler can
+ * still get it. */
 static int relay_on_message(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     struct passage *passage = *passage_place(call);

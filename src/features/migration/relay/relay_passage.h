@@ -16,10 +16,10 @@ static inline const struct migration *relay_migration(const struct relay *relay)
 /* Returns true if the call is a write that has to wait for its turn, because the way back slows writers down. */
 bool passage_is_delayed(const struct grpc_call *call, uint64_t delay_ms);
 
-/* From now on, each call that takes the detour becomes a passage. Errors: NOMEM. */
+/* Sets the handler that turns each call which grpc_detour() diverts into a passage. Errors: NOMEM. */
 int passages_set_detour(struct grpc_server *calls);
 
-/* The first gives each passage a turn, and the second only those that wait for etcd's users. */
+/* passages_wake() lets all passages run, and passages_wake_hearings() only those that wait for etcd's users. */
 void passages_wake(struct relay *relay);
 void passages_wake_hearings(struct relay *relay);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* relay_port.h -- what a member needs of the world to pass calls on to etcd. All of it happens on the services' thread. */
+/* relay_port.h -- the functions through which a member passes calls on to etcd. All of them run on the services' thread. */
 #ifndef DECREE_ETCD_RELAY_PORT_H
 #define DECREE_ETCD_RELAY_PORT_H
 
@@ -22,8 +22,8 @@ struct relay_call;
 struct relay_users {
     /* These count questions and answers. An answer shows etcd as it was after the question. */
     uint64_t asked, answered;
-    struct kv *kv;   /* of the last answer that has not failed; NULL: there was none */
-    bool has_failed; /* the last one */
+    struct kv *kv;   /* the users of the last successful answer; NULL: none yet */
+    bool has_failed; /* The last answer was a failure. */
 };
 
 struct relay_end {
@@ -32,16 +32,18 @@ struct relay_end {
     bool is_untouched; /* etcd has surely not begun the call, so it is safe to repeat a write */
 };
 
-struct relay_request { /* borrowed for begin() */
+/* Describes a call to etcd. begin() only borrows it. */
+struct relay_request {
     const char *path;
     const char *token;   /* empty: none */
     uint64_t timeout_ms; /* 0: none */
     bool requires_leader;
-    bool hides_certificate; /* etcd takes no name from decree's */
+    /* etcd is to ignore the user name in decree's certificate. */
+    bool hides_certificate;
     size_t skipped_members; /* 0: the call goes to the usual member of etcd; 1: to the next one */
     void *owner;
     void (*message)(void *owner, const uint8_t *message, size_t size);
-    /* May be NULL. Gets large messages instead, so that none is ever whole in memory. */
+    /* If this is not NULL, it gets large messages in pieces, instead of message(). So none is ever whole in memory. */
     void (*piece)(void *owner, const uint8_t *data, size_t size, bool is_last);
     /* The last callback. It does not come after cancel(). */
     void (*ended)(void *owner, const struct relay_end *end);
@@ -53,17 +55,18 @@ extern const struct service_feature migration_services;
 struct relay_port {
     void *context;                         /* NULL: this driver cannot migrate */
     size_t (*member_count)(void *context); /* the members of etcd that could get a call now */
-    /* Every call is a stream here. Returns NULL, and makes no callback, if the call cannot begin now. */
+    /* Begins a call to etcd, always as a stream. Returns NULL, and makes no callback, if the call cannot begin now. */
     struct relay_call *(*begin)(void *context, const struct relay_request *request);
-    int (*send)(struct relay_call *call, const uint8_t *message, size_t size); /* FULL, NOMEM */
+    int (*send)(struct relay_call *call, const uint8_t *message,
+                size_t size); /* Errors: FULL, NOMEM. */
     void (*half_close)(struct relay_call *call);
     void (*cancel)(struct relay_call *call);
     /* Called after each turn in which the state of the migration has changed. */
     void (*follow)(void *context);
     struct relay_users *users;
-    void (*ask_users)(void *context);      /* called after `asked` has grown */
+    void (*ask_users)(void *context);      /* This is called after users->asked has grown. */
     const char *(*trouble)(void *context); /* why calls to etcd fail; empty: they succeed */
-    uint64_t (*disk_bytes)(void *context); /* that are free */
+    uint64_t (*disk_bytes)(void *context); /* returns the free space on the disk */
 };
 
 #endif

@@ -12,7 +12,7 @@
 #include "txn_request.h"
 
 #define DECODED_BYTES_MAX ((size_t)64 << 20)
-#define LEASES_MAX 1024u   /* of one request */
+#define LEASES_MAX 1024u   /* A request may name at most this many leases. */
 #define TXN_OPS_MAX 65536u /* etcd applies its own, lower limit */
 
 #define IS(name) (((const ProtobufCMessage *)request)->descriptor == &name##__descriptor)
@@ -41,7 +41,7 @@ static bool may_use(const struct judge *judge, enum auth_access access, struct k
     return kv_permits_keys(judge->users, &judge->caller, access, key, end) == KV_OK;
 }
 
-/* Only etcd knows which keys a lease has now, so this notes the question. */
+/* Adds the lease to those that are checked later, because only etcd knows which keys it has now. */
 static bool note_lease(void *context, enum auth_access access, int64_t id)
 {
     struct relay_leases *leases = context;
@@ -106,7 +106,8 @@ static enum etcd_error judge_deletion(const struct judge *judge, ProtobufCBinary
 
 /* ---- locks and elections ---- */
 
-/* etcd chooses the key below the name, so the caller needs the right for all of them. */
+/* Returns true if the caller may use a lock or election of this name. etcd chooses a key below the name, so the caller
+ * needs the right for all such keys. */
 static bool may_contend(const struct judge *judge, enum auth_access access,
                         ProtobufCBinaryData name, int64_t lease)
 {
@@ -121,7 +122,8 @@ static bool may_contend(const struct judge *judge, enum auth_access access,
            note_lease(judge->leases, AUTH_WRITE, lease);
 }
 
-/* etcd renews the lease in both calls that name a leader. */
+/* Returns true if the caller may use the leader's key. Its lease is checked too, because etcd renews it in both calls that
+ * name a leader. */
 static bool may_lead(const struct judge *judge, const V3electionpb__LeaderKey *leader)
 {
     return leader != NULL &&
@@ -154,7 +156,7 @@ static bool may_watch(const struct judge *judge, const Etcdserverpb__WatchReques
                    bytes_of(watch->create_request->range_end));
 }
 
-/* These requests are no commands. Those that no line names are for root alone. */
+/* Checks the rights of a request that is no command of the store. Requests that are not listed here are for root alone. */
 static bool may_ask(const struct judge *judge, const void *request)
 {
     if (IS(etcdserverpb__range_request))
@@ -170,7 +172,7 @@ static bool may_ask(const struct judge *judge, const void *request)
     return may_request_lock(judge, request);
 }
 
-/* The message has the bytes of the request that etcd will get. */
+/* Checks the rights of a decoded request. `message` has the bytes of it that etcd will get. */
 static enum etcd_error judge_request(const struct judge *judge, const void *request,
                                      const struct byte_buffer *message)
 {
@@ -196,7 +198,7 @@ static enum etcd_error judge_request(const struct judge *judge, const void *requ
 
 /* ---- messages ---- */
 
-/* protobuf-c calls itself for each nested message, however deep they are. */
+/* Returns true if the txn is nested less deeply than COMMAND_DEPTH_MAX. protobuf-c would recurse without a limit. */
 static bool is_shallow(const uint8_t *message, size_t size, unsigned depth)
 {
     struct wire_item op, inner;
@@ -237,7 +239,8 @@ static void drop_unknown_fields(ProtobufCMessage *message)
     }
 }
 
-/* The request is in an arena, and borrows nothing from the message. */
+/* Replaces the message with an encoding of the request, without unknown fields. The request must borrow nothing from the
+ * message. */
 static enum etcd_error write_anew(ProtobufCMessage *request, struct byte_buffer *message)
 {
     uint8_t *room;
@@ -251,7 +254,7 @@ static enum etcd_error write_anew(ProtobufCMessage *request, struct byte_buffer 
     return ETCD_OK;
 }
 
-/* protobuf-c would cut a name or a password at a zero byte. */
+/* This does not use protobuf-c, which would cut a name or a password at a zero byte. */
 enum etcd_error relay_rights_write_login(struct byte_buffer *message)
 {
     static const struct wire_field fields[] = {{WIRE_BYTES, 0},

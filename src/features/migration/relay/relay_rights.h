@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* relay_rights.h -- judges the requests that etcd cannot judge when decree passes them on; relay_hearing.h says which.
+/* relay_rights.h -- checks the rights of requests that decree passes on to etcd under its own certificate (relay_hearing.h).
  *
  * The rules are those of the store (kv_auth.h). This file only turns each request into the command or the keys that the store judges.
  *
@@ -11,25 +11,27 @@
 
 #include "etcd_errors.h"
 
-struct relay_leases { /* whose keys the caller must be allowed to use; all zero: none */
-    int64_t *ids;     /* for free() */
+/* The leases that a request names. The caller must be allowed to use their keys. All zero is an empty list. */
+struct relay_leases {
+    int64_t *ids; /* The owner frees this with free(). */
     size_t count, room;
     enum auth_access access;
 };
 
-/* The user that the call's certificate names, borrowed from the call. A call with a token has none. */
+/* Returns the user that the call's certificate names, borrowed from the call. A call with a token has none. */
 struct command_caller relay_rights_caller(const struct grpc_call *call);
 
-/* Judges one message of that user, except for the leases that it adds to the list. */
+/* Checks the caller's rights for one message. The leases that it names are only added to `leases`, for
+ * relay_rights_cover_lease(). */
 enum etcd_error relay_rights_judge(const struct kv *users, struct command_caller caller,
                                    const ProtobufCMessageDescriptor *type,
                                    struct byte_buffer *message, struct relay_leases *leases);
 
-/* Judges one of these by etcd's answer to LeaseTimeToLive. */
+/* Returns true if the caller may use all keys of a lease. `answer` is etcd's answer to LeaseTimeToLive, which lists them. */
 bool relay_rights_cover_lease(const struct kv *users, struct command_caller caller,
                               enum auth_access access, struct kv_bytes answer);
 
-/* Leaves one name and one password in a request of Authenticate. */
+/* Rewrites an Authenticate request so that it has only one name and one password. */
 enum etcd_error relay_rights_write_login(struct byte_buffer *message);
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* relay_spools.h -- the large messages of etcd that wait for one client, in their order. They have the member's budget for spools, and
- * continue in files (spool.h). */
+/* relay_spools.h -- queues the large messages of etcd that wait for one client. They count against the member's memory for
+ * spools, and continue in files (spool.h).
+ */
 #ifndef DECREE_ETCD_RELAY_SPOOLS_H
 #define DECREE_ETCD_RELAY_SPOOLS_H
 
@@ -11,17 +12,19 @@ struct relay_spool;
 struct relay_spools { /* the owner sets heap, and zeros the rest */
     const struct allocator *heap;
     struct relay_spool *first, *last;
-    size_t bytes; /* of all messages */
-    bool is_open; /* the last message goes on; the owner clears it */
+    size_t bytes; /* the size of all messages */
+    /* More bytes of the last message will follow. The owner clears this at the message's end. */
+    bool is_open;
 };
 
 /* Appends to the open message, or begins one. Returns false if neither memory nor the disk has room. */
 bool relay_spools_add(struct relay_spools *spools, const uint8_t *data, size_t size);
 
-/* Sends some of the first message, which is whole. Returns 0 when that has left, and 1 if more can be sent at once. Errors: as
- * grpc_send_piece(). */
+/* Sends a part of the first message, which must be complete. Returns 0 when all of it is sent, and 1 if more can be sent
+ * at once. Errors: as grpc_send_piece(). */
 int relay_spools_send(struct relay_spools *spools, struct grpc_call *call);
 
-void relay_spools_release(struct relay_spools *spools); /* they can be used again */
+/* Frees all messages. The queue can be used again. */
+void relay_spools_release(struct relay_spools *spools);
 
 #endif

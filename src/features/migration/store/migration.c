@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* migration.c -- orders, phases, and the state in images; see migration.h. */
+/* migration.c -- applies the operator's orders and the changes of phase, and saves the migration's state in images; see
+ * migration.h.
+ */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -15,7 +17,8 @@
 /* This byte begins the field fenced_revision of a MigrationProgress. */
 #define FENCED_REVISION_TAG (11u << 3)
 
-/* For each phase, those from which a mover may enter it. On the way back, each mover first enters the phase that it finds. */
+/* For each phase, this lists the phases from which a mover may enter it. On the way back, a new mover first enters the
+ * present phase again. */
 static const unsigned ENTERED_FROM[MIGRATION_RECALLING + 1] = {
     [MIGRATION_FOLLOWING] = TAKES_COPIES,
     [MIGRATION_FENCED] = PHASE(FOLLOWING),
@@ -47,7 +50,7 @@ static bool is_in(const struct kv *kv, unsigned phases)
     return (phases >> kv_migration(kv)->phase & 1u) != 0;
 }
 
-/* The source holds a password and a private key, so old bytes are wiped. */
+/* Replaces a field with a copy of the bytes. The old bytes are wiped, because the source holds a password and a private key. */
 static void set_bytes(struct kv *kv, struct kv_bytes *field, struct kv_bytes bytes)
 {
     uint8_t *old = (uint8_t *)(uintptr_t)field->data;
@@ -158,7 +161,8 @@ static void end_trial(struct kv *kv)
     state_of(kv)->former_id = 0;
 }
 
-/* Once etcd may be changed, a new source is only another access to the same cluster, which has to be restored or opened. */
+/* Applies the order BACK. Once the way back may have changed etcd, a new source must lead to the same cluster, because
+ * that one has to be restored or unlocked. */
 static enum kv_error order_back(struct kv *kv, const struct command_extension *order)
 {
     struct migration *migration = state_of(kv);
@@ -191,7 +195,7 @@ static enum kv_error order_back(struct kv *kv, const struct command_extension *o
     return KV_OK;
 }
 
-/* An etcd that the way back has not changed may be any etcd, and so is neither fenced nor remembered. */
+/* Calls off the way back. If that has not changed etcd yet, it may be any etcd, and so it is neither fenced nor remembered. */
 static void begin_recall(struct kv *kv)
 {
     struct migration *migration = state_of(kv);
@@ -233,7 +237,7 @@ static enum kv_error order_finish(struct kv *kv)
     return KV_OK;
 }
 
-/* The source stays, so that the mover fences an etcd that comes back. */
+/* Applies the order ABANDON: the store serves without etcd. The source stays, so that the mover fences an etcd that comes back. */
 static enum kv_error order_abandon(struct kv *kv, const struct command_extension *order)
 {
     struct migration *migration = state_of(kv);
@@ -255,7 +259,8 @@ static enum kv_error order_abandon(struct kv *kv, const struct command_extension
     return KV_OK;
 }
 
-/* The status shows the failure until the next order. If etcd comes back, the guard counts its revisions from the one in the note. */
+/* Records that etcd's last writes may be lost. The status shows that until the next order. If etcd comes back,
+ * fence_guard() counts its revisions from the one in the note. */
 static void note_lost_writes(struct kv *kv)
 {
     uint8_t note[1 + VARINT_BYTES_MAX];
@@ -335,7 +340,8 @@ static enum kv_error step_enter(struct kv *kv, const struct command_extension *s
     return KV_OK;
 }
 
-/* migration_pass_on() finds etcd's compacted revision in the field `floor`. */
+/* Applies RENEW, which asks for an empty store for a new copy. etcd's compacted revision waits in `floor` for
+ * migration_pass_on(). */
 static enum kv_error step_renew(struct kv *kv, const struct command_extension *step)
 {
     if (step->numbers[0] > (uint64_t)KV_BUMP_MAX)
@@ -472,7 +478,8 @@ static void set_state(struct kv *kv, const struct migration *state)
     set_bytes(kv, &state_of(kv)->former_source, state->former_source);
 }
 
-/* The new store frees nothing until the copy is whole, because a snapshot may show a compaction half done. */
+/* Moves the migration's state to the empty store that replaces this one. The new store frees nothing until the copy is
+ * whole, because a snapshot may show a compaction half done. */
 static void migration_pass_on(const struct kv *kv, struct kv *successor)
 {
     int64_t compacted = (int64_t)kv_migration(kv)->floor - 1;

@@ -40,8 +40,9 @@
 #include "change_bytes.h"
 #include "kv.h"
 
-#define MIGRATION_TEXT_BYTES_MAX ((size_t)1 << 20) /* of source, note and failure */
-/* A lease has this time while the store does not know its real one. */
+#define MIGRATION_TEXT_BYTES_MAX \
+    ((size_t)1 << 20) /* the limit for each of source, note and failure */
+/* A lease has this TTL while the store does not know its real one. */
 #define MIGRATION_ENDLESS_SECONDS KV_LEASE_SECONDS_MAX
 
 /* While etcd catches up, delay_ms slows the writers. With this bit, the lower bits are the microseconds that each member leaves
@@ -58,7 +59,7 @@ enum migration_phase {
     MIGRATION_CLOSED,    /* nobody serves; etcd gets the rest */
     MIGRATION_OPENING,   /* etcd has the data, and is being unlocked */
     MIGRATION_PASSING,   /* etcd serves; this store is out of date */
-    MIGRATION_LIFTING,   /* the same, but etcd may still be fenced */
+    MIGRATION_LIFTING,   /* like PASSING, but etcd may still be fenced */
     MIGRATION_RECALLING  /* this store serves; etcd is being fenced again */
 };
 
@@ -83,7 +84,7 @@ enum migration_kind {
     MIGRATION_STREAMS
 };
 
-/* Whether the way back may have changed etcd, and how etcd's authentication was before. */
+/* Says whether the way back may have changed etcd, and if so, whether etcd's authentication was on before. */
 enum migration_touch { MIGRATION_UNTOUCHED = 0, MIGRATION_WAS_OPEN, MIGRATION_HAD_USERS };
 
 #define MIGRATION_NUMBERS(X)                                                                  \
@@ -91,24 +92,24 @@ enum migration_touch { MIGRATION_UNTOUCHED = 0, MIGRATION_WAS_OPEN, MIGRATION_HA
     X(attempt)         /* 0: this cluster has never had a migration */                        \
     X(order)           /* counts the orders */                                                \
     X(source_id)       /* etcd's cluster id; 0: any */                                        \
-    X(wants_cut_over)  /* with the next three: the operator's wish */                         \
+    X(wants_cut_over)  /* the operator has ordered a cut-over, with the next three options */ \
     X(pause_ms)        /* the longest pause of writers */                                     \
-    X(quiet_ms)        /* so long etcd must have had no client of its own */                  \
-    X(ignores_clients) /* ... unless this is set */                                           \
-    X(last_main)       /* with the next: the last change that was copied */                   \
+    X(quiet_ms)        /* etcd must have had no direct client for this long */                \
+    X(ignores_clients) /* the check for direct clients is skipped */                          \
+    X(last_main)       /* with last_sub: the revision of the last copied change */            \
     X(last_sub)                                                                               \
-    X(is_partial)         /* its revision may have more changes */                            \
+    X(is_partial)         /* that revision may have more changes */                           \
     X(has_users)          /* etcd's users were copied whole at least once */                  \
     X(users_mark)         /* the auth revision that etcd reported then, plus 1; 0: unknown */ \
     X(passwords_revision) /* etcd has the passwords that were set up to this auth revision */ \
-    X(holds)              /* compactions free nothing above the floor */                      \
+    X(holds)              /* compactions keep the history above `floor` */                    \
     X(floor)              /* a revision, plus 1 */                                            \
     X(delay_ms)           /* see MIGRATION_GAP; 1 in FOLLOWING: streams wait */               \
     X(touch)              /* enum migration_touch */                                          \
     X(owes_renewals)      /* etcd may end long leases earlier than their clients expect */    \
     X(is_on_trial)        /* BACK has named the source, and no mover has used it yet */       \
-    X(former_id)          /* with former_source: what applies again if that trial ends */     \
-    X(secret_high)        /* with the next: the password of the user that locks etcd */       \
+    X(former_id)          /* source_id is reset to this if the new source fails */            \
+    X(secret_high)        /* with secret_low: the password of the user that locks etcd */     \
     X(secret_low)
 
 struct migration {
@@ -116,15 +117,16 @@ struct migration {
     MIGRATION_NUMBERS(MIGRATION_FIELD)
 #undef MIGRATION_FIELD
     struct kv_bytes source, note; /* messages of migration.proto; the store does not read them */
-    struct kv_bytes failure;      /* why the last wish was given up, for people */
+    struct kv_bytes failure;      /* why the last order was given up, as text for people */
     struct kv_bytes former_source;
-    bool needs_store; /* between RENEW and kv_extension_pass_on() */
+    /* The store is to be replaced by an empty one. This is set from RENEW until kv_extension_pass_on(). */
+    bool needs_store;
 };
 
-/* Valid as long as the store; its bytes until the next kv_apply(). */
+/* Returns the store's state of migration. It is valid as long as the store, but its bytes only until the next kv_apply(). */
 const struct migration *kv_migration(const struct kv *kv);
 
-/* One word, as migration.proto lists them. Static. */
+/* Returns the name of the phase, as migration.proto lists it. The text is static. */
 const char *migration_phase_name(const struct migration *migration);
 
 /* Whether clients may read and change this store. */
@@ -149,19 +151,20 @@ static inline bool migration_relays(const struct migration *migration)
             migration->phase == MIGRATION_PASSING || migration->phase == MIGRATION_LIFTING);
 }
 
-/* However many writers there are, the gaps delay none of them for longer. */
+/* Returns the longest time for which the way back may delay a write, however many writers there are. */
 static inline uint64_t migration_longest_delay_ms(const struct migration *migration)
 {
     return migration->pause_ms / 3 * 2;
 }
 
-/* While streams wait, etcd's count of open streams shows only those of other clients. */
+/* Returns true if streams go to etcd. Before a cut-over they are held back, so that etcd's count of open streams shows
+ * only those of other clients. */
 static inline bool migration_relays_streams(const struct migration *migration)
 {
     return migration_relays(migration) && migration->delay_ms == 0;
 }
 
-/* Returns true if the store is a whole copy of some revision. During a first copy it holds its history, and is not whole. */
+/* Returns true if the store is a complete copy of some revision. That is not so during a first copy, which `holds` marks. */
 static inline bool migration_has_whole_store(const struct migration *migration)
 {
     return migration_serves(migration) || migration->phase == MIGRATION_CLOSED ||

@@ -10,7 +10,8 @@
 
 /* ---- changes ---- */
 
-/* Compaction leaves gaps in a snapshot, but none above its own revision. */
+/* Returns true if the change may follow the last one that was copied. A snapshot has gaps where etcd has compacted, but
+ * none above the compacted revision. */
 static bool comes_next(struct kv *kv, const struct kv_change *change)
 {
     const struct migration *migration = state_of(kv);
@@ -35,7 +36,7 @@ static bool read_present_record(const struct kv *kv, struct kv_bytes key, struct
     return true;
 }
 
-/* A lease that the store does not know has no end until the mover sends its time. */
+/* Adds one of etcd's changes to the store. A lease that the store does not know never expires until the mover sends its TTL. */
 static bool copy_change(struct kv *kv, const struct kv_change *change)
 {
     const struct kv_pair *pair = &change->pair;
@@ -75,7 +76,8 @@ enum kv_error migration_copy_changes(struct kv *kv, const struct command_extensi
 
 /* ---- leases ---- */
 
-/* A lease that has ended keeps its keys until their deletions come. etcd serves a key whose lease is missing without an end. */
+/* Applies the step LEASES. A lease that has ended keeps its keys until their deletions come. If a key's lease is missing,
+ * etcd serves the key for ever. */
 enum kv_error migration_copy_leases(struct kv *kv, const struct command_extension *step)
 {
     struct reader reader;
@@ -99,7 +101,7 @@ enum kv_error migration_copy_leases(struct kv *kv, const struct command_extensio
 
 /* ---- users ---- */
 
-/* Each change counts as the one that has made etcd's auth revision. The revision never falls below a user's `since`. */
+/* Applies the step USERS. Each change is stamped with etcd's auth revision. No user's `since` stays above that revision. */
 enum kv_error migration_copy_users(struct kv *kv, const struct command_extension *step)
 {
     uint64_t revision = step->numbers[0] > 2 ? step->numbers[0] : 2;

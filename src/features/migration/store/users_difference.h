@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* users_difference.h -- the changes that give one store the users, the roles and the switch of another. */
+/* users_difference.h -- lists the changes that give one store the users and roles of another, and switch its
+ * authentication on or off to match.
+ */
 #ifndef DECREE_KV_USERS_DIFFERENCE_H
 #define DECREE_KV_USERS_DIFFERENCE_H
 
 #include "kv_auth.h"
 
-/* The change borrows from the two stores. Returns false to stop. */
+/* Receives one change, which borrows from the two stores. Returns false to stop. */
 typedef bool users_visit(void *context, const struct command_auth *change);
 
 /* Visits the changes in an order in which each is valid: those that take a right away come first, and those of one action

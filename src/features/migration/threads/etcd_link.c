@@ -31,7 +31,7 @@ struct spooled { /* a stream whose messages go to a file */
     int file; /* -1: none */
     uint64_t written, taken, total;
     bool is_open, has_news;
-    char reason[LINK_TEXT_BYTES]; /* of its end; empty: it has gone well */
+    char reason[LINK_TEXT_BYTES]; /* why the stream has ended; empty: no error */
 };
 
 struct etcd_link {
@@ -46,10 +46,11 @@ struct etcd_link {
     char reason[LINK_TEXT_BYTES]; /* why the connection has ended */
     struct grpc_client_call calls[CALLS_MAX];
     size_t open_calls;
-    struct grpc_client_call marker; /* its answer shows that etcd has read all calls before it */
+    /* This is an extra call, whose answer shows that etcd has read all calls before it. */
+    struct grpc_client_call marker;
     bool is_marker_over, is_marker_answered;
     struct spooled watch, snapshot;
-    struct byte_buffer message; /* of the watch, the last one taken */
+    struct byte_buffer message; /* the message that watch_next() has returned last */
 };
 
 /* ---- waiting ---- */
@@ -71,7 +72,7 @@ static void on_wakeup(uv_async_t *wakeup)
     (void)wakeup;
 }
 
-/* Without a flag it waits for news. */
+/* Runs the loop until the flag is set, for at most `ms`. If flag is NULL, it waits for etcd_link_bring_news(). */
 static void link_wait(struct etcd_link *link, const bool *flag, uint64_t ms)
 {
     link->is_late = false;
@@ -131,7 +132,7 @@ static void on_closed(void *context, const char *reason)
     uv_stop(&link->loop);
 }
 
-/* A hash may take an hour, so only pings show that a member is frozen. */
+/* Pings etcd while calls are open. A hash may take an hour, so only pings show that a member is frozen. */
 static void on_ping_due(uv_timer_t *timer)
 {
     struct etcd_link *link = timer->data;
@@ -182,7 +183,7 @@ static bool link_connect(void *context, const Decree__V1__MigrationSource *sourc
     return false;
 }
 
-/* This function and the next return false if the call has ended already. */
+/* Begins a call. This function and link_send() return false if the call has ended already. */
 static bool link_begin(struct etcd_link *link, struct grpc_client_call *call)
 {
     call->api_version = method_path_has_data(call->path) ? RELAY_API_VERSION : NULL;
@@ -197,7 +198,7 @@ static bool link_begin(struct etcd_link *link, struct grpc_client_call *call)
     return !list_alone(&call->link);
 }
 
-/* Each call is a stream here, so its message needs no prefix. */
+/* Sends the request of a call. Each call is a stream here, so its message needs no gRPC prefix. */
 static bool link_send(struct etcd_link *link, struct grpc_client_call *call,
                       struct kv_bytes request)
 {
@@ -240,7 +241,8 @@ static void on_marker_done(struct grpc_client_call *call)
     reply_release(&call->reply);
 }
 
-/* Any answer will do, also a refusal. A ping would be simpler, but etcd drops a client that pings often. */
+/* Waits until etcd has read all earlier calls, by making one more. Any answer will do, even a refusal. A ping would be
+ * simpler, but etcd drops a client that pings often. */
 static bool link_await_marker(struct etcd_link *link, uint64_t timeout_ms)
 {
     static const uint8_t empty[REPLY_HEAD_BYTES];
@@ -273,7 +275,7 @@ static void link_exchange(void *context, struct link_call *const *calls, size_t 
     uint64_t until_ms = link_now_ms(link) + terms->timeout_ms, now_ms;
 
     assert(count <= CALLS_MAX);
-    uv_run(&link->loop, UV_RUN_NOWAIT); /* hears of a connection that has ended meanwhile */
+    uv_run(&link->loop, UV_RUN_NOWAIT); /* notices a connection that has ended meanwhile */
     for (size_t i = 0; i < count; i++) {
         link->calls[i] = (struct grpc_client_call){.path = calls[i]->path,
                                                    .timeout_ms = terms->timeout_ms,
@@ -342,7 +344,7 @@ static void spooled_fail(struct spooled *stream, int error)
     memcpy(stream->reason, text, sizeof(text));
 }
 
-/* These files must leave room on the disk for the journal. */
+/* Writes to the stream's file. It fails if that would leave too little room on the disk for the journal. */
 static bool spooled_write(struct spooled *stream, uint64_t at, const uint8_t *data, size_t size)
 {
     if (at / ROOM_CHECK_BYTES != (at + size) / ROOM_CHECK_BYTES &&

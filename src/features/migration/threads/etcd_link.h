@@ -13,7 +13,7 @@
 
 struct etcd_link;
 
-/* The folder is for the files, and borrowed. Returns NULL when out of memory or descriptors. */
+/* `folder` is borrowed, and gets the link's temporary files. Returns NULL when out of memory or descriptors. */
 struct etcd_link *etcd_link_new(const char *folder);
 void etcd_link_free(struct etcd_link *link); /* NULL is fine */
 
@@ -22,7 +22,8 @@ struct link_port etcd_link_port(struct etcd_link *link);
 /* Runs the loop until another thread has set the flag and called etcd_link_wake(). */
 void etcd_link_await(struct etcd_link *link, const atomic_bool *flag);
 
-/* Any thread may call these. News end a rest; after a stop, all calls to etcd fail at once. */
+/* Any thread may call these. etcd_link_bring_news() ends a sleep in rest(). After etcd_link_stop(), all calls to etcd fail
+ * at once. */
 void etcd_link_wake(struct etcd_link *link);
 void etcd_link_bring_news(struct etcd_link *link);
 void etcd_link_stop(struct etcd_link *link);

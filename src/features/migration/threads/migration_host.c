@@ -9,7 +9,8 @@
 #include "unnamed_file.h"
 
 #define TICK_MS 50u
-#define USERS_FAILING_MS 3000u /* a shorter failure is no trouble, because calls outwait it */
+/* A shorter failure to read etcd's users is not reported, because calls can wait that long. */
+#define USERS_FAILING_MS 3000u
 
 static const struct migration *host_migration(const struct migration_host *host)
 {
@@ -41,7 +42,8 @@ static void host_ask_users(void *context)
         mover_thread_bring_news(host->threads[2]);
 }
 
-/* A member that is not ready gets no calls. So after a failure it asks by itself, until etcd answers again. */
+/* Asks for etcd's users again after a failure, until etcd answers. No call would do that, because a member that is not
+ * ready gets none. */
 static void watch_over_users(struct migration_host *host)
 {
     if (!host->users.has_failed || !migration_relays(host_migration(host))) {

@@ -11,7 +11,7 @@ struct migration_host { /* all zero at first; the fields are for migration_host.
     struct mover_thread_options options;
     struct loop_part part;
     bool is_started;
-    uint64_t phase;                  /* as last logged */
+    uint64_t phase;                  /* the phase that was logged last */
     struct mover_thread *threads[3]; /* NULL: not running */
     struct relay_users users;
 
@@ -26,11 +26,11 @@ struct relay_port migration_host_init(struct migration_host *host, uv_loop_t *lo
                                       const struct logger *logger);
 void migration_host_start(struct migration_host *host);
 
-/* After the services have stopped, while the backend still exists. */
+/* Call this after the services have stopped, while the backend still exists. */
 void migration_host_close(struct migration_host *host, void (*closed)(void *context),
                           void *context);
 
-/* After the loop has ended. */
+/* Call this after the loop has ended. */
 void migration_host_release(struct migration_host *host);
 
 #endif

@@ -33,7 +33,7 @@ struct mover_thread {
     enum errand_kind posted;
     struct errand errand;
     atomic_bool is_done;
-    /* The loop's: */
+    /* Only the loop uses these fields. */
     bool is_stopping, is_at_backend, is_closed;
 };
 
@@ -105,7 +105,7 @@ static void thread_free(struct mover_thread *thread)
     free(thread);
 }
 
-/* A stop has ended the errand already. */
+/* Completes the thread's read or command. If the thread is stopping, it has had its answer already. */
 static void on_backend_done(void *argument, int error, decree_slot slot, void *result)
 {
     struct mover_thread *thread = argument;

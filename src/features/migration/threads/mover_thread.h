@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* mover_thread.h -- runs a mover (mover.h) on a thread of its own. It hands what concerns the member to the member's loop, and
- * waits for the result. */
+/* mover_thread.h -- runs a mover (mover.h) on a thread of its own. The thread passes each access to the member to the
+ * member's loop, and waits for the result.
+ */
 #ifndef DECREE_SERVER_MOVER_THREAD_H
 #define DECREE_SERVER_MOVER_THREAD_H
 
@@ -10,9 +11,10 @@
 
 struct mover_thread;
 
-struct mover_thread_options { /* borrowed until the thread has ended */
+/* Everything in the options is borrowed until the thread has ended. */
+struct mover_thread_options {
     uv_loop_t *loop;
-    struct loop_part *owner; /* the thread holds it */
+    struct loop_part *owner; /* It cannot finish closing while the thread exists. */
     struct backend *backend;
     const char *folder;
     const struct logger *logger;
@@ -20,12 +22,12 @@ struct mover_thread_options { /* borrowed until the thread has ended */
     bool (*step)(struct mover *mover);
 };
 
-/* Returns NULL if the system has no room for it. */
+/* Starts the thread. Returns NULL if the system lacks the resources. */
 struct mover_thread *mover_thread_start(const struct mover_thread_options *options);
 
 void mover_thread_bring_news(struct mover_thread *thread);
 
-/* The thread frees itself when its mover has ended, and the backend has completed all that it has of it. */
+/* Asks the thread to stop. It frees itself when its mover has ended, and the backend has completed its last request. */
 void mover_thread_stop(struct mover_thread *thread);
 
 #endif

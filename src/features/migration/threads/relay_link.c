@@ -11,12 +11,12 @@
 #define DIAL_MS 2000u
 #define REDIAL_MS 200u
 #define PROBE_EVERY_MS 1000u
-#define PROBE_AGAIN_MS 200u /* after a probe that has failed */
+#define PROBE_AGAIN_MS 200u /* the interval after a probe that has failed */
 #define PROBE_SLOW_MS 500u  /* after this time, new calls prefer a member that has answered */
 #define PROBE_MS 4000u      /* a member whose answer takes longer does not serve */
 #define PING_MS 6000u       /* etcd drops a client that pings more often than every 5 s */
-/* A member that fails for this long while another one serves is cut off or frozen, and its calls have timed out. The end of its
- * connection makes the clients resume their streams elsewhere. */
+/* The connection to a member of etcd is closed if it fails for this long while another one serves. That member is cut off
+ * or frozen, and its calls have timed out. Its clients then resume their streams elsewhere. */
 #define OUTSIDER_MS 4000u
 
 enum fitness { CANNOT_TAKE_CALLS = 1, FAILS, IS_SLOW, SERVES };
@@ -28,11 +28,12 @@ struct relay_connection {
     struct relay_url *url; /* NULL: it takes no new calls */
     char name[256];
     bool is_ready, serves, is_probing;
-    size_t call_count; /* without the probe */
+    size_t call_count; /* the open calls, not counting the probe */
     struct grpc_client_call probe;
     uint64_t probed_ms; /* the time of the dial, or the beginning of the last probe */
     uint64_t pinged_ms;
-    uint64_t outside_since_ms; /* 0: it serves, or no other member does */
+    /* Since this time the member has failed while another one serves. Otherwise it is 0. */
+    uint64_t outside_since_ms;
 };
 
 struct relay_call {
@@ -71,7 +72,7 @@ static enum fitness best_fitness(const struct relay_link *link)
     return best;
 }
 
-/* If no member serves, calls still go to one, and their clients get etcd's own error. */
+/* Counts the connections in the best state. If no member serves, calls still go to one, and their clients get etcd's own error. */
 size_t relay_link_count(const struct relay_link *link)
 {
     enum fitness best = best_fitness(link);
@@ -117,8 +118,8 @@ static bool is_from_learner(const struct reply *reply)
     return reply->code != GRPC_OK && strstr(reply->text, "not supported for learner") != NULL;
 }
 
-/* A member that stops ends its calls in many ways: with a reset, with CANCELLED, or with TLS even without a status. Clients resume
- * their streams only after UNAVAILABLE. */
+/* Returns true if the call has ended because etcd's member stops. That takes many forms: a reset, CANCELLED, or with TLS
+ * even no status. Clients resume their streams only after UNAVAILABLE. */
 static bool is_broken_off(const struct reply *reply)
 {
     return reply->has_status ? reply->code == GRPC_CANCELLED
@@ -206,7 +207,8 @@ void relay_link_cancel(struct relay_call *relayed)
 
 /* ---- probes ---- */
 
-/* The probe has no token. etcd checks the token only after its read, so even a refusal for the token proves a quorum. */
+/* Returns true if the answer to a probe shows that the member serves. The probe has no token. etcd checks the token only
+ * after its read, so even a refusal for the token proves a quorum. */
 static bool shows_service(const struct reply *reply)
 {
     return reply->has_status && !is_from_learner(reply) && reply->code != GRPC_UNAVAILABLE &&
@@ -227,8 +229,8 @@ static void on_probe_done(struct grpc_client_call *call)
     reply_release(&call->reply);
 }
 
-/* The list of members is no call for keys, so it does not disturb the search for etcd's other clients. etcd 3.4 makes no read for
- * it, and only checks that it has a leader. */
+/* Tests a member of etcd with a linearizable MemberList. That is no call for keys, so it does not disturb the search for
+ * etcd's other clients. etcd 3.4 makes no read for it, and only checks that it has a leader. */
 static void probe(struct relay_connection *connection)
 {
     static const uint8_t linearizable[] = {0, 0, 0, 0, 2, 0x08, 1};
@@ -319,7 +321,8 @@ static void connection_probe_in_turn(struct relay_connection *connection, bool o
         probe(connection);
 }
 
-/* A member may be too busy for probes, so only pings show that its connection is dead. etcd takes none without an open call. */
+/* Pings the member when that is due, and closes a dead connection. A member may be too busy for probes, so only pings can
+ * show that. etcd accepts no ping without an open call. */
 static void connection_ping_in_turn(struct relay_connection *connection)
 {
     if (connection_now_ms(connection) - connection->pinged_ms < PING_MS)
@@ -355,7 +358,8 @@ bool relay_link_tend(struct relay_link *link, bool is_wanted)
     if (!is_wanted) {
         link->failure[0] = '\0';
     } else if (link->source != NULL && !source_tls_fits(&link->tls, link->source)) {
-        if (list_alone(&link->connections)) /* they borrow the earlier certificates */
+        /* The old TLS context is freed only when no connection uses it. */
+        if (list_alone(&link->connections))
             source_tls_release(&link->tls);
     } else {
         for (size_t i = 0; i < link->url_count; i++)

@@ -26,19 +26,20 @@ struct relay_url {
 
 struct relay_link { /* the fields are for relay_link.c alone */
     uv_loop_t *loop;
-    struct loop_part *owner;             /* each connection holds it */
+    struct loop_part *owner;             /* It cannot finish closing while a connection exists. */
     Decree__V1__MigrationSource *source; /* NULL: there is none */
     uint64_t source_sum;
     struct source_tls tls;
     struct relay_url urls[RELAY_LINK_URLS_MAX];
     size_t url_count, chosen;
     struct list_link connections;      /* also those that only finish their calls */
-    char failure[2 * LINK_TEXT_BYTES]; /* the last one, with its URL */
+    char failure[2 * LINK_TEXT_BYTES]; /* the last failure, with its URL */
 };
 
 void relay_link_init(struct relay_link *link, uv_loop_t *loop, struct loop_part *owner);
 
-/* bytes is a packed MigrationSource, or empty. Members of decree pass different numbers, and so spread over those of etcd. */
+/* Sets etcd's addresses and credentials. `bytes` is a packed MigrationSource, or empty. Each member of decree passes
+ * another `number`, so that they spread over etcd's members. */
 void relay_link_set_source(struct relay_link *link, struct kv_bytes bytes, uint64_t number);
 
 /* Dials, probes and closes; to be called several times a second. A link that is not wanted still finishes its calls, because their

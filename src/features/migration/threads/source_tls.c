@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* source_tls.c -- see source_tls.h. Contexts read files, so the certificates pass through files in memory. */
+/* source_tls.c -- see source_tls.h. A TLS context reads its certificates from files, so they are written to files in memory. */
 #include "source_tls.h"
 
 #include <errno.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* source_tls.h -- from the source of a migration to an endpoint with its TLS context. */
+/* source_tls.h -- turns a URL of etcd into an endpoint, with a TLS context for the migration's certificates. */
 #ifndef DECREE_SERVER_SOURCE_TLS_H
 #define DECREE_SERVER_SOURCE_TLS_H
 
@@ -8,14 +8,15 @@
 
 struct source_tls {              /* all zero at first */
     struct tls_context *context; /* NULL: no URL has needed one yet */
-    uint64_t sum;                /* of the certificates that it has */
+    uint64_t sum;                /* the checksum of the context's certificates */
 };
 
 /* Returns false if the context is of another source. The caller then closes its connections, and releases it. */
 bool source_tls_fits(const struct source_tls *tls, const Decree__V1__MigrationSource *source);
 void source_tls_release(struct source_tls *tls);
 
-/* The endpoint borrows the context. reason holds LINK_TEXT_BYTES. */
+/* Parses the URL into an endpoint, which borrows the TLS context. `reason` holds LINK_TEXT_BYTES, and gets the text of an
+ * error. */
 bool source_tls_endpoint(struct source_tls *tls, const Decree__V1__MigrationSource *source,
                          const char *url, struct endpoint *ret_endpoint, char *reason);
 
