@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* groups.c -- the public face of the groups of a process: reads their options, and completes those of each group. */
+/* groups.c -- implements the public API of groups. It reads the options of the process, and completes those of each group. */
 #include <decree/groups.h>
 
 #include <stdio.h>
@@ -257,10 +257,8 @@ static void plan_take_stored(struct group_plan *plan, const struct decree_groups
     }
 }
 
-/*
- * The token distinguishes groups with the same name, so it matters after a change of members too. A
- * damaged identity file is ignored here, because the start reports it.
- */
+/* Chooses the group's cluster token. The token distinguishes groups with the same name, so it matters after a change of
+ * members too. A damaged identity file is ignored here, because the start reports it. */
 static int plan_take_token(struct group_plan *plan, const struct decree_groups *groups,
                            bool is_stored, char *sentence)
 {

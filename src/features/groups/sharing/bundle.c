@@ -160,7 +160,7 @@ static void text_write(struct writer *writer, const char *text)
     write_bytes(writer, text, strlen(text));
 }
 
-/* The text may end up in a log line, so it must have no control characters. */
+/* Reads a text after its size. It may end up in a log line, so it must have no control characters. */
 static bool text_read(struct reader *reader, char *text, size_t room)
 {
     uint64_t size = read_varint(reader);

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* bundle.h -- packs all that the groups of a process send to another one in a turn into one
- * message.
+/* bundle.h -- packs into one message all that the groups of a process send to another process in a turn.
  *
  * A bundle travels like the bytes of a note (member/messages.h), so each transport can carry it: an urgent one in a
  * HEARTBEAT_ACK, any other in a DECISION. Sender and receiver are the ids of the processes; see shared_links.h.
@@ -134,7 +133,7 @@ bool bundle_add(struct bundle **bundle, const struct section *section, const str
 struct decree_message bundle_seal(struct bundle *bundle, decree_node_id from, decree_node_id to,
                                   struct decree_pvalue *carrier);
 
-/* Input is untrusted. They return false if it is invalid. */
+/* These read the head of a bundle, and its next section. The input is untrusted, and they return false if it is invalid. */
 bool bundle_open(const struct peer_message *message, struct reader *ret_sections, uint64_t *ret_run,
                  uint64_t *ret_number);
 bool section_read(struct reader *sections, struct section *ret_section);
@@ -144,7 +143,8 @@ size_t report_encode(const struct process_report *report, uint8_t data[REPORT_BY
 size_t inquiry_encode(const struct inquiry *inquiry, uint8_t data[INQUIRY_BYTES_MAX]);
 size_t reply_encode_head(const struct reply *reply, uint8_t data[REPLY_HEAD_BYTES_MAX]);
 
-/* Input is untrusted. They return false if it is invalid, and the output is undefined then. */
+/* These read the bodies of sections. The input is untrusted. They return false if it is invalid, and the output is
+ * undefined then. */
 bool report_decode(const struct section *section, struct process_report *report);
 bool inquiry_decode(const struct section *section, struct inquiry *inquiry);
 bool reply_decode(const struct section *section, struct reply *reply);

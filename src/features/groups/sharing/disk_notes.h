@@ -33,7 +33,8 @@
  */
 #define CENSUS_BYTES 4096u
 
-/* A process has at most 62 neighbours at a time. The note of the one that has been silent longest makes room for a new one. */
+/* A process has at most 62 neighbours at a time. If the notes are full, that of the process that has been silent longest makes
+ * room for a new one. */
 #define DISK_NOTES_MAX 256u
 
 #define DISK_NOTES_BYTES_MAX (64u + DISK_NOTES_MAX * 16u + CENSUS_BYTES)
@@ -49,7 +50,7 @@ struct disk_note {
     decree_node_id process;
     uint64_t disk;
     bool has_census;   /* The census of this process has been merged in. */
-    bool is_hearsay;   /* only other processes have met this one */
+    bool is_hearsay;   /* Only other processes have met this process. */
     uint64_t change;   /* The note is durable once kept_changes has reached this number. */
     uint64_t heard_ns; /* when the process was last heard; 0: not in this run */
 };
@@ -58,10 +59,8 @@ struct disk_notes {
     uint64_t disk;
     bool began_empty; /* the disk had no groups when it got its number */
     bool is_in_doubt;
-    /*
-     * Each run counts its changes from 1. The owner must write the file while kept_changes is less
-     * than changes.
-     */
+    /* `changes` counts the changes of the notes since the process started, and kept_changes those that are durable. The
+     * owner must write the file while kept_changes is less. */
     uint64_t changes, kept_changes;
     uint64_t disk_change; /* `disk` is durable once kept_changes has reached this number. */
     uint32_t count;
@@ -69,7 +68,7 @@ struct disk_notes {
     struct census census;
 };
 
-/* key is the checksum of a group's name. */
+/* These add a group to the Bloom filter, and test for it. key is the checksum of the group's name. */
 void census_add(struct census *census, uint64_t key);
 bool census_may_have(const struct census *census, uint64_t key);
 
@@ -79,10 +78,11 @@ void disk_notes_init(struct disk_notes *notes, uint64_t random, bool began_empty
 /* Writes the bytes of the file, and returns their size. */
 size_t disk_notes_encode(const struct disk_notes *notes, uint8_t data[DISK_NOTES_BYTES_MAX]);
 
-/* Errors, after which the notes are undefined: VERSION, CORRUPT. */
+/* Reads the bytes of the file. Errors, after which the notes are undefined: VERSION, CORRUPT. */
 int disk_notes_decode(struct disk_notes *notes, const uint8_t *data, size_t size);
 
-/* These return the numbers that this process may tell a neighbour: its own, and the neighbour's. Each is 0 until it is durable. */
+/* These return the disk numbers that this process may report to a neighbour: its own, and the one noted for that
+ * neighbour. Each is 0 until it is durable. */
 uint64_t disk_notes_own(const struct disk_notes *notes);
 uint64_t disk_notes_of(const struct disk_notes *notes, decree_node_id process);
 
@@ -106,7 +106,7 @@ void disk_notes_doubt(struct disk_notes *notes);
 
 bool disk_notes_have_census(const struct disk_notes *notes, decree_node_id process);
 
-/* Returns false if the census was not needed. */
+/* Merges a neighbour's census into the notes. Returns false if it was not needed. */
 bool disk_notes_take_census(struct disk_notes *notes, decree_node_id process,
                             const uint8_t bits[CENSUS_BYTES]);
 

@@ -29,14 +29,12 @@
 #include "shared_links.h"
 
 struct founding {
-    bool is_unproved; /* The rules above apply to this member. */
-    /*
-     * This member has not cleared the founder yet. It is 0 if rules 2 and 3 let the founder work.
-     */
+    bool is_unproved; /* The rules in the head of this file apply to the member. */
+    /* This is a member that has not cleared the founder yet. It is 0 if rules 2 and 3 let the founder work. */
     decree_node_id waits_for;
 };
 
-/* Applies the rules to the tenant. `roster` is the latest one that the member has. */
+/* Applies the rules in the head of this file to a group (`tenant`). `roster` is the latest one that its member has. */
 struct founding founding_judge(const struct tenant *tenant, const struct roster *roster);
 
 /* Returns true if messages other than greetings may pass on this route, which may be NULL. */

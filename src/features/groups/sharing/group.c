@@ -22,10 +22,8 @@
  */
 #define PLACE_ELECTIONS 3u
 
-/*
- * A founder that is not cleared after this many inquiries logs a warning. It would fall asleep
- * after the next one.
- */
+/* A founder logs a warning if it still may not take part (founding.h) after this many inquiries. It would fall asleep
+ * after the next one. */
 #define QUIET_INQUIRIES 2u
 
 static const struct shared_links_limits *group_limits(const struct group *group)
@@ -47,10 +45,8 @@ static bool message_is_pulse(const struct peer_message *message)
                                                message->u.paxos->type == DECREE_HEARTBEAT_ACK);
 }
 
-/*
- * A leader sends the same p2a to each member, so one frame serves them all. The pvalues cannot
- * change before the flush.
- */
+/* Returns true if the message is the same p2a as the last one. A leader sends the same p2a to each member, so one frame
+ * serves them all. The pvalues cannot change before the flush. */
 static bool message_repeats_p2a(const struct peer_message *message,
                                 const struct decree_message *last)
 {
@@ -121,7 +117,7 @@ static void group_send(struct transport *transport, const struct peer_message *m
     group_unlock_to_send(group);
 }
 
-/* The centre flushes the links, for all groups at once. */
+/* This only frees the last frame. sharing_flush_links() flushes the links, for all groups at once. */
 static void group_flush(struct transport *transport)
 {
     group_drop_frame((struct group *)transport);
@@ -175,7 +171,7 @@ static struct reader group_mail(const struct group *group)
     return mail;
 }
 
-/* News that a neighbour has gone is outdated if the neighbour is back. */
+/* Returns true if the route has this news of a lost neighbour, and the neighbour is not back yet. */
 static bool route_has_gone(const struct route *route, unsigned news)
 {
     return (route->taken_news & news & (route->is_up ? 0u : ROUTE_SILENT | ROUTE_REFUSED)) != 0 ||
@@ -218,7 +214,8 @@ static void group_wake(struct group *group, uint64_t now_ns)
     group_take_news(group);
 }
 
-/* A group that has lost its leader gets a place in the waking line before the others. */
+/* Asks for a place in the waking line, and returns true if the group has one. A group that has lost its leader comes
+ * before the others. */
 static bool group_ask_for_place(struct group *group)
 {
     struct decree_status status;
@@ -300,7 +297,8 @@ static void group_take_message(struct group *group, const struct section *sectio
         group_judge_founding(group);
 }
 
-/* An untouched member has no part in any life yet, so it may take the one of its peers. */
+/* Handles a peer that has another life (generation) of this group; see group_folders.h. A member that has taken no part in
+ * any life yet may adopt the peer's. */
 static void group_meet_life(struct group *group, uint64_t life, uint64_t now_ns)
 {
     if ((life > group->tenant.life || group->takes_any_life) &&
@@ -421,11 +419,9 @@ static void group_take_roster(struct group *group, const struct reply *reply, ui
     free(roster);
 }
 
-/*
- * A peer that has removed the group has no votes to protect, but it may know where the group has
- * moved. So its reply clears this member only if it has no later roster. A new roster or life
- * changes the routes, so these are handled last.
- */
+/* Handles the reply to an inquiry. A peer that has removed the group has no votes to protect, but it may know where the
+ * group has moved. So its reply lets this member take part only if it has no later roster. A new roster or life changes
+ * the routes, so these are handled last. */
 static void group_take_reply(struct group *group, struct route *route,
                              const struct section *section, uint64_t now_ns)
 {
@@ -456,7 +452,8 @@ static void group_take_reply(struct group *group, struct route *route,
 
 /* ---- sections ---- */
 
-/* The group may have taken another life since the section came. */
+/* Handles one section of a bundle. Its life is checked again, because the group may have changed its life since the
+ * section came. */
 static void group_take_section(struct group *group, decree_node_id sender,
                                const struct section *section, uint64_t now_ns)
 {
@@ -489,10 +486,8 @@ static void group_take_section(struct group *group, decree_node_id sender,
 
 /* ---- turns ---- */
 
-/*
- * A link failure matters only while the core waits for a decision. A sleeping group begins any such
- * wait after the failure, so it is not told.
- */
+/* Reports failed links to the Paxos core. That matters only while the core waits for a decision. A sleeping group begins
+ * any such wait after the failure, so it is not told. */
 static void group_report_link_failures(struct group *group)
 {
     for (const struct route *route = group->tenant.routes; route != NULL; route = route->next)
@@ -557,7 +552,8 @@ static void group_free_buffers(struct group *group)
     byte_buffer_release(&group->mail);
 }
 
-/* A sleeping group has work left only if its engine could not wake. */
+/* Ends the turn of a group that sleeps, and returns the time of its next one. It has work left only if its engine could
+ * not wake. */
 static uint64_t group_stay_asleep(struct group *group, uint64_t now_ns)
 {
     bool has_work;
@@ -573,7 +569,8 @@ static uint64_t group_stay_asleep(struct group *group, uint64_t now_ns)
     return has_work ? now_ns + RISE_AGAIN_NS : UINT64_MAX;
 }
 
-/* Records that nobody waits for would keep the group awake until its own journal writes them. */
+/* Asks for a sync of the records that nobody waits for. They would otherwise keep the group awake until its own journal
+ * writes them. */
 static void group_sync_the_rest(struct group *group)
 {
     struct log_share *share = &group->journal->share;
@@ -683,10 +680,8 @@ int group_route(struct group *group, const struct route_wish *wishes, uint32_t c
     return error;
 }
 
-/*
- * If the member turned out to have lost its data, the process is put in doubt. A peer of release
- * 0.3.0 can expose a lost disk only in this way.
- */
+/* If the member turned out to have lost its data, the whole disk counts as possibly lost (disk_notes.h). A peer of release
+ * 0.3.0 can expose a lost disk only in this way. */
 void group_leave(struct group *group)
 {
     if (!group->has_entered)

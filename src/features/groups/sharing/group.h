@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* group.h -- joins the engine of one group to the shared links: its transport port, its mail, and its sleep. It is pure.
+/* group.h -- connects one group's engine to the links that all groups share, and lets it sleep when idle. It is pure.
  *
  *     group_enter()         then engine_start(), with group->transport
  *     group_begin_turn()    the journal's news and the mail go to the engine
@@ -19,7 +19,7 @@
 
 struct group {
     struct transport transport; /* must be first */
-    /* The owner sets these, and the key of the tenant. */
+    /* The owner sets the next four fields, and tenant.key. */
     struct sharing *sharing;
     const char *name;
     void *turn_task;             /* belongs to the executor */
@@ -45,15 +45,12 @@ struct group {
     struct byte_buffer mail;
     struct group_sleep sleep;
     bool has_news; /* The group is new, or its routes have news. It handles that when it wakes. */
-    /*
-     * The group gives up its place in the waking line at this time of the engine's clock. It is 0
-     * without a place.
-     */
+    /* At this time of the engine's clock, the group gives up its place in the waking line (waking_line.h). It is 0 without a place. */
     uint64_t place_ends_ns;
     struct founding founding;
     struct group_lead lead;
     uint64_t inquiry_ns; /* the group sends no inquiry before this time */
-    /* This counts the inquiries that the group has sent while it waited to be cleared. */
+    /* This counts the inquiries that the group has sent while it waited for its peers' permission to take part (founding.h). */
     unsigned inquiries;
     /* Each of these is set once its warning has been logged. */
     bool knows_other_life, knows_namesake, knows_removal, knows_rival;
@@ -65,7 +62,7 @@ struct group {
     bool is_stirred; /* the owner has work for the engine */
 };
 
-/* Errors: as shared_links_enter(). */
+/* Attaches the group's engine and journal to the shared links. Errors: as shared_links_enter(). */
 int group_enter(struct group *group, struct engine *engine, struct group_journal *journal,
                 decree_node_id self, uint64_t life);
 
@@ -76,14 +73,14 @@ int group_enter(struct group *group, struct engine *engine, struct group_journal
 int group_enter_asking(struct group *group);
 void group_ask(struct group *group);
 
-/* Passes the answers that have come to the function. */
+/* Calls `take` for each answer to group_ask() that has arrived. */
 void group_take_answers(struct group *group,
                         void (*take)(void *context, const struct section *answer), void *context);
 
 /* Calls shared_links_route() for this group. Call it in the group's turn. */
 int group_route(struct group *group, const struct route_wish *wishes, uint32_t count);
 
-/* Returns true if the group is awake in this turn. The engine's clock is then set. */
+/* Begins a turn of the group. Returns true if it is awake in this turn. The engine's clock is then set. */
 bool group_begin_turn(struct group *group, uint64_t now_ns);
 
 /*
@@ -93,7 +90,7 @@ bool group_begin_turn(struct group *group, uint64_t now_ns);
  */
 uint64_t group_end_turn(struct group *group, uint64_t now_ns, bool is_busy);
 
-/* Does nothing unless the group has entered. */
+/* Detaches the group from the shared links. Does nothing unless it has entered. */
 void group_leave(struct group *group);
 
 /* This is the on_mail hook of struct shared_links. */

@@ -17,7 +17,7 @@ static int clerk_begin_notes(struct disk_notes *notes, const struct group_folder
     return 0;
 }
 
-/* The caller holds the lock. */
+/* Writes the notes on disks to their file. The caller holds the lock. */
 static void clerk_keep_notes(struct sharing *sharing, const struct group_folders *folders)
 {
     struct disk_notes *notes = &sharing->links.notes;
@@ -69,14 +69,14 @@ int group_clerk_start(struct sharing *sharing, const struct group_folders *folde
             disk_notes_doubt(notes);
         sharing_lock(sharing);
         clerk_keep_notes(sharing, folders);
-        /* The clerk has no timer yet, so the centre must wake it after a failure. */
+        /* The clerk has no timer yet. With 0 here, sharing.c wakes it to retry a failed write. */
         sharing->notes_again_ns = 0;
         sharing_unlock(sharing);
     }
     return result;
 }
 
-/* The caller holds the lock. */
+/* Logs that this process may have lost an earlier disk. The caller holds the lock. */
 static void clerk_log_doubt(struct sharing *sharing)
 {
     sharing->has_logged_doubt = true;
@@ -95,7 +95,8 @@ static void census_add_name(void *context, const char *name)
     census_add(context, shared_links_key(name));
 }
 
-/* The caller holds the lock. A neighbour that gets no census asks again. */
+/* Sends the neighbour a census, which is a Bloom filter of the groups on this disk. The caller holds the lock. A neighbour
+ * that gets none asks again. */
 static void clerk_take_census(struct sharing *sharing, const struct group_folders *folders,
                               struct neighbour *neighbour)
 {
@@ -122,7 +123,8 @@ static void clerk_take_census(struct sharing *sharing, const struct group_folder
 
 /* ---- inquiries ---- */
 
-/* If the group's files cannot be read, no reply is sent, so the inquirer is not cleared. */
+/* Answers an inquiry with what this disk has of the group. If the files cannot be read, no reply is sent, so the inquirer
+ * keeps waiting. */
 static void clerk_answer(struct sharing *sharing, const struct group_folders *folders,
                          decree_node_id sender, struct section section, struct group_trace *trace)
 {
@@ -160,7 +162,7 @@ static void clerk_answer(struct sharing *sharing, const struct group_folders *fo
     decree_value_unref(bytes);
 }
 
-/* The caller holds the lock. */
+/* Answers all inquiries that wait. The caller holds the lock. */
 static void clerk_answer_all(struct sharing *sharing, const struct group_folders *folders)
 {
     struct byte_buffer inquiries = sharing->links.inquiries;
@@ -180,7 +182,8 @@ static void clerk_answer_all(struct sharing *sharing, const struct group_folders
     sharing_lock(sharing);
 }
 
-/* The centre may drop a neighbour while the lock is released. One that is skipped for that reason is served in the next run. */
+/* A neighbour may be removed from the list while the lock is released. One that is skipped for that reason is served in
+ * the next run. */
 uint64_t group_clerk_work(struct sharing *sharing, const struct group_folders *folders)
 {
     struct shared_links *links = &sharing->links;

@@ -15,10 +15,8 @@
 #include "group_folders.h"
 #include "sharing.h"
 
-/*
- * Reads the notes on disks, or creates them. Call it at the start, when the data directory is
- * locked. Damaged notes put the process in doubt. Errors: IO, NOMEM, VERSION.
- */
+/* Reads the notes on disks (disk_notes.h), or creates them. Call it at the start, when the data directory is locked. With
+ * damaged notes, the process assumes that it may have lost a disk. Errors: IO, NOMEM, VERSION. */
 int group_clerk_start(struct sharing *sharing, const struct group_folders *folders,
                       struct store_error *ret_error);
 

@@ -94,7 +94,7 @@ static size_t life_encode(uint64_t life, uint8_t data[LIFE_BYTES])
     return life == 0 ? 0 : LIFE_BYTES;
 }
 
-/* Returns NOT_FOUND if the file is missing. */
+/* Reads a life number from its file. Returns NOT_FOUND if the file is missing. */
 static int life_read(struct fs *fs, const char *path, uint64_t *ret_life, struct store_error *error)
 {
     uint8_t data[LIFE_BYTES + 1] = {0}, expected[LIFE_BYTES];
@@ -186,7 +186,7 @@ static int folder_delete_files(const struct directory *folder)
     return result == 0 ? 0 : fs_fail(folder->error, result, "empty", folder->path);
 }
 
-/* Errors: those of members_file_read(); NOT_FOUND. */
+/* Reads and decodes a file in the format of "members". Errors: those of members_file_read(); NOT_FOUND. */
 static int standing_read(const struct directory *directory, const char *file,
                          struct standing *standing)
 {
@@ -236,10 +236,8 @@ static int folder_leave_members(const struct group_folders *folders, const struc
     return result == 0 ? 0 : fs_fail(folder->error, result, "rename to", to);
 }
 
-/*
- * The file "life" is renamed to NAME.removed, so that a full disk needs no new block. The life 0
- * gets an empty file.
- */
+/* Records that the group was removed. The file "life" is renamed to NAME.removed, so that a full disk needs no new block.
+ * The life 0 gets an empty file. */
 static int folder_leave_trace(const struct group_folders *folders, const struct directory *folder,
                               const char *name)
 {
@@ -266,10 +264,8 @@ static int folder_leave_trace(const struct group_folders *folders, const struct 
     return result == 0 ? 0 : fs_fail(folder->error, result, "sync directory", to);
 }
 
-/*
- * The file "removing" must already be durable. Each step can be repeated, and that file is deleted
- * last.
- */
+/* Deletes the files of a group that is being removed. The file "removing" must already be durable. Each step can be
+ * repeated, and that file is deleted last. */
 static int folder_finish_removal(const struct group_folders *folders,
                                  const struct directory *folder, const char *name)
 {

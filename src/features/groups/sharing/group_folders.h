@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* group_folders.h -- which groups a process has on its disk, and which life of its name each one is.
+/* group_folders.h -- finds, lists and removes the directories of groups. A name can be reused, and its generations are called lives.
  *
  *     DATA_DIR/                  the shared journal, as in format.h; its identity has the token "groups 1 TOKEN"
  *       groups/NAME.group/       an ordinary data directory, and perhaps:
@@ -77,7 +77,7 @@ int group_folder_find(const struct group_folders *folders, const char *name, boo
 int group_folder_inspect(const struct group_folders *folders, const char *name,
                          struct group_trace *trace, struct store_error *ret_error);
 
-/* Calls each, perhaps twice, with every name that has a directory or was removed here. */
+/* Calls `each` for every group that has a directory or was removed here. A name may come twice. */
 int group_folders_each_name(const struct group_folders *folders,
                             void (*each)(void *context, const char *name), void *context,
                             struct store_error *ret_error);

@@ -75,11 +75,8 @@ static void executor_wake(struct journal_driver *driver, enum worker worker)
 
 /* ---- the port ---- */
 
-/*
- * The caller holds the lock. Records that wait long take new memory, and have left the CPU's cache
- * when they are written. So a busy group writes them early, and its file stays open until the next
- * sync.
- */
+/* Starts a write without a sync if many records wait. The caller holds the lock. Records that wait long take new memory,
+ * and have left the CPU's cache when they are written. The file then stays open until the next sync. */
 static void journal_write_if_due(struct group_journal *journal)
 {
     struct journal_schedule *schedule = &journal->driver.schedule;
@@ -109,7 +106,8 @@ static void port_append_twice(struct journal *port, const struct decree_record *
     sharing_unlock(sharing);
 }
 
-/* Without a chosen size, the journal may grow as large as the state. So checkpoints at most double the writes. */
+/* Returns true if a checkpoint is due. Without a chosen size, the journal may grow as large as the state. So checkpoints
+ * at most double the writes. */
 static bool port_wants_group_checkpoint(struct journal *port, bool is_smaller)
 {
     struct group_journal *journal = journal_of(port);
@@ -155,7 +153,7 @@ static void port_close_nothing(struct journal *port)
 
 static void ignore_persisted(void *context, decree_lsn lsn)
 {
-    (void)context, (void)lsn; /* the share knows it too */
+    (void)context, (void)lsn; /* struct log_share tracks what is durable. */
 }
 
 void group_journal_poll(struct group_journal *journal, decree_lsn durable)
@@ -210,10 +208,8 @@ void group_journal_start(struct group_journal *journal, struct sharing *sharing,
 
 /* ---- the work on the disk ---- */
 
-/*
- * Segments are not filled with zeros in advance, because that would only speed up syncs that no
- * request waits for.
- */
+/* Runs the worker's next job on the disk, if it has one. Segments are not filled with zeros in advance, because that would
+ * only speed up syncs that no request waits for. */
 static bool journal_run_job(struct group_journal *journal, enum worker worker)
 {
     struct journal_schedule *schedule = &journal->driver.schedule;
@@ -306,7 +302,7 @@ static void journal_close_files(struct group_journal *journal)
     journal->state = is_whole ? GROUP_JOURNAL_LEAVING : GROUP_JOURNAL_ABANDONED;
 }
 
-/* A group leaves by writing an entry that voids its copies, so the shared journal must work. */
+/* Takes the journal out of the shared log. That writes an entry which voids its copies, so the shared journal must work. */
 static uint64_t journal_leave(struct group_journal *journal)
 {
     struct sharing *sharing = journal->sharing;

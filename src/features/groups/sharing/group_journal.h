@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* group_journal.h -- the journal port of a group: the usual driver over the group's own directory, whose syncs the shared
- * journal mostly replaces (shared_log.h). Fetches, checkpoints, cuts and the file "members" are the driver's alone.
+/* group_journal.h -- the journal of one group. The usual driver writes it in the group's own directory, but the shared journal
+ * replaces most of its syncs (shared_log.h). Fetches, checkpoints, cuts and the file "members" are the driver's alone.
  *
  *     OPEN --close--> DRAINING --all is synced--> STOPPING --files closed--> LEAVING --its copies are void--> GONE
  *                         |                          |
@@ -22,10 +22,7 @@ enum group_journal_state {
     GROUP_JOURNAL_ABANDONED /* The journal's memory must stay until the shared log is released. */
 };
 
-/*
- * This is an order to finish a checkpoint. It waits until the group's own journal has all records
- * up to `after`.
- */
+/* A request to finish a checkpoint. It waits until the group's own journal has all records up to `after`. */
 struct waiting_finish {
     bool waits;
     decree_lsn after, first_lsn;
@@ -68,7 +65,7 @@ void group_journal_start(struct group_journal *journal, struct sharing *sharing,
  */
 void group_journal_poll(struct group_journal *journal, decree_lsn durable);
 
-/* Call this with the lock held, when the engine is closed. */
+/* Begins to close the journal. Call this with the lock held, when the engine is closed. */
 void group_journal_close(struct group_journal *journal);
 
 /*

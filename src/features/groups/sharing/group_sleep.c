@@ -30,7 +30,7 @@ static bool routes_agree(const struct tenant *tenant, const struct engine *engin
     return true;
 }
 
-/* This is rule 2. */
+/* Returns true if a follower may obey its leader's SLEEP, by rule 2 of group_sleep.h. */
 static bool sleep_may_follow(const struct group_sleep *sleep, const struct engine *engine,
                              const struct tenant *tenant)
 {
@@ -43,7 +43,7 @@ static bool sleep_may_follow(const struct group_sleep *sleep, const struct engin
            engine_is_calm(engine);
 }
 
-/* This applies rules 1 and 3. */
+/* Decides whether a leader, or a member that reaches nobody, may sleep. These are rules 1 and 3 of group_sleep.h. */
 static enum sleep_step sleep_judge(const struct engine *engine, const struct tenant *tenant,
                                    struct sleep_notice *ret_notice)
 {
@@ -100,7 +100,7 @@ void sleep_begin(struct group_sleep *sleep, struct engine *engine, uint64_t now_
     engine_rest(engine);
 }
 
-/* This is rule 4. */
+/* This is rule 4 of group_sleep.h. */
 bool sleep_drops_pulse(const struct group_sleep *sleep, const struct shared_links_limits *limits,
                        uint64_t now_ns)
 {
@@ -108,7 +108,7 @@ bool sleep_drops_pulse(const struct group_sleep *sleep, const struct shared_link
            now_ns - sleep->since_ns < limits->election_ns / 3;
 }
 
-/* This is rule 7. */
+/* A late turn advances the clock by at most one and a half heartbeats (rule 7 of group_sleep.h). */
 void sleep_set_clock(struct engine *engine, const struct shared_links_limits *limits,
                      uint64_t now_ns)
 {
@@ -118,7 +118,7 @@ void sleep_set_clock(struct engine *engine, const struct shared_links_limits *li
     engine_set_now(engine, now_ns);
 }
 
-/* This is rule 5. */
+/* The time of the sleep does not count, except for a neighbour's silence (rule 5 of group_sleep.h). */
 void sleep_end(struct group_sleep *sleep, struct engine *engine,
                const struct shared_links_limits *limits, uint64_t now_ns, bool after_silence)
 {

@@ -34,10 +34,8 @@ struct group_sleep {
     uint64_t activity;
     bool is_told; /* SLEEP has arrived in this turn, and `told` has its notice. */
     struct sleep_notice told;
-    /*
-     * This value changes with the ballot and the roster, whose changes touch unused parts of
-     * tables. Those are then trimmed again.
-     */
+    /* This value changes with the ballot and the roster. Such a change touches unused pages of the engine's tables, so
+     * these are then returned to the system again. */
     uint64_t trimmed;
 };
 
@@ -59,18 +57,18 @@ enum sleep_step sleep_decide(struct group_sleep *sleep, const struct engine *eng
 /* Puts the group to sleep, and lets its engine rest. */
 void sleep_begin(struct group_sleep *sleep, struct engine *engine, uint64_t now_ns);
 
-/* Returns true if a pulse that comes now is dropped. */
+/* Returns true if a heartbeat (SECTION_PULSE) that arrives now is ignored, because the group has only just fallen asleep. */
 bool sleep_drops_pulse(const struct group_sleep *sleep, const struct shared_links_limits *limits,
                        uint64_t now_ns);
 
 /*
- * Advances the engine's clock by rule 7. Call it at the beginning of each turn in which the group
+ * Advances the engine's clock by rule 7 above, which discounts a late turn. Call it at the beginning of each turn in which the group
  * is awake.
  */
 void sleep_set_clock(struct engine *engine, const struct shared_links_limits *limits,
                      uint64_t now_ns);
 
-/* Wakes the group, and sets its engine's clock by rule 5. The engine must have left its rest. */
+/* Wakes the group, and sets its engine's clock by rule 5 above. The engine must have left its rest. */
 void sleep_end(struct group_sleep *sleep, struct engine *engine,
                const struct shared_links_limits *limits, uint64_t now_ns, bool after_silence);
 

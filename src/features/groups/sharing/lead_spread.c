@@ -11,10 +11,8 @@
 
 #define DOUBLINGS_MAX 5u
 
-/*
- * A move keeps its group awake for more than a round. This limit leaves most places of the waking
- * line to other groups.
- */
+/* At most this many leads move in a round. A move keeps its group awake for more than a round, so this leaves most places
+ * of the waking line to other groups. */
 #define ROUND_MOVES_MAX 32u
 
 /* A neighbour that may get leads in this round. */
@@ -130,7 +128,7 @@ void lead_spread_tick(struct lead_spread *spread, struct shared_links *links, bo
     spread_run_round(links, now_ns);
 }
 
-/* This is rule 4. */
+/* This is rule 4 of lead_spread.h. */
 void lead_spread_decline(struct lead_spread *spread, struct shared_links *links, uint64_t now_ns)
 {
     spread->declines_until_ns = now_ns + REST_ELECTIONS * links->limits.election_ns;

@@ -30,13 +30,11 @@ struct lead_spread {
 void lead_spread_tick(struct lead_spread *spread, struct shared_links *links, bool is_well,
                       uint64_t now_ns);
 
-/*
- * Applies rule 4. Call it when a group has given up its lead although lead_spread_tick() has not
- * asked for that.
- */
+/* Makes the process decline leads for a while (rule 4). Call it when a group has given up its lead although
+ * lead_spread_tick() has not asked for that. */
 void lead_spread_decline(struct lead_spread *spread, struct shared_links *links, uint64_t now_ns);
 
-/* Notes whether the tenant leads. */
+/* Records whether the group leads, and updates the process's count of leads. */
 void lead_spread_count(struct shared_links *links, struct tenant *tenant, bool leads);
 
 #endif

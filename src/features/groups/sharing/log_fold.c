@@ -8,13 +8,11 @@
 
 #include "checksum.h"
 
-/*
- * A fold ends when it has got no line for this many election timeouts, which is longer than a wait
- * in the waking line.
- */
+/* A summary is written when no equal line has come for this many election timeouts, which is longer than a wait in the
+ * waking line. */
 #define QUIET_ELECTIONS 4u
 
-/* A fold also ends when it is this many election timeouts old. */
+/* A summary is also written when its first line is this many election timeouts old. */
 #define OLDEST_ELECTIONS 30u
 
 static uint64_t line_key(const struct group_line *line)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* log_fold.h -- writes one summary when many of its groups log the same warning. It is pure.
+/* log_fold.h -- writes one summary when many groups of a process log the same warning. It is pure.
  *
  * The first group's line is written at once. Equal lines of other groups are counted, until they have stopped coming. Then one
  * line stands for them all:

@@ -41,7 +41,7 @@ static void file_close(struct parked_fs *parked, struct parked_file *file)
     file->file = -1;
 }
 
-/* Returns the inner file, or a negative errno. */
+/* Reopens the file if it is parked. Returns its descriptor in the inner file system, or a negative errno. */
 static int file_use(struct fs *fs, int index, bool changes)
 {
     struct parked_file *file = &parked_of(fs)->files[index];

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* parked_fs.h -- the files of one group's directory, which need descriptors only while they are used.
+/* parked_fs.h -- a file system for one group's directory, which closes (parks) files while they are not used.
  *
  * A journal keeps three files open, and a process often has only 1,024 descriptors. This file system closes them when the
  * journal pauses, and opens each again at its next use. It takes no lock, because the process has

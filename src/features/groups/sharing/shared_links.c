@@ -119,7 +119,8 @@ static struct bundle *neighbour_begin_urgent(const struct shared_links *links,
     return NULL;
 }
 
-/* An urgent section that is lost leaves a gap in the numbers, so the receiver knows. */
+/* Adds a section to the bundle that is being filled for the neighbour. If an urgent section is lost, a gap in the bundles'
+ * numbers shows that to the receiver. */
 static void neighbour_add(const struct shared_links *links, struct neighbour *neighbour,
                           const struct section *section, const struct posting *posting)
 {
@@ -135,7 +136,8 @@ static void neighbour_add(const struct shared_links *links, struct neighbour *ne
         neighbour->sent += posting->is_urgent;
 }
 
-/* When the queues are full, only a route with less than its share gets more. */
+/* Queues a large message on its route. When the neighbour's queues are full, it is dropped unless the route has less than
+ * its share. */
 static void flow_add(const struct shared_links *links, struct route *route,
                      const struct section *section, const struct posting *posting)
 {
@@ -226,7 +228,7 @@ static void links_drop(struct shared_links *links, uint32_t index)
     links->has_moved = true;
 }
 
-/* Errors: FULL, NOMEM. */
+/* Finds the neighbour with this id, or adds it. Errors: FULL, NOMEM. */
 static int links_meet(struct shared_links *links, decree_node_id id,
                       struct neighbour **ret_neighbour)
 {
@@ -292,7 +294,7 @@ void shared_links_doubt(struct shared_links *links)
         neighbour_tell(links, links->neighbours[i], ROUTE_STIRRED);
 }
 
-/* `sections` must point behind the head of an urgent bundle. */
+/* Reads the report with which an urgent bundle begins. `sections` must point behind the bundle's head. */
 static void neighbour_take_report(struct shared_links *links, struct neighbour *neighbour,
                                   struct reader sections, uint64_t now_ns)
 {
@@ -314,7 +316,8 @@ static void neighbour_take_report(struct shared_links *links, struct neighbour *
     }
 }
 
-/* A census for an earlier disk of this process may lack groups that were made since. */
+/* Takes a neighbour's census (disk_notes.h). One that was made for an earlier disk of this process is ignored, because it
+ * may lack newer groups. */
 static void neighbour_take_census(struct shared_links *links, struct neighbour *neighbour,
                                   const struct section *section)
 {
@@ -534,7 +537,8 @@ int shared_links_enter(struct shared_links *links, struct tenant *tenant)
     return 0;
 }
 
-/* other_life is the body of the section "absent"; see bundle.h. */
+/* Tells the neighbour that this process does not run the member that the section was for. other_life is the body of the
+ * section "absent"; see bundle.h. */
 static void neighbour_report_absent(const struct shared_links *links, struct neighbour *neighbour,
                                     struct section section, uint64_t other_life)
 {
@@ -627,7 +631,7 @@ void shared_links_send(struct shared_links *links, decree_node_id id,
         neighbour_add(links, neighbour, section, posting);
 }
 
-/* Returns false if the inbox has no room. */
+/* Appends a section and its sender to the inbox. Returns false if the inbox has no room. */
 static bool inbox_add(struct byte_buffer *inbox, size_t bytes_max, decree_node_id sender,
                       const uint8_t *section, size_t size)
 {
@@ -653,10 +657,8 @@ bool inbox_next(struct reader *inbox, decree_node_id *ret_sender, struct section
     return section_read(inbox, ret_section);
 }
 
-/*
- * A section that finds no room may have been a notice to sleep or wake, so the group gets news
- * instead.
- */
+/* Puts a section into the group's inbox. One that finds no room may have been a notice to sleep or wake, so the group gets
+ * news instead. */
 static void tenant_deliver(const struct shared_links *links, struct tenant *tenant,
                            decree_node_id sender, const uint8_t *section, size_t size)
 {
@@ -665,7 +667,8 @@ static void tenant_deliver(const struct shared_links *links, struct tenant *tena
     links->on_mail(tenant);
 }
 
-/* Two lives of a group never exchange a message. */
+/* Returns true if the section is meant for this group's member. Two lives of a group (group_folders.h) never exchange a
+ * message. */
 static bool tenant_takes(const struct tenant *tenant, const struct section *section)
 {
     if (tenant->self == 0 || section->kind == SECTION_ROSTER)
@@ -675,7 +678,8 @@ static bool tenant_takes(const struct tenant *tenant, const struct section *sect
             section->to == tenant->self);
 }
 
-/* A group with an earlier life wakes, greets, and so hears of the later one. */
+/* Answers a section that no group here takes with SECTION_ABSENT. A group with an earlier life is woken, so that it greets
+ * its peers, and hears of the later life. */
 static void links_refuse(const struct shared_links *links, struct neighbour *neighbour,
                          struct tenant *tenant, struct section section)
 {

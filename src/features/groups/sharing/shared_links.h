@@ -44,7 +44,7 @@ enum route_news {
     ROUTE_STIRRED = 1 << 0,
     ROUTE_SILENT = 1 << 1,
     ROUTE_REFUSED = 1 << 2,
-    ROUTE_ABSENT = 1 << 3 /* the group sets this one */
+    ROUTE_ABSENT = 1 << 3 /* The group itself sets this flag. */
 };
 
 struct bundle_queue {
@@ -69,20 +69,20 @@ struct neighbour {
     struct neighbour_place places[NEIGHBOUR_PLACES];
     uint32_t last_place; /* This indexes the address that stays in use when no route is left. */
     struct list_link routes;
-    uint64_t unused_ns; /* since when it has no route; 0: not noticed yet */
+    uint64_t unused_ns; /* since when it has had no route; 0: not noticed yet */
     bool is_kept;       /* It stays a neighbour even without a route. */
 
     uint64_t run, heard_ns, received;
     bool is_up, has_refused;
     /* This is its latest report. It is all zero if the neighbour runs release 0.3.0. */
     struct process_report report;
-    /* The neighbour has noted the disk of this process, or runs release 0.3.0. */
+    /* The neighbour has recorded the number of this process's disk (disk_notes.h), or runs release 0.3.0. */
     bool has_noted_disk;
     bool is_owed_census;
     uint64_t census_again_ns; /* it gets no further census before this time */
     struct steadiness steadiness;
 
-    bool is_linked; /* the transport knows it; the owner sets this */
+    bool is_linked; /* The transport knows this neighbour. The owner sets this. */
     uint64_t sent;
     struct bundle *urgent, *ordinary; /* These two bundles are being filled. */
     struct bundle_queue ready;
@@ -120,7 +120,7 @@ struct tenant {
     bool has_news;
     bool has_namesake; /* a neighbour has a group of this name with another wire id */
 
-    /* See lead_spread.h. */
+    /* The next three fields are for spreading the leaders; see lead_spread.h. */
     bool leads;
     decree_node_id successor; /* the group is asked to hand over to this member; 0: it is not */
     uint64_t rests_until_ns;  /* The group is not asked to hand over again before this time. */
@@ -179,7 +179,7 @@ void shared_links_release(struct shared_links *links);
 int shared_links_keep(struct shared_links *links, const char *name,
                       const struct process_address *address);
 
-/* Puts the process in doubt (disk_notes.h), and tells all groups. */
+/* Records that this process may have lost an earlier disk (disk_notes.h), and notifies all groups. */
 void shared_links_doubt(struct shared_links *links);
 
 /* ---- a group ---- */
@@ -223,8 +223,8 @@ void shared_links_post(struct shared_links *links, struct route *route,
 void shared_links_answer(struct shared_links *links, const struct tenant *tenant, decree_node_id id,
                          const struct posting *posting);
 
-/* Exchanges the inbox for an empty buffer, and moves the news of the routes to the fields of the group's turns. Returns true if
- * there is other news than the inbox. */
+/* Takes the group's mail: swaps its inbox with the empty buffer `inbox`, and moves each route's news to taken_news.
+ * Returns true if there is news besides the inbox. */
 bool tenant_take(const struct shared_links *links, struct tenant *tenant,
                  struct byte_buffer *inbox);
 
@@ -250,7 +250,7 @@ void shared_links_on_refused(struct shared_links *links, decree_node_id id);
 /* The connection for commands to this process has failed. That is only a hint (give_way.h), so it wakes no group. */
 void shared_links_on_link_failure(struct shared_links *links, decree_node_id id);
 
-/* Call it at tick_ns. */
+/* Sends the heartbeats of the process, and notices silent neighbours. Call it at links->tick_ns. */
 void shared_links_tick(struct shared_links *links, uint64_t now_ns);
 
 /* Returns the next bundle for the neighbour, or NULL. The owner lowers link_bytes when it measures the link. */

@@ -47,7 +47,7 @@ static uint8_t *batch_reserve(struct shared_log *log, size_t size)
     return room + head;
 }
 
-/* `size` is the number of bytes of the records. Returns false when out of memory. */
+/* Appends an entry with the group's records to the batch. `size` is their size in bytes. Returns false when out of memory. */
 static bool batch_add(struct shared_log *log, struct log_share *share,
                       const struct decree_record *records, uint32_t count, size_t size)
 {
@@ -216,7 +216,7 @@ void shared_log_on_persisted(struct shared_log *log, decree_lsn lsn)
         memmove(log->flights, log->flights + done, log->flight_count * sizeof(*log->flights));
 }
 
-/* This is rule 4. */
+/* This is rule 4 of shared_log.h. */
 bool shared_log_leave(struct shared_log *log, struct log_share *share)
 {
     assert(share->own == share->appended && !share->is_leaving);
@@ -229,7 +229,7 @@ bool shared_log_leave(struct shared_log *log, struct log_share *share)
     return true;
 }
 
-/* ---- cuts (3) ---- */
+/* ---- cuts (rule 3) ---- */
 
 void shared_log_begin_cut(struct shared_log *log)
 {

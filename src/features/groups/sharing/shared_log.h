@@ -52,10 +52,7 @@ struct log_share {
     decree_lsn shared;   /* the last record whose copy is durable */
     decree_lsn bypassed; /* the last record without a copy */
     decree_lsn durable;  /* the last record that is durable by rule 1 */
-    /*
-     * The cut waits until the group's own journal has this record. It is 0 if the cut does not
-     * wait.
-     */
+    /* A cut of the shared journal waits until the group's own journal has this record. It is 0 if no cut waits for this group. */
     decree_lsn cut_needs;
     /* The records that wait for the group's own journal take at most this much memory. */
     uint64_t backlog;
@@ -86,7 +83,7 @@ struct log_flight { /* an entry that is not durable yet */
 struct shared_log { /* lsns are those of the shared journal */
     struct shared_log_limits limits;
     struct shared_log_hooks hooks;
-    /* It begins with room for a struct decree_value, and then has the entries. */
+    /* This is the batch that is being filled. It begins with room for a struct decree_value, and then has the entries. */
     struct byte_buffer batch;
     decree_lsn appended, persisted;
     bool wants_sync;
@@ -136,7 +133,7 @@ bool shared_log_leave(struct shared_log *log, struct log_share *share);
 struct decree_value *shared_log_take(struct shared_log *log, decree_lsn *ret_sync_lsn);
 void shared_log_on_persisted(struct shared_log *log, decree_lsn lsn);
 
-/* Does nothing while a cut is under way. */
+/* Begins to cut off the old part of the shared journal (rule 3). Does nothing while a cut is under way. */
 void shared_log_begin_cut(struct shared_log *log);
 
 /* Returns the first record that must stay, once for each cut; 0: the cut is not ready. */

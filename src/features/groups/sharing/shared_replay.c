@@ -197,11 +197,9 @@ static int pile_add(struct record_pile *pile, struct shared_entry entry, decree_
     return 0;
 }
 
-/*
- * `disk` is the group's own journal, or NULL if that cannot be read. A gap among the copies
- * consists of records that have bypassed the shared journal, so the records after it were never
- * reported as durable.
- */
+/* Moves a group's records from the shared journal to its own. `disk` is that journal, or NULL if it cannot be read. A gap
+ * among the copies consists of records that have bypassed the shared journal, so the records after it were never reported
+ * as durable. */
 static int replay_move(struct replay *replay, const char *path, uint64_t key,
                        struct disk_journal *disk)
 {
@@ -234,13 +232,14 @@ static int replay_move(struct replay *replay, const char *path, uint64_t key,
     return result;
 }
 
-/* Other errors concern only the group, whose start reports them. */
+/* Returns true for errors that end the start of the whole process. Other errors concern only one group, whose start
+ * reports them. */
 static bool error_ends_replay(int error)
 {
     return error == DECREE_IO || error == DECREE_NOMEM || error == DECREE_LOCKED;
 }
 
-/* The caller closes the journal, even after an error. */
+/* Opens the group's own journal. The caller closes it, even after an error. */
 static int replay_open_group(struct replay *replay, const char *path,
                              const struct identity *identity, struct disk_journal **ret_disk)
 {
@@ -281,7 +280,8 @@ static int replay_group(struct replay *replay, const char *name)
     return result;
 }
 
-/* A group whose first open was interrupted has neither members nor records. Only the options of that open could start it. */
+/* Erases a group whose first open was interrupted. It has neither members nor records, so only the options of that open
+ * could start it. */
 static int replay_drop_unfinished(struct replay *replay, const char *name)
 {
     const struct group_folders *folders = replay->options->folders;
@@ -337,10 +337,8 @@ static int replay_groups(const struct replay *replay)
     return round.result;
 }
 
-/*
- * This check comes before the shared journal is opened, because a new journal would hide that the
- * old one is gone.
- */
+/* Checks whether the shared journal is missing. This comes before it is opened, because a new journal would hide that the
+ * old one is gone. */
 static int replay_check_missing(struct replay *replay)
 {
     const struct group_folders *folders = replay->options->folders;

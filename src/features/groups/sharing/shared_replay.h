@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* shared_replay.h -- the start of a process: moves the records that only the shared journal has to their groups' own journals.
+/* shared_replay.h -- at the start of a process, moves the records that only the shared journal has to their groups' own journals.
  * Afterwards each group starts like any node.
  *
  *     lock -> complete removals -> read the shared journal -> for each group: append what it lacks -> void all entries

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* sharing.c -- the work of the centre; see sharing.h. */
+/* sharing.c -- moves data between the groups and the shared journal and transport. sharing.h calls this work the centre. */
 #include "sharing.h"
 
 #include "group.h"
@@ -39,14 +39,15 @@ static void sharing_on_persisted(void *context, decree_lsn lsn)
 static void sharing_on_fetched(void *context, decree_node_id to,
                                const struct decree_pvalue *pvalues, uint32_t count)
 {
-    (void)context, (void)to, (void)pvalues, (void)count; /* nothing is fetched from it */
+    (void)context, (void)to, (void)pvalues,
+        (void)count; /* Nothing is fetched from the shared journal. */
 }
 
 static void sharing_on_trouble(void *context, int system_errno, const char *what)
 {
     struct sharing *sharing = context;
 
-    (void)what; /* the journal has logged it */
+    (void)what; /* The journal has logged the error. */
     sharing_lock(sharing);
     sharing->is_stuck = system_errno != 0;
     sharing->executor->on_trouble(sharing);
@@ -74,7 +75,8 @@ struct journal_sink sharing_journal_sink(struct sharing *sharing)
                                  .checkpointed = sharing_on_checkpointed};
 }
 
-/* The shared journal has no state. Its checkpoint only says where a start begins to read, and holds one byte. */
+/* Cuts the shared journal at lsn by writing a checkpoint. That journal has no state, so the checkpoint holds one byte, and
+ * only says where a start begins to read. */
 static void sharing_write_cut(struct sharing *sharing, decree_lsn lsn)
 {
     struct decree_value *piece = decree_value_copy("", 1);
@@ -114,7 +116,8 @@ void sharing_flush_journal(struct sharing *sharing)
 
 /* ---- the transport ---- */
 
-/* The caller holds the lock. After a failed write of the notes, the clerk retries by itself. */
+/* Wakes the clerk (group_clerk.h) if it has work. The caller holds the lock. After a failed write of the notes, the clerk
+ * retries by itself. */
 static void sharing_wake_clerk_if_due(struct sharing *sharing)
 {
     const struct shared_links *links = &sharing->links;

@@ -75,7 +75,7 @@ struct sharing {
     bool is_stuck;   /* the shared journal cannot write */
     bool is_closing; /* a group's journal does not wait for a full disk any more */
 
-    /* Only the centre uses the following fields. */
+    /* Only the centre (see the head of this file) uses the following fields. */
     struct journal *journal; /* the shared journal; the owner sets it */
     bool is_cutting;
     /* This is the place of the cut while the journal writes the checkpoint for it. */

@@ -26,14 +26,15 @@
 /* A timer is rounded to the grid if it is this many grid steps away. */
 #define FAR_STEPS 4u
 
-/* The system may stop any turn for some milliseconds. So a group is slow only if one of eight turns is long, or one is very long. */
+/* A group counts as slow if one of eight turns is long, or one is very long. A single long turn is not enough, because the
+ * system may stop any thread for some milliseconds. */
 #define LONG_TURN_NS (2 * MS_NS)
 #define VERY_LONG_TURN_NS (100 * MS_NS)
 #define LONG_TURN_POINTS 8u
 #define SLOW_POINTS 20u
 #define POINTS_MAX 128u
 
-static _Thread_local char thread_mark; /* its address names the thread */
+static _Thread_local char thread_mark; /* Its address identifies the thread. */
 
 static void crew_add_turner(struct crew *crew);
 
@@ -137,7 +138,8 @@ static struct crew_task *crew_take(struct list_link *list)
     return task;
 }
 
-/* A timer that is set for an earlier time stays: a needless run costs less than moving it after each run. */
+/* Ends a run of the task, and schedules the next. A timer that is set for an earlier time stays: a needless run costs less
+ * than moving it after each run. */
 static void crew_finish(struct crew *crew, struct crew_task *task, uint64_t due_ns, uint64_t now_ns)
 {
     struct timer_heap *timers = &task->queue->timers;
@@ -212,7 +214,7 @@ static uint64_t crew_flush(struct crew *crew, uint64_t now_ns)
     return due_ns;
 }
 
-/* Runs the turns that are ready now; those that they wake come after the next poll. Returns false if the watcher has taken over. */
+/* Runs the turns that are ready now; those that they wake come after the next poll. Returns false if another thread has become the lead. */
 static bool crew_run_ready(struct crew *crew)
 {
     uint64_t now_ns = uv_hrtime(), flushed_ns = now_ns, until_ns = now_ns + ROW_NS;
@@ -264,7 +266,8 @@ static void crew_lead(struct crew *crew)
     }
 }
 
-/* Returns when the lead is stuck in a turn, and frees its place; or when the crew stops. */
+/* Watches the lead thread. Returns when that is stuck in a turn, and then clears crew->lead so that another thread takes
+ * over. It also returns when the crew stops. */
 static void crew_watch(struct crew *crew)
 {
     uint64_t seen = crew->lead_turns;
@@ -301,7 +304,7 @@ static void block_signals(void)
     pthread_sigmask(SIG_SETMASK, &all, NULL);
 }
 
-/* A thread counts as idle from its start until it has a role. */
+/* This is the main function of a thread that acts as lead, watcher or helper. It counts as idle until it has a role. */
 static void crew_run_turner(void *argument)
 {
     struct crew *crew = argument;

@@ -91,7 +91,7 @@ void crew_unlock(struct crew *crew);
 
 /* ---- with the lock ---- */
 
-/* The task counts as running on the caller's thread until crew_let_run(). Returns false without memory. */
+/* Adds a task. It counts as running on the caller's thread until crew_let_run(). Returns false without memory. */
 bool crew_add(struct crew_queue *queue, struct crew_task *task,
               uint64_t (*run)(struct crew_task *task, uint64_t now_ns));
 void crew_let_run(struct crew *crew, struct crew_task *task);

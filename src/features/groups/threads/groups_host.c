@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* groups_host.c -- opens and closes the host of all groups, and does the work of its centre. */
+/* groups_host.c -- opens and closes the host of all groups, and polls and flushes their shared journal and network. */
 #include "groups_host.h"
 
 #include <stdio.h>
@@ -102,7 +102,7 @@ struct link_list {
     uint32_t count;
 };
 
-/* The link tries all addresses that groups have for the neighbour. */
+/* Adds the neighbour to the list for the transport, with all addresses that groups have for it. */
 static void link_list_add(struct link_list *list, const struct neighbour *neighbour)
 {
     struct peer_address *peer = &list->peers[list->count];
@@ -137,7 +137,8 @@ static bool host_has_sockets(const struct groups_host *host)
     return host->options.hub == NULL && host->options.listen_port != 0;
 }
 
-/* The caller holds the lock. If memory runs out, the next flush tries again. */
+/* Passes the present neighbours and their addresses to the transport. The caller holds the lock. If memory runs out, the
+ * next flush tries again. */
 static void host_update_links(struct groups_host *host)
 {
     struct shared_links *links = &host->sharing.links;
@@ -160,7 +161,8 @@ static void host_update_links(struct groups_host *host)
     links->has_moved = links->has_moved || !is_set;
 }
 
-/* The caller holds the lock. Returns true if large messages wait for a link. */
+/* Updates how many bytes each link has left to deliver. The caller holds the lock. Returns true if large messages wait for
+ * a link. */
 static bool host_measure_links(struct groups_host *host)
 {
     struct shared_links *links = &host->sharing.links;
@@ -219,10 +221,8 @@ static uint64_t host_run_clerk(struct crew_task *task, uint64_t now_ns)
     return group_clerk_work(&host->sharing, &host->folders);
 }
 
-/*
- * Groups free their buffers when they fall asleep. These lie between blocks that stay, so the C
- * library would not return them to the system by itself.
- */
+/* Returns free heap memory to the system. Groups free their buffers when they fall asleep. These lie between blocks that
+ * stay, so the C library would not return them by itself. */
 static uint64_t host_trim(struct crew_task *task, uint64_t now_ns)
 {
     struct crew *crew = &list_owner(task, struct groups_host, trim)->crew;
@@ -247,7 +247,7 @@ static void host_trim_if_due(struct groups_host *host)
     crew_wake(&host->crew, &host->trim);
 }
 
-/* The caller holds the lock. */
+/* Does the periodic work of the process, once in a heartbeat. The caller holds the lock. */
 static void host_tick(struct groups_host *host, uint64_t now_ns)
 {
     struct journal_metrics metrics = {.journal_bytes = 0};
@@ -376,10 +376,8 @@ static struct decree_value *give_no_roster(void *context)
     return NULL;
 }
 
-/*
- * The links accept unknown senders only if they have a source of rosters. The cluster id differs
- * from that of a plain node, so none can connect by mistake.
- */
+/* Opens the transport that all groups share. The links accept unknown senders only if they have a source of rosters. The
+ * cluster id differs from that of a plain node, so none can connect by mistake. */
 static int host_open_transport(struct groups_host *host, char *sentence)
 {
     static const struct transport_ops nobody_ops = {
@@ -519,7 +517,7 @@ int groups_host_remove(struct groups_host *host, const char *name, struct store_
     return error;
 }
 
-/* The processes of the cluster exchange reports even if they share no group. */
+/* Makes the processes of the cluster permanent neighbours, so that they exchange reports even if they share no group. */
 static int host_meet_cluster(struct groups_host *host, char *sentence)
 {
     const struct cluster_spec *cluster = host->options.cluster;
@@ -648,7 +646,8 @@ int groups_host_open(struct groups_host *host, const struct groups_host_options 
     if (error == 0 && (!crew_add(&host->crew.disks, &host->trim, host_trim) ||
                        !crew_add(&host->crew.disks, &host->clerk, host_run_clerk)))
         error = sentence_explain(sentence, DECREE_NOMEM);
-    host->trim.is_running = host->clerk.is_running = false; /* they wait for their first wake */
+    /* Both tasks wait for their first wake. */
+    host->trim.is_running = host->clerk.is_running = false;
     if (error == 0 && crew_start(&host->crew) != 0)
         error = sentence_fail(sentence, DECREE_IO, "cannot start a thread");
     if (error == 0)

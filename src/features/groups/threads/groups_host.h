@@ -56,7 +56,8 @@ struct groups_host {
      * attempt has succeeded. It is taken before the lock of the crew.
      */
     pthread_mutex_t starting;
-    struct disk_journal *unreplayed; /* NULL: the start is complete, or has failed for good */
+    /* This journal only holds the lock after a start on a full disk. It is NULL once the start is complete, or has failed for good. */
+    struct disk_journal *unreplayed;
 
     pthread_mutex_t folding;
     struct log_fold fold;
@@ -85,10 +86,8 @@ struct groups_host {
     struct value_source no_roster;
 };
 
-/*
- * The struct must be all zero. The errors are those of decree_node_open(), and `sentence` needs
- * SENTENCE_BYTES.
- */
+/* Opens the shared journal and the network, and starts the threads. The struct must be all zero. The errors are those of
+ * decree_node_open(), and `sentence` needs SENTENCE_BYTES. */
 int groups_host_open(struct groups_host *host, const struct groups_host_options *options,
                      char *sentence);
 

@@ -17,7 +17,7 @@
 #define ASK_AGAIN_NS UINT64_C(100000000)
 #define ASK_TIMES 40u
 #define MACHINE_THREADS_MAX 32u
-/* This must be the same at all members, and never change. */
+/* This limits the slots in each group's log (log_slots_max). It must be the same at all members, and never change. */
 #define LOG_SLOTS 32768u
 /* This many bytes of decided commands stay in memory for peers that lag. */
 #define LOG_BYTES (512u << 10)
@@ -110,10 +110,11 @@ static int carrier_start(struct host_carrier *carrier, const struct host_carried
     options.logger = &group->journal_logger.logger;
     group_journal_start(&group->journal, &group->shared->sharing, &group->group, &group->fs,
                         carried->disk, &options);
-    parked_fs_park(&group->fs, true); /* the writers may be far behind the openers */
+    parked_fs_park(&group->fs, true); /* The writer threads may not get to this group soon. */
     crew_lock(crew_of(group));
     group->has_journal = true;
-    pages_trim(pages_system(), group, sizeof(*group)); /* no other thread writes to it now */
+    pages_trim(pages_system(), group,
+               sizeof(*group)); /* No other thread writes to the group now. */
     crew_let_run(crew_of(group), &group->listed.disk);
     crew_unlock(crew_of(group));
     *ret_journal = &group->journal.driver.port;
@@ -188,7 +189,7 @@ static void group_close_host(struct hosted_group *group)
     crew_unlock(crew_of(group));
 }
 
-/* A host that has ended only fails its requests. Its peers hear that it is absent. */
+/* Runs one turn of the group's host. A host that has ended only fails its requests, and its peers hear that it is absent. */
 static uint64_t group_turn_host(struct hosted_group *group, uint64_t now_ns, bool is_called,
                                 const struct store_error *failure)
 {
@@ -263,7 +264,7 @@ static void group_free(struct hosted_group *group)
 {
     struct crew *crew = crew_of(group);
 
-    group->is_claimed = true; /* the lock is released meanwhile */
+    group->is_claimed = true; /* This keeps other threads away while the lock is released. */
     list_remove(&group->listed.link);
     crew_end(crew_of(group), &group->listed.turn, !group->has_run);
     crew_end(crew_of(group), &group->listed.disk, !group->has_journal);
@@ -279,7 +280,7 @@ static bool group_is_done(const struct hosted_group *group)
     return !group->has_journal || group->journal.state == GROUP_JOURNAL_GONE;
 }
 
-/* A removal takes over a group whose journal is stuck. */
+/* Claims a group that is still listed. Only a removal may claim a closed group whose journal is stuck. */
 static int group_claim_closed(struct hosted_group *group, bool for_removal, char *sentence)
 {
     if (group->is_claimed)
@@ -452,7 +453,8 @@ static int group_ask_peers(struct hosted_group *group, const struct host_options
     return error;
 }
 
-/* A member that joins has a new id, so it may take any life. A founder's id may have voted in a life that was removed here. */
+/* Finds out whether the group exists, and chooses its life (group_folders.h). A member that joins has a new id, so it may
+ * take any life. A founder's id may have voted in a life that was removed here. */
 static int group_prepare(struct hosted_group *group, const struct host_options *options,
                          struct admission *admission, bool *ret_exists, char *sentence)
 {
@@ -573,7 +575,7 @@ static bool group_journal_is_waited_for(const struct hosted_group *group)
                                           : !group->journal.driver.schedule.trouble.is_stuck;
 }
 
-/* The caller holds the lock. */
+/* Asks the group's tasks to close it. The caller holds the lock. */
 static void group_begin_close(struct hosted_group *group)
 {
     group->listed.turn.is_watched = group->listed.disk.is_watched = true;
@@ -583,7 +585,8 @@ static void group_begin_close(struct hosted_group *group)
     crew_wake(crew_of(group), &group->listed.disk);
 }
 
-/* An emptied member has never voted, and its next start must find no directory. */
+/* The directory of a member that turned out to have lost its data is erased. It has never voted, and its next start must
+ * find none. */
 void hosted_group_close(struct hosted_group *group)
 {
     struct crew *crew = crew_of(group);

@@ -15,9 +15,10 @@
 
 struct hosted_group;
 
-/* Any thread may call these, but not from a turn of the same group. Each error comes with a sentence of SENTENCE_BYTES. */
+/* Any thread may call the following functions, but not from a turn of the same group. After an error, `sentence`
+ * (SENTENCE_BYTES) has its text. */
 
-/* Errors: INVALID, NOMEM; CONFLICT: the group is open; FULL; IO: the host has failed. */
+/* Reserves the group's name for the caller. Errors: INVALID, NOMEM; CONFLICT: the group is open; FULL; IO: the host has failed. */
 int hosted_group_claim(struct hosted_group **ret_group, struct groups_host *host, const char *name,
                        bool for_removal, char *sentence);
 
@@ -34,7 +35,7 @@ int hosted_group_open(struct hosted_group *group, struct host_options *options,
 void hosted_group_run(struct hosted_group *group, const struct host_owner_calls *calls,
                       void *context);
 
-/* Errors: as group_folder_remove(). */
+/* Deletes the files of a claimed group. Errors: as group_folder_remove(). */
 int hosted_group_remove(struct hosted_group *group, char *sentence);
 
 /* Waits until the host is closed, and its journal is synced or stuck. */
