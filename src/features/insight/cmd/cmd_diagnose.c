@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* cmd_diagnose.c -- decree diagnose: what is wrong with the cluster, in sentences. */
+/* cmd_diagnose.c -- decree diagnose: asks all members, and prints what is wrong with the cluster. */
 #include <inttypes.h>
 #include <poll.h>
 
@@ -50,10 +50,8 @@ static error_t diagnose_parse_option(int key, char *argument, struct argp_state 
     return command_line_default(options, key, argument, state);
 }
 
-/*
- * Release 0.3.0 lacks the method Probe. There the probe revokes the lease 0, which never exists,
- * because that also passes through the log.
- */
+/* Sends one command through the log, to test that it is decided. Release 0.3.0 lacks the method Probe. There the lease 0
+ * is revoked instead, which never exists. */
 static enum grpc_status probe_once(struct client *client)
 {
     Decree__V1__ProbeRequest probe = DECREE__V1__PROBE_REQUEST__INIT;
@@ -67,7 +65,7 @@ static enum grpc_status probe_once(struct client *client)
     return code == GRPC_NOT_FOUND ? GRPC_OK : code;
 }
 
-/* Each member has its own way to the leader, so each gets a probe. */
+/* Probes one member for PROBE_NS. Each member has its own way to the leader, so each is probed. */
 static void *probe_member(void *argument)
 {
     const struct survey_member *member = argument;

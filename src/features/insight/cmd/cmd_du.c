@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* cmd_du.c -- decree du: what fills the store. */
+/* cmd_du.c -- decree du: shows which keys and prefixes fill the store. */
 #include <inttypes.h>
 #include <unistd.h>
 
@@ -115,10 +115,8 @@ static size_t du_next_child(const Decree__V1__UsageReport *report, const bool *i
     return best;
 }
 
-/*
- * The recursion is as deep as the tree, which has at most USAGE_LIMIT_MAX entries. `rest` starts
- * with the parent's sums.
- */
+/* Adds the entries of this depth and their children to the table, the largest first. `rest` starts with the parent's sums.
+ * The recursion is as deep as the tree, which has at most USAGE_LIMIT_MAX entries. */
 static void du_add_children(struct table *table, const Decree__V1__UsageReport *report,
                             bool *is_shown, size_t first, uint32_t depth,
                             Decree__V1__UsageEntry rest)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* cmd_events.c -- decree events: what the members remember, as one timeline. */
+/* cmd_events.c -- decree events: merges the events that the members have recorded into one timeline. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <time.h>
@@ -120,8 +120,8 @@ static void entries_drop_loss(struct timeline_entry *entries, size_t back)
     }
 }
 
-/* The peers of a member that stalls lose it, and find it again when the stall ends. Only the member knows the cause, so its
- * event stands for theirs. Dropped entries have no event. */
+/* Drops the entries that only follow from the stall in entries[at], by setting their event to NULL. The peers of a member
+ * that stalls lose it, and find it again afterwards. Only the member's own event names the cause. */
 static void entries_fold_stall(struct timeline_entry *entries, size_t count, size_t at)
 {
     const Decree__V1__MemberEvent *stall = entries[at].event;
@@ -164,7 +164,7 @@ static struct timeline_entry *timeline_find_same(const struct timeline *timeline
     return NULL;
 }
 
-/* The caller frees the entries, which are NULL when out of memory. */
+/* Merges the events of all members in the order of time. The caller frees the entries, which are NULL when out of memory. */
 static struct timeline timeline_of(const struct survey *survey, size_t limit)
 {
     struct timeline timeline = {NULL, 0, 0};
@@ -239,7 +239,7 @@ static uint64_t larger(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
-/* sync_us is a mean in `more`, but a total in `sum`. */
+/* Adds the metrics of one more interval to the sum. sync_us is a mean in `more`, but a total in `sum`. */
 static void figures_add(Decree__V1__Figures *sum, const Decree__V1__Figures *more)
 {
     sum->ms += more->ms;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* cmd_top.c -- decree top: who loads the cluster. */
+/* cmd_top.c -- decree top: shows which clients, methods and keys load the cluster. */
 #include <stdlib.h>
 
 #include "command_line.h"
@@ -102,7 +102,7 @@ static error_t top_parse_option(int key, char *argument, struct argp_state *stat
     }
 }
 
-/* A small screen shows only the beginning, so the most useful tables come first. */
+/* Prints the tables. A small screen shows only the beginning, so the most useful tables come first. */
 static int top_print(const struct top_arguments *arguments, const struct load_view *view,
                      struct screen_size size, FILE *stream)
 {

@@ -8,7 +8,7 @@
 #include "judgement_print.h"
 #include "status_names.h"
 
-/* Scripts read standard output, so the cause goes to standard error. */
+/* Prints what has caused an alarm. It goes to standard error, because scripts read standard output. */
 static void alarm_explain(struct client *client)
 {
     Decree__V1__DiagnoseRequest request = DECREE__V1__DIAGNOSE_REQUEST__INIT;

@@ -18,7 +18,7 @@ void judgement_print_findings(const struct judgement *judgement, FILE *stream,
 /* Prints a paragraph for each member whose answer is missing. */
 void survey_print_errors(const struct survey *survey, FILE *stream, size_t width);
 
-/* Prints the members "quorum" and "findings" of an object. */
+/* Prints the fields "quorum" and "findings" of a JSON object. */
 void judgement_print_json(const struct judgement *judgement);
 
 /*

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* load_view.c -- see load_view.h. Members cover different times, so their rates are added, and not their sums. */
+/* load_view.c -- see load_view.h. The members' reports cover different lengths of time, so their rates are added, and not
+ * their sums.
+ */
 #include "load_view.h"
 
 #include <inttypes.h>
@@ -118,7 +120,7 @@ static int compare_rows(const void *a, const void *b)
     return (first < second) - (first > second);
 }
 
-/* The caller frees the list. It is NULL if an error has been printed. */
+/* Merges and sorts the section's rows of all members. The caller frees the list. It is NULL if an error has been printed. */
 static struct view_rows rows_of(const struct load_view *view, enum load_section section)
 {
     const struct survey *survey = view->survey;
@@ -268,10 +270,8 @@ int load_view_print(const struct load_view *view, enum load_section section, FIL
 
 /* ---- JSON ---- */
 
-/*
- * The messages have only strings, 64-bit numbers and booleans. For a LoadRow, the merged numbers
- * are printed.
- */
+/* Prints a row as a JSON object. The messages have only strings, 64-bit numbers and booleans. For a LoadRow, the merged
+ * numbers are printed. */
 static void print_row_json(const struct view_row *row)
 {
     const ProtobufCMessageDescriptor *descriptor = row->message->descriptor;

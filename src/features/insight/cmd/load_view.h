@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* load_view.h -- the load of all members, merged and sorted, as tables or as JSON. */
+/* load_view.h -- merges and sorts the load reports of all members, and prints them as tables or as JSON. */
 #ifndef DECREE_CMD_LOAD_VIEW_H
 #define DECREE_CMD_LOAD_VIEW_H
 
@@ -30,7 +30,7 @@ struct load_view {
 /* Prints an empty line and the section, or nothing if it has no rows. Returns the exit status. */
 int load_view_print(const struct load_view *view, enum load_section section, FILE *stream);
 
-/* Prints a comma and the section as a member of an object. Returns the exit status. */
+/* Prints a comma and the section as a field of a JSON object. Returns the exit status. */
 int load_view_print_json(const struct load_view *view, enum load_section section);
 
 #endif

@@ -16,7 +16,7 @@
 struct status_row {
     char endpoint[ENDPOINT_URL_BYTES], error[SHOWN_BYTES];
     Etcdserverpb__StatusResponse *response; /* NULL: it has not answered */
-    /* This is NULL too if the server is etcd or an earlier release. */
+    /* This is NULL if the server has not answered, or is etcd or an earlier release of decree. */
     Decree__V1__Diagnosis *diagnosis;
 };
 
@@ -52,7 +52,7 @@ static bool status_row_is(const struct status_row *row, const Decree__V1__Member
     return false;
 }
 
-/* view may be NULL. */
+/* Returns the member's name, or the endpoint's address if view is NULL. */
 static struct shown status_name(const char *endpoint, const Decree__V1__MemberView *view)
 {
     return shown_text(view != NULL ? view->name : url_address(endpoint));
@@ -96,7 +96,7 @@ static void status_add_wide_silent(struct table *table, const char *endpoint,
     table_add(table, "-");
 }
 
-/* Rows of servers that have answered come first, where scripts expect them. */
+/* Prints the wide table. Rows of servers that have answered come first, where scripts expect them. */
 static int status_print_wide(const struct status_rows *rows)
 {
     static const char *const heads[] = {"ENDPOINT", "ID",    "VERSION", "DB SIZE",
@@ -189,7 +189,7 @@ static void status_print_problems(const struct status_row *row, const Decree__V1
     }
 }
 
-/* Servers that have not answered are already named on standard error, with the reason. */
+/* Prints the narrow table. Servers that have not answered are already named on standard error, with the reason. */
 static int status_print_rows(const struct status_rows *rows, size_t width)
 {
     static const char *const heads[] = {"NAME", "STATE",    "DECREE",  "STORE",

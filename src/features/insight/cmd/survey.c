@@ -45,10 +45,8 @@ static void member_forget_answers(struct survey_member *member)
     member->answer = NULL;
 }
 
-/*
- * A member whose last call has failed may have restarted and forgotten the token, so it gets a new
- * client and login.
- */
+/* Gives the member a client for the next calls. After a failed call it gets a new client and login, because it may have
+ * restarted and forgotten the token. */
 static int member_prepare(const struct survey *survey, struct survey_member *member)
 {
     struct client_settings settings = survey->settings.client;
@@ -183,7 +181,7 @@ static void survey_learn_from(struct survey *survey, size_t count)
     }
 }
 
-/* A member that answers at two addresses counts once. */
+/* Drops the second answer of a member that has answered at two addresses. */
 static void survey_drop_twins(struct survey *survey)
 {
     for (size_t i = 0; i < survey->count; i++)

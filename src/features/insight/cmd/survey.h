@@ -20,7 +20,7 @@ struct survey_settings {
     bool is_local;                 /* only the endpoints are asked */
 };
 
-/* For commands that take no arguments, in place of client_options_alone. */
+/* Commands without arguments use these options in place of client_options_alone. */
 extern const struct argp_child survey_options[];
 
 struct survey_member {
@@ -44,7 +44,7 @@ struct survey {
 /* The functions that return an int return 0, or print an error and return an exit status. */
 int survey_open(struct survey **ret_survey, const struct survey_settings *settings);
 
-/* Asks for the diagnosis, and then sends the request, which may be NULL. Members that fail are no error. */
+/* Asks each member for its diagnosis, and then sends it the request, unless that is NULL. A member that fails is no error. */
 int survey_ask(struct survey *survey, const ProtobufCMessage *request);
 
 /*

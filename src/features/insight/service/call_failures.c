@@ -9,10 +9,8 @@
 /* A method counts as recovered after this time without a failure. */
 #define RECOVERED_MS 3000u
 
-/*
- * Some errors are ordinary answers: a register has no version, an election has no leader, or a
- * revoked lease had already ended. For other methods, a missing object is a mistake.
- */
+/* Returns true if the status is a normal answer of the method. That includes some errors: a register has no version, an
+ * election has no leader, or a revoked lease had already ended. For other methods, a missing object is a mistake. */
 static bool is_ordinary_answer(const char *path, enum grpc_status status)
 {
     if (status == GRPC_NOT_FOUND || status == GRPC_ALREADY_EXISTS)
@@ -21,7 +19,8 @@ static bool is_ordinary_answer(const char *path, enum grpc_status status)
            (status == GRPC_UNKNOWN && strstr(path, ".Election/Leader") != NULL);
 }
 
-/* A client whose time is up cancels its call. But that is the usual end of a stream, and of the wait for a lock. */
+/* Classifies a call's status. A cancellation is a failure, because a client whose time is up cancels its call. But it is
+ * the usual end of a stream, and of the wait for a lock. */
 static enum call_end call_end_of(const char *path, bool is_stream, enum grpc_status status)
 {
     if (is_ordinary_answer(path, status) ||

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* call_failures.h -- how the calls of each method have ended within the last minute.
+/* call_failures.h -- counts how the calls of each method have ended within the last minute.
  *
  * It follows the counters that the server keeps for its metrics, so a call costs nothing more.
  */
@@ -15,21 +15,21 @@ enum call_end {
     CALL_REFUSED /* the request was wrong, or lacked a right */
 };
 
-/* The ends of the calls of one method. It is all zero at first. */
+/* Counts the outcomes of one method's calls. It is all zero at first. */
 struct call_failures {
-    /* The server's counters, as they were at the last reading. */
+    /* These are the server's counters, as call_failures_take() has last seen them. */
     uint64_t handled[GRPC_STATUSES];
     /* How many calls have ended in each way, for each period of the last minute. */
     uint32_t ends[PERIODS][CALL_REFUSED + 1];
     /* For each way to end, the status of the latest such call. */
     enum grpc_status latest[CALL_REFUSED + 1];
     uint64_t period; /* the number of the present period */
-    /* For each way to end, when the last such call ended, and how many have ended so since one was served. */
+    /* For each enum call_end, these say when the last such call ended, and how many there were since a call was served. */
     uint64_t last_ms[CALL_REFUSED + 1], in_row[CALL_REFUSED + 1];
 };
 
 /*
- * Adds the calls that have ended since the last reading. `path` names the method, as in
+ * Adds the calls that have ended since the last call of this function. `path` names the method, as in
  * "/etcdserverpb.KV/Put".
  */
 void call_failures_take(struct call_failures *failures, const char *path, bool is_stream,

@@ -65,7 +65,7 @@ struct chronicle { /* all zero at first */
     uint64_t last_number;
     uint64_t changed_pages; /* a bit for each page that differs from the file */
     bool is_due;            /* Those pages should be written now. New figures alone can wait. */
-    bool has_crashed; /* the last run ended without a stop, and the next start has to say so */
+    bool has_crashed;       /* The last run has crashed, and the next start must report that. */
     uint32_t next_figures;
     /* This counts the connections to each peer that have ended. It is not stored in the file. */
     uint32_t link_breaks[ROSTER_SEATS];
@@ -75,7 +75,8 @@ struct chronicle { /* all zero at first */
     struct figures figures[CHRONICLE_PLACES];
 };
 
-struct chronicle_news { /* texts that are too long are cut */
+/* An event to be added. Texts that are too long are cut. */
+struct chronicle_news {
     enum decree_log_level level;
     const char *kind, *subject, *text;
 };
@@ -83,7 +84,7 @@ struct chronicle_news { /* texts that are too long are cut */
 void chronicle_add(struct chronicle *chronicle, uint64_t at_ms, const struct chronicle_news *news);
 void chronicle_add_figures(struct chronicle *chronicle, const struct figures *figures);
 
-/* Writes the events, oldest first, and returns their number. */
+/* Lists the events, oldest first, and returns their number. */
 size_t chronicle_list(const struct chronicle *chronicle,
                       const struct chronicle_event *ret_events[CHRONICLE_PLACES]);
 

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* findings.c -- what is wrong with the cluster and this member, in sentences. Causes come before their effects. */
+/* findings.c -- finds what is wrong with the cluster and this member, and puts it into sentences. Causes come before their
+ * effects.
+ */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -7,12 +9,12 @@
 #include "memory_budget.h"
 #include "publisher.h"
 
-/* From these counts on, recent breaks, replaced connections, leaders and starts give a finding. */
+/* A finding is reported after this many recent broken links, replaced connections, changes of leader, or starts. */
 #define BREAKS_MANY 3u
 #define REPLACEMENTS_MANY 2u
 #define LEADERS_MANY 3u
 #define STARTS_MANY 3u
-/* A shorter time would be printed as 10 ms, which is a healthy value. */
+/* A disk is reported as slow from this mean sync time on. A shorter one would be printed as 10 ms, which is healthy. */
 #define DISK_NOTABLE_US 10500u
 /* A disk counts as stuck when a write has waited this long. */
 #define DISK_STUCK_MS 500u
@@ -93,14 +95,15 @@ void quorum_describe(struct quorum_view quorum, const char *self, char *text, si
                        quorum.running, quorum.voters, spare, spare > 1 ? "s" : "");
 }
 
-/* A new member learns of the leader only when it has its checkpoint. */
+/* Adds a finding if the cluster has no quorum or leader, or decides nothing. A new member that is still catching up is
+ * excused, because it learns of the leader only when it has its checkpoint. */
 static void find_no_quorum(struct findings *findings, struct backend *backend,
                            const struct backend_status *status)
 {
     const struct vitals *vitals = &findings->insight->vitals;
     struct quorum_view quorum = insight_quorum(backend, status);
     uint64_t undecided_ms = vitals_undecided_ms(vitals);
-    /* A probe shows that nothing is decided sooner than status->stall does. */
+    /* A waiting probe reveals a lack of decisions earlier than status->stall does. */
     bool is_undecided = status->stall != NULL ||
                         (undecided_ms != 0 && vitals->now_ms - undecided_ms >= UNDECIDED_MS);
     char text[2 * SHOWN_BYTES];

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* findings_load.c -- the clients that load this member most, and the keys that fill the store, in sentences.
+/* findings_load.c -- reports the clients that load this member most, and the keys that fill the store.
  *
  * A cluster may well have one busy client. So a large share alone gives a notice, and a warning needs more: ranges
  * that are read again and again, or one connection with a rate that few programs intend. Watches
@@ -20,9 +20,9 @@
 #define LARGE_READS_MIN 5u
 #define LARGE_READ_BYTES 100000u
 #define LARGE_READS_BYTES 4000000u
-/* A client's bytes count from this rate on, if they are most of all bytes. */
+/* A client is reported from this rate of bytes on, if it causes most of all bytes. */
 #define BYTES_PER_SECOND_HIGH 1000000u
-/* A client's calls count from this rate on, if they are at least half of all calls. */
+/* A client is reported from this rate of calls on, if it makes at least half of all calls. */
 #define CALLS_PER_SECOND_NOTABLE 100u
 /* Calls other than reads are worth a finding from this rate on. */
 #define OTHER_CALLS_PER_SECOND_NOTABLE 500u
@@ -50,7 +50,8 @@ struct heavy_search {
     enum load_table table;
     struct amounts total; /* the load of all clients lately */
     uint64_t covered_ms;
-    bool is_cluster_slow; /* If so, a call's time is not its client's fault. */
+    /* If the whole cluster is slow, a call's time is not its client's fault. */
+    bool is_cluster_slow;
     bool is_grave_only;
 };
 
@@ -75,7 +76,7 @@ static void name_client(const struct load_row *texts, char *text, size_t size)
                    has_prefix ? " on \"" : "", texts->prefix.text, has_prefix ? "\"" : "");
 }
 
-/* Returns true if it has added a finding. */
+/* Adds a finding if this client causes much load, and then returns true. */
 static bool find_heavy(struct findings *findings, const struct heavy_search *search,
                        const struct hitter *row)
 {
@@ -155,7 +156,8 @@ static bool has_slowing_finding(const struct findings *findings)
     return harmless < findings->count;
 }
 
-/* A client may spread its calls over many prefixes, or share a flow with others. Its connection shows it then. */
+/* Looks for clients that cause much load, by flow (host, user, method and prefix) and by connection. A client that spreads
+ * its calls over many prefixes, or shares a flow with others, shows only by its connection. */
 static void find_heavy_clients(struct findings *findings)
 {
     const struct load_meter *meter = &findings->insight->meter;
@@ -220,7 +222,7 @@ static void find_lagging_watchers(struct findings *findings)
                  shown_bytes(lags[at].key.data, lags[at].key.size).text, lags[at].revisions);
 }
 
-/* Counts by method and status are in /metrics too, so anybody may read these. */
+/* Adds a finding if many calls of the method fail or are refused. Anybody may read it, because /metrics has these counts too. */
 static void find_failing_calls(struct findings *findings, size_t method, enum call_end end)
 {
     const struct insight *insight = findings->insight;
@@ -270,7 +272,7 @@ struct growth_search {
     uint64_t covered_ms, horizon_ms;
 };
 
-/* Returns true if the quota would be reached soon. */
+/* Writes when the quota will be reached at this rate of growth. Returns true if that is soon. */
 static bool describe_pace(const struct growth_search *search, uint64_t bytes, char *text,
                           size_t size)
 {
@@ -286,7 +288,7 @@ static bool describe_pace(const struct growth_search *search, uint64_t bytes, ch
     return ms < search->horizon_ms;
 }
 
-/* Returns the bytes of the key if it has added a finding for it, and otherwise 0. */
+/* Adds a finding if the key grows or is written heavily. Returns its written bytes in that case, and otherwise 0. */
 static uint64_t find_growing_key(struct findings *findings, const struct growth_search *search,
                                  const struct hitter *row)
 {
@@ -313,10 +315,8 @@ static uint64_t find_growing_key(struct findings *findings, const struct growth_
     return bytes;
 }
 
-/*
- * named_bytes are those of the single keys that already have a finding. A prefix that has little
- * more is left out.
- */
+/* Adds a finding if the prefix grows fast. named_bytes are those of the single keys that already have a finding. A prefix
+ * that has little more is left out. */
 static bool find_growing_prefix(struct findings *findings, const struct growth_search *search,
                                 const struct hitter *row, uint64_t named_bytes)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* findings_upkeep.c -- what needs an operator before it fails, in sentences: certificates, free space and leases. */
+/* findings_upkeep.c -- reports what needs an operator before it fails: certificates, free space and leases. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -19,7 +19,8 @@
 
 /* ---- certificates ---- */
 
-/* Members share their authorities, so this number is the same at all that have the certificate or list. */
+/* Returns a number that identifies a certificate or revocation list. It is the same at all members that have it, as they
+ * do with a CA. */
 static uint64_t certificate_identity(const struct certificate_figures *certificate)
 {
     return certificate->end == 0 ? 0
@@ -27,8 +28,8 @@ static uint64_t certificate_identity(const struct certificate_figures *certifica
                                        (uint64_t)certificate->end;
 }
 
-/* An expiry is critical only in the member's own chain, and only if somebody checks it. A file of CAs may have an old one that nobody
- * uses. */
+/* Adds a finding if the certificate expires soon, or has expired. An expiry is critical only in the member's own chain,
+ * and only if somebody checks it. A file of CAs may have an old one that nobody uses. */
 static void find_in_tls_file(struct findings *findings,
                              const struct certificate_figures *certificate,
                              enum certificate_file file, const char *users)
@@ -115,7 +116,8 @@ static void find_little_space(struct findings *findings, const struct machine_fi
 
 /* ---- leases ---- */
 
-/* Leases lie in the order of a hash, so the first ones are a fair sample. */
+/* Adds a finding if there are very many leases, or many without keys. Leases lie in the order of a hash, so the first ones
+ * are a fair sample. */
 static void find_leases(struct findings *findings, const struct kv *kv)
 {
     uint64_t sampled = 0, keyless = 0;

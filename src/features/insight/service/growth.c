@@ -63,11 +63,9 @@ static bool growth_on_change(void *context, const struct kv_change *change)
     return --growth->changes_left > 0;
 }
 
-/*
- * A command that is at least as large as the mean gap between samples is counted by itself, and the
- * smaller ones keep their pending bytes. It widens later gaps only as much as any sample does.
- * Otherwise one large value would hide all other keys for the rest of the second.
- */
+/* Takes a sample of an applied command of this size. A command that is at least as large as the mean gap between samples
+ * is counted by itself, and the smaller ones keep their pending bytes. It widens later gaps only as much as any sample
+ * does. Otherwise one large value would hide all other keys for the rest of the second. */
 __attribute__((noinline)) static void growth_sample(struct growth *growth, size_t size)
 {
     const struct kv *kv = growth->backend->ops->kv(growth->backend);
@@ -173,10 +171,8 @@ static void growth_continue_scan(struct task *task)
     growth->has_scanned = true;
 }
 
-/*
- * A store may be full although its keys are below three quarters of the quota, because of registers
- * or of memory. The scan then counts all keys.
- */
+/* Starts the scan for the prefix that has filled the store. A store may be full although its keys are below three quarters
+ * of the quota, because of registers or of memory. The scan then counts all keys. */
 static void growth_begin_scan(struct growth *growth)
 {
     const struct usage_options options = {.separator = '/',
@@ -237,7 +233,8 @@ void growth_tick(struct growth *growth, bool is_full)
     uint64_t periods = (now_ms - growth->period_ms) / PERIOD_MS;
 
     growth_follow_compactions(growth, now_ms);
-    if (!growth->has_ticked) /* the journal was replayed, and those writes are old */
+    /* Discard the writes before the first tick, because they were replayed from the journal. */
+    if (!growth->has_ticked)
         growth->keys.count = growth->prefixes.count = 0;
     growth->has_ticked = true;
     growth->period_ms += periods * PERIOD_MS;

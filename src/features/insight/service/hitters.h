@@ -21,7 +21,8 @@
 #define PERIODS 13u
 #define AMOUNTS 4u
 
-struct amounts { /* the owner gives them their meanings */
+/* Four counters, to which the table's owner gives their meanings. */
+struct amounts {
     uint64_t of[AMOUNTS];
 };
 

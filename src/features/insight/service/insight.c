@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* insight.c -- watches over a member, for the service decree.v1.Insight: its load, the growth of its store, its links
- * and its disk. A new trouble goes to the log and to the chronicle. It takes less than a MiB.
+/* insight.c -- monitors a member's load, the growth of its store, its links and its disk, for decree.v1.Insight. New findings go
+ * to the log and to the history of events (chronicle.h). All this takes less than a MiB.
  *
  * An idle member writes nothing. So figures are stored only along with an event or with writes of the journal, and
  * the chronicle does not record the end of a load.
@@ -14,7 +14,7 @@
 #include "request_keys.h"
 #include "rights.h"
 
-/* The service takes a reading at this interval. */
+/* The service measures the member at this interval. */
 #define TICK_MS 200u
 /* The service looks for findings at this interval, or at each tick during an alarm. */
 #define JUDGE_MS 1000u
@@ -36,8 +36,8 @@ static void insight_record(struct insight *insight, const struct chronicle_news 
 
 /* ---- large deletions ---- */
 
-/* If the client has left before the answer, its address and its request are no longer known. Events with the same subject are
- * merged, so each deletion has its revision as the subject. */
+/* Records an event if a call has deleted many keys. If the client has left before the answer, its address and its request
+ * are no longer known. Events with the same subject are merged, so each deletion has its revision as the subject. */
 static void insight_note_deletion(const struct grpc_call *call, int64_t revision, uint64_t keys)
 {
     struct insight *insight = insight_of(call_services(call));
@@ -72,10 +72,8 @@ static void insight_note_deletion(const struct grpc_call *call, int64_t revision
 
 /* ---- links, disk and leaders ---- */
 
-/*
- * Returns true if the slow disk was recorded as an event, because only then is its recovery worth
- * one. The finding is then forgotten, so that the next trouble counts as new.
- */
+/* Handles the end of a slow disk. Returns true if the slowness was recorded as an event, because only then is the recovery
+ * worth one. The finding is then forgotten, so that the next one counts as new. */
 static bool insight_end_slow_disk(struct insight *insight)
 {
     const struct chronicle *chronicle = insight_lock(insight);
@@ -226,9 +224,8 @@ static void gather_figures(struct insight *insight, const struct backend_status 
     insight->applied = status->applied;
 }
 
-/*
- * The calls of the diagnostic tools are left out, because their failures are no client's trouble.
- */
+/* Updates the counts of failed calls for each method. The calls of the diagnostic tools are left out, because their
+ * failures are no client's trouble. */
 static void follow_calls(struct insight *insight, uint64_t now_ms)
 {
     const struct grpc_method_counters *method;
@@ -281,7 +278,8 @@ static struct known_finding *know_finding(struct insight *insight, const struct 
     return room;
 }
 
-/* Clients can cause findings, so their rate in the log is limited. */
+/* Returns true unless a finding of this kind was logged within RECORD_MS. The rate is limited, because clients can cause
+ * findings. */
 static bool may_record(const struct insight *insight, const char *kind, uint64_t now_ms)
 {
     for (size_t i = 0; i < FINDINGS_MAX; i++) {
@@ -303,7 +301,8 @@ static void record_finding(struct insight *insight, const struct finding *findin
     (void)snprintf(subject, sizeof(subject), "%" PRIx64 "-%" PRIx64, finding->subject,
                    finding->other);
     insight_record(insight, &(struct chronicle_news){level, finding->kind, subject, finding->text});
-    if (strcmp(finding->kind, "certificate") == 0) /* the log has its own line, with the file */
+    /* Certificates have their own log line, which names the file. */
+    if (strcmp(finding->kind, "certificate") == 0)
         return;
     memcpy(text, finding->text, sizeof(text));
     for (char *quote = text; (quote = strchr(quote, '"')) != NULL;)
@@ -366,7 +365,8 @@ static uint32_t count_recent_starts(const struct insight *insight)
         const struct chronicle_event *event = &chronicle->events[i];
 
         if (event->number != 0 && strcmp(event->kind, "started") == 0 &&
-            now_ms - event->last_at_ms < STARTS_MS) /* folded ones are five minutes apart at most */
+            now_ms - event->last_at_ms <
+                STARTS_MS) /* Merged starts are at most five minutes apart. */
             count += now_ms - event->first_at_ms < STARTS_MS || event->count < 3 ? event->count : 3;
     }
     insight_unlock(insight);
@@ -405,7 +405,8 @@ static void insight_on_tick(struct task *task)
 
 /* ---- opening ---- */
 
-/* Other programs may have filled the disk, so the hint blames no prefix. Returns false if the disk is not the cause. */
+/* Writes a hint that the disk is nearly full, or returns false if it is not the cause of NOSPACE. Other programs may have
+ * filled the disk, so the hint blames no prefix. */
 static bool hint_at_disk(struct backend *backend, char ret_hint[GRPC_HINT_BYTES])
 {
     struct backend_status status;
@@ -419,10 +420,7 @@ static bool hint_at_disk(struct backend *backend, char ret_hint[GRPC_HINT_BYTES]
     return true;
 }
 
-/*
- * Clients compare the text of the error NOSPACE, so its cause is sent in a separate hint. Only root
- * gets that hint.
- */
+/* Explains the error NOSPACE to root. The cause goes into a separate hint, because clients compare the error's text. */
 static bool insight_hint(const struct grpc_call *call, const char *text,
                          char ret_hint[GRPC_HINT_BYTES])
 {

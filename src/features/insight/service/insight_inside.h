@@ -49,8 +49,9 @@ struct findings {
 struct known_finding { /* This is a finding that was seen recently. */
     const char *kind;
     uint64_t subject, other;
-    uint64_t since_ms, seen_ms; /* since_ms is 0 between two episodes. */
-    uint64_t recorded_ms;       /* 0: it is not in the chronicle */
+    /* since_ms is 0 while the finding is absent for a time. */
+    uint64_t since_ms, seen_ms;
+    uint64_t recorded_ms; /* 0: it is not in the chronicle */
 };
 
 struct quorum_view {
@@ -73,7 +74,7 @@ struct insight {
     bool has_alarm;
     uint64_t applied;    /* the applied slot at the last tick */
     uint64_t figures_ms; /* when the present figures began */
-    /* `figures` is gathered tick by tick. `sums` has the counters as they were at figures_ms. */
+    /* `figures` collects the metrics of the present interval. `sums` has the counters as they were at its start. */
     struct figures figures, sums;
     struct known_finding known[FINDINGS_MAX];
     struct findings findings; /* the result of the last findings_judge() */
@@ -144,7 +145,7 @@ __attribute__((format(printf, 3, 4))) void findings_add(struct findings *finding
                                                         const struct finding *head,
                                                         const char *format, ...);
 
-/* A finding about free space that is not in the list has ended. If it returns, it has a new beginning. */
+/* Marks the findings about free space as ended if they are no longer in the list. One that returns then gets a new since_ms. */
 void findings_end_episodes(struct insight *insight);
 
 /* Returns NULL if the member lacks the service. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* insight_port.h -- what the service decree.v1.Insight needs of its driver: the figures of the node, and a place for
- * the member's events. */
+/* insight_port.h -- what the service decree.v1.Insight needs from the server: the node's metrics, and a place for the
+ * member's events.
+ */
 #ifndef DECREE_ETCD_INSIGHT_PORT_H
 #define DECREE_ETCD_INSIGHT_PORT_H
 

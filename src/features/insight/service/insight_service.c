@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* insight_service.c -- the calls of decree.v1.Insight, but for Login. Answers are written field by field, with the
- * numbers of insight.proto. */
+/* insight_service.c -- answers the calls of decree.v1.Insight, except Login. Answers are written field by field, with the
+ * numbers of insight.proto.
+ */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -58,10 +59,8 @@ static const void *insight_request(struct grpc_call *call,
     return NULL;
 }
 
-/*
- * A login without a quorum may have used an outdated password, so it must not even reveal the names
- * of keys.
- */
+/* Returns true if the call's token comes from a login without a quorum. That may have used an outdated password, so the
+ * call must not even reveal the names of keys. */
 static bool login_may_be_stale(const struct grpc_call *call)
 {
     struct kv_bytes token;
@@ -72,7 +71,8 @@ static bool login_may_be_stale(const struct grpc_call *call)
            auth_tokens_verify_alone(&call_services(call)->auth->tokens, token, &caller);
 }
 
-/* A member that rebuilds its store passes through states in which authentication was still off. */
+/* Decides how much the caller may see. A member that rebuilds its store passes through states in which authentication was
+ * still off, so nobody counts as root then. */
 static enum audience audience_of(const struct grpc_call *call)
 {
     if (!kv_auth_is_enabled(call_kv(call)))
@@ -234,7 +234,7 @@ static void judgement_write(struct byte_buffer *out, const struct judgement *jud
     member_verdicts_write(out, judgement);
 }
 
-/* Anybody may call, so the work of one call has to be small. */
+/* Returns true if the request is within the limits. Anybody may make this call, so its work has to be small. */
 static bool judge_request_fits(const Decree__V1__JudgeRequest *request)
 {
     for (size_t i = 0; i < request->n_diagnoses; i++)
@@ -275,7 +275,7 @@ int insight_judge_call(struct grpc_call *call, const uint8_t *message, size_t si
 
 /* ---- Probe ---- */
 
-/* Any outcome proves that the command was decided. */
+/* Completes a probe. Any result of the command proves that it was decided. */
 static void insight_on_probed(void *argument, int error, decree_slot slot, void *result)
 {
     struct grpc_call *call = argument;
@@ -290,7 +290,8 @@ static void insight_on_probed(void *argument, int error, decree_slot slot, void 
     grpc_reply_end(call);
 }
 
-/* No lease has the id 0, and each voter must write its vote to learn that. Members of all releases apply this command. */
+/* Tests the log by revoking the lease 0, which never exists. That needs the written votes of a quorum like any command,
+ * and members of all releases apply it. */
 int insight_probe_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     const struct command revoke = {.op = COMMAND_LEASE_REVOKE};
@@ -513,7 +514,7 @@ static enum etcd_error usage_verdict(const struct grpc_call *call, const struct 
                           scan->reader.range_end);
 }
 
-/* The caller may have lost its right during the scan. */
+/* Sends the result of the scan. The caller's rights are checked again, because it may have lost them meanwhile. */
 static void usage_reply(struct grpc_call *call, const struct usage_scan *scan)
 {
     struct backend_status status;
@@ -536,7 +537,7 @@ static void usage_reply(struct grpc_call *call, const struct usage_scan *scan)
     grpc_reply_end(call);
 }
 
-/* A scan rests while its client has not read earlier answers. */
+/* Continues the scan. It pauses while its client has not read earlier answers. */
 static enum deferred_state usage_step(struct deferred_call *deferred, bool stop)
 {
     struct usage_scan *scan = list_owner(deferred, struct usage_call, deferred)->scan;

@@ -16,7 +16,8 @@
 #define DECISION_RECENT_MS 7000u
 #define DECISION_AFTER_MS 500u
 
-/* A stuck connection is replaced within seconds, so a leader that decides between two replacements has done so within this time. */
+/* A leader counts as deciding now and then if it has decided within this time. A stuck connection is replaced within
+ * seconds, and each new one may pass some commands. */
 #define DECISION_LATELY_MS 30000u
 
 #define BIT(place) (UINT32_C(1) << (place))
@@ -63,7 +64,8 @@ const char *judgement_state(const struct judgement *judgement, uint32_t place)
 
 /* ---- the views ---- */
 
-/* Each age is measured by one member's clock, so it is right even if that clock is off. */
+/* Returns the age of a finding plus 1, or 0 if it is unknown. It uses only one member's clock, so it is right even if that
+ * clock is off. */
 static uint64_t finding_age_ms(const Decree__V1__Diagnosis *diagnosis,
                                const Decree__V1__Finding *finding)
 {
@@ -72,7 +74,7 @@ static uint64_t finding_age_ms(const Decree__V1__Diagnosis *diagnosis,
                : 0;
 }
 
-/* Returns views->count if no member has this id. */
+/* Returns the index of the member with this id, or views->count if there is none. */
 static uint32_t views_place(const struct views *views, uint64_t id)
 {
     uint32_t place = 0;
@@ -153,7 +155,8 @@ static uint32_t views_reached_by(const struct views *views, uint32_t place)
     return views->alive & ~views_cuts_of(views, place);
 }
 
-/* A member needs no quorum of its own while it knows a leader, because any peer that it reaches passes its commands on. */
+/* Returns true if the member has a working leader. A follower needs no quorum of its own, because any peer that it reaches
+ * passes its commands on. */
 static bool views_is_led(const struct views *views, uint32_t place)
 {
     const Decree__V1__Diagnosis *own = views->own[place];
@@ -208,7 +211,7 @@ static struct shown views_names(const struct views *views, uint32_t set, const c
 
 /* ---- the margin ---- */
 
-/* A member that has answered knows best whether it can vote. */
+/* Returns the set of members that can vote. If a member has answered, only its own word counts. */
 static uint32_t views_voting(const struct views *views)
 {
     uint32_t set = 0;
@@ -223,10 +226,8 @@ static uint32_t views_failed_disks(const struct views *views)
     return views_with(views, "disk_full", 0) | views_with(views, "disk_stuck", DISK_FAILED_MS);
 }
 
-/*
- * A member that has not answered is assumed to hear those that have. With is_hopeful, it also hears
- * the other silent ones.
- */
+/* Computes how many more of these voters may fail. A member that has not answered is assumed to hear those that have. With
+ * is_hopeful, it also hears the other silent ones. */
 static struct margin views_margin(const struct views *views, uint32_t voters, bool is_hopeful)
 {
     uint32_t needed = views->best->quorum->needed;
@@ -257,7 +258,7 @@ static struct shown margin_outlook(const struct views *views, struct margin marg
     return outlook;
 }
 
-/* Whether the leader still decides with these voters, although the views show no quorum for an election. With flexible quorums it
+/* Returns true if the leader still decides with these voters, although the views show no quorum for an election. With flexible quorums it
  * needs fewer. And a leader that has not answered may reach voters that no view shows. */
 static bool leader_goes_on(const struct views *views, uint32_t voters)
 {
@@ -292,8 +293,8 @@ static uint64_t views_youngest_trouble_ms(const struct views *views)
     return youngest;
 }
 
-/* Returns the place of a leader that has decided a command in spite of all troubles, or views->count. A follower is no witness, because
- * it may only be catching up. */
+/* Returns the index of a leader that has decided a command in spite of all troubles, or views->count. A follower's
+ * progress proves nothing, because it may only be catching up. */
 static uint32_t views_decider(const struct views *views)
 {
     uint64_t trouble_ms = views_youngest_trouble_ms(views);
@@ -319,7 +320,8 @@ static const char *views_stop(const struct views *views, uint32_t voters, uint32
     return views_margin(views, voting, true).works ? "disks" : "no_quorum";
 }
 
-/* A follower whose own commands wait may still vote. So the followers speak for the leader only if it has not answered. */
+/* Returns true if the leader's commands are not decided. A follower whose own commands wait may still vote, so the
+ * followers' reports count only if the leader has not answered. */
 static bool leader_decides_nothing(const struct views *views, uint32_t voters)
 {
     uint32_t undecided = views_with(views, "undecided", 0);
@@ -331,7 +333,8 @@ static bool leader_decides_nothing(const struct views *views, uint32_t voters)
                                       : !views_margin(views, voters & ~undecided, true).works;
 }
 
-/* Each new connection of a link that gets stuck may pass some commands. The cluster then takes writes now and then. */
+/* Describes a cluster whose leader decides nothing, or only now and then. The latter happens when a link keeps getting
+ * stuck, because each new connection may pass some commands. */
 static void judgement_describe_stall(struct judgement *judgement, const struct views *views,
                                      uint32_t voting)
 {
@@ -431,14 +434,15 @@ static void judgement_set_margin(struct judgement *judgement, const struct views
 
 /* ---- findings ---- */
 
-/* Slow and failing calls follow from most other troubles, so they come last among their equals. */
+/* Returns a finding's rank in the list. Slow and failing calls follow from most other troubles, so they come last within
+ * their severity. */
 static int finding_rank(const struct judgement_finding *finding)
 {
     return 2 * judgement_gravity(finding) - (strcmp(finding->kind, "slow_requests") == 0 ||
                                              strcmp(finding->kind, "calls_fail") == 0);
 }
 
-/* Findings with one key become one, which has the gravest text and the earliest beginning. */
+/* Adds a finding to the list. Findings with one key become one, which has the gravest text and the earliest beginning. */
 static void judgement_add(struct judgement *judgement, struct judgement_finding entry,
                           const char *seen_by)
 {
@@ -487,7 +491,8 @@ static const char *diagnosis_own_name(const Decree__V1__Diagnosis *diagnosis)
     return "";
 }
 
-/* A recovery gives up writes, so only a cluster that lacks running voters keeps the member's own advice. */
+/* Chooses the advice for a member without a quorum. `decree recover` may lose writes, so the member's own advice stays
+ * only if the cluster really lacks running voters. */
 static const char *advice_without_quorum(const struct judgement *judgement,
                                          const struct views *views, const char *own_advice)
 {
@@ -500,8 +505,8 @@ static const char *advice_without_quorum(const struct judgement *judgement,
     return own_advice;
 }
 
-/* Whether the other views show that the finding is wrong, or say it better. A peer that runs is not lost. A member of 0.3.0 reports that
- * it has no quorum even while it serves through its leader. */
+/* Returns true if the other members' views show that the finding is wrong, or describe it better. For example, a peer that
+ * runs is not lost. And a member of 0.3.0 reports that it has no quorum even while it serves through its leader. */
 static bool finding_is_overruled(const struct judgement *judgement, const struct views *views,
                                  const Decree__V1__Diagnosis *diagnosis,
                                  const Decree__V1__Finding *finding)
@@ -569,7 +574,8 @@ static uint32_t cut_size(struct cut cut)
     return margin_count(cut.senders) * margin_count(cut.receivers);
 }
 
-/* deaf[i] is the set of the running members that member i does not hear. */
+/* Returns the largest group of cut links that have one member in common. deaf[i] is the set of the running members that
+ * member i does not hear. */
 static struct cut largest_cut(const uint32_t *deaf, uint32_t count)
 {
     struct cut largest = {0, 0, false};
@@ -611,7 +617,7 @@ static void cut_describe(const struct views *views, struct cut cut, char *text, 
                                                              : "The other direction is unknown.");
 }
 
-/* The member at this place has reported the peers as lost. */
+/* Adds a finding about cut links, for the member at this index, which has reported these peers as lost. */
 static void judgement_add_cut(struct judgement *judgement, const struct views *views,
                               uint32_t place, uint32_t peers)
 {

@@ -17,12 +17,12 @@
 
 struct judgement_finding {
     const char *kind, *key, *severity, *text, *advice;
-    /* Both come from the clock of the first member that found it, and are 0 if unknown. */
+    /* These say when the finding began, by the clock of the first member that found it. Both are 0 if unknown. */
     uint64_t since_at_ms, age_ms;
     char seen_by[SHOWN_BYTES];
 };
 
-/* It borrows from the diagnoses and points into itself, so it cannot be copied. */
+/* The joined diagnoses. The struct borrows from them and points into itself, so it cannot be copied. */
 struct judgement {
     /*
      * This is the diagnosis of the member that reaches the most voters, and among equals the
@@ -48,7 +48,7 @@ struct judgement {
     } silences[MARGIN_MEMBERS_MAX]; /* the texts about members that gave no answer, by place */
 };
 
-/* Diagnoses that are NULL, or lack their quorum, are left out. */
+/* Joins the diagnoses into a judgement. Those that are NULL, or lack the field `quorum`, are left out. */
 void judgement_of(struct judgement *ret_judgement, Decree__V1__Diagnosis *const *diagnoses,
                   size_t count);
 

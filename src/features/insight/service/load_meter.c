@@ -21,7 +21,7 @@
 #define GAP_DIVISOR 8u
 #define GAP_MEAN_MAX 128u
 #define LARGE_BYTES 65536u
-/* A call weighs as much as this many bytes. The next constant is in bytes too. */
+/* In a row's weight, a call counts as CALL_WEIGHT bytes, and each millisecond of it as MS_WEIGHT bytes. */
 #define CALL_WEIGHT 1024u
 #define MS_WEIGHT 256u
 /* The limit on logged slow requests applies to intervals of this length. */
@@ -202,7 +202,8 @@ static struct slow_request *quickest_of_period(struct load_meter *meter)
     return quickest;
 }
 
-/* One host and method gets only a part of the log lines, so that it cannot hide the others. */
+/* Returns true if this slow request may be logged. One host and method gets only a part of the log lines, so that it
+ * cannot hide the others. */
 static bool slow_line_is_allowed(struct load_meter *meter, const struct grpc_call *call)
 {
     const char *address;
@@ -252,7 +253,7 @@ static bool is_measured(struct load_meter *meter, const struct grpc_call *call)
     return !call_method(call)->observes || ++meter->second_observations > TOOL_CALLS_PER_SECOND;
 }
 
-/* This is not inlined, so that a call without a sample need not save registers for it. */
+/* Counts a sampled call in the tables. This is not inlined, so that a call without a sample need not save registers for it. */
 __attribute__((noinline)) static void count_sample(struct load_meter *meter,
                                                    const struct grpc_call *call, uint64_t ms)
 {
@@ -315,7 +316,8 @@ static void begin_period(struct load_meter *meter)
     meter->slowest_ms = 1;
 }
 
-/* The calls of an unfinished gap are dropped, because the next call may be of another client. */
+/* Resets the sampling for a new second. The calls since the last sample are dropped, because the next call may be another
+ * client's. */
 static void begin_second(struct load_meter *meter)
 {
     meter->unusual_ms = 10 + 4 * meter->second_time_ms / (meter->second_calls + 1);

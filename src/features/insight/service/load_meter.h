@@ -20,7 +20,8 @@
 #define SLOW_KEY_BYTES 160u
 /* At most this many slow requests are logged in ten seconds. */
 #define SLOW_LINES_MAX 20u
-/* The mark of a flow's row is the client's port, or this value if there are several. */
+/* A flow is the calls with one host, user, method and prefix. The mark of its row is the client's port, or this value if
+ * there are several. */
 #define LOAD_SEVERAL_PORTS UINT64_MAX
 
 enum load_amount { LOAD_CALLS = 0, LOAD_RECEIVED, LOAD_SENT, LOAD_MS };
@@ -66,7 +67,8 @@ struct load_meter {
     struct hitters tables[LOAD_TABLES];
 };
 
-struct load_row { /* texts are empty if the table does not have them */
+/* The texts of a row's label. Those that the table does not have are empty. */
+struct load_row {
     struct shown client, user, prefix;
     const char *method;
 };

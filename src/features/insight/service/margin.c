@@ -7,7 +7,8 @@
 /* The search tries each subset of the voters that have cut links, so their number needs a bound. */
 #define SEARCHED_MAX 14u
 
-/* reaches[i] is the set of voters that voter i reaches in both directions, itself included. */
+/* Returns true if a voter of the set reaches a quorum within it. reaches[i] is the set of voters that voter i reaches in
+ * both directions, itself included. */
 static bool set_can_decide(const uint32_t *reaches, uint32_t set, uint32_t needed)
 {
     for (uint32_t i = 0; i < MARGIN_MEMBERS_MAX; i++)
@@ -16,8 +17,8 @@ static bool set_can_decide(const uint32_t *reaches, uint32_t set, uint32_t neede
     return false;
 }
 
-/* Returns the most voters that can be left while the cluster stands still. A set of a quorum's size or more stands still
- * only if each of its voters has a cut link. */
+/* Returns the size of the largest set of voters that cannot decide. A set of a quorum's size or more is stuck only if each
+ * of its voters has a cut link. */
 static uint32_t largest_stopped_set(const uint32_t *reaches, uint32_t voters, uint32_t needed)
 {
     uint32_t largest = needed - 1, with_cuts = 0, cuts_most = 0;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* margin.h -- how many more voters may fail, whichever they are, given the links that work.
+/* margin.h -- computes how many more voters may fail, whichever they are, given the links that work.
  *
  * A cluster decides while one voter reaches a quorum in both directions (election.h). The others need not reach each
  * other. So a cut link may cost nothing, or it may make the cluster depend on a single member.
@@ -27,7 +27,8 @@ struct margin {
     uint32_t critical; /* the set of the voters whose loss alone stops a working cluster */
 };
 
-/* If more than 14 voters have cut links, survives may be too low. It is never too high. */
+/* Computes how many more failures the cluster survives. If more than 14 voters have cut links, survives may be too low. It
+ * is never too high. */
 struct margin margin_of(const struct margin_links *links);
 
 static inline uint32_t margin_count(uint32_t set)

@@ -38,7 +38,8 @@ uint32_t occasions_recent(const struct occasions *occasions, uint64_t now_ms)
 
 /* ---- peers ---- */
 
-/* One outage may show as silence first, and as the end of the connection when it is over. It counts once. */
+/* Counts the breaks of the link to a peer. One outage may show as silence first, and as the end of the connection when it
+ * is over. It counts once. */
 static void follow_link(const struct vitals *vitals, struct peer_vitals *peer, bool has_ended,
                         bool has_received)
 {
@@ -53,10 +54,8 @@ static void follow_link(const struct vitals *vitals, struct peer_vitals *peer, b
     }
 }
 
-/*
- * Members of a cluster start at about the same time, so one that was never heard gets a grace
- * period.
- */
+/* Reports when a peer is lost or back. Members of a cluster start at about the same time, so one that was never heard gets
+ * a grace period. */
 static void follow_hearing(struct vitals *vitals, uint32_t seat, bool is_heard)
 {
     struct peer_vitals *peer = &vitals->peers[seat];
@@ -134,7 +133,8 @@ struct disk_verdict vitals_disk(const struct vitals *vitals)
         if (verdict.syncs >= SYNCS_ENOUGH || count == 0)
             continue;
         if (verdict.syncs > 0 && count > SYNCS_ENOUGH - verdict.syncs)
-            count = SYNCS_ENOUGH - verdict.syncs; /* a busy past must not outweigh the present */
+            count = SYNCS_ENOUGH -
+                    verdict.syncs; /* Many old syncs must not outweigh the recent ones. */
         verdict.syncs += count;
         ns += period->of[SYNC_NS] / period->of[SYNC_COUNT] * count;
     }
@@ -142,10 +142,8 @@ struct disk_verdict vitals_disk(const struct vitals *vitals)
     return verdict;
 }
 
-/*
- * A single sync counts only if it is long. A slow disk has recovered when its mean is below half of
- * the limit.
- */
+/* Decides whether the disk is slow. A single sync counts only if it is long. A slow disk has recovered when its mean is
+ * below half of the limit. */
 static void judge_disk(struct vitals *vitals)
 {
     struct disk_verdict disk = vitals_disk(vitals);
@@ -169,7 +167,8 @@ static void follow_disk(struct vitals *vitals, const struct node_figures *node, 
                                   node->sync_ns - vitals->last.sync_ns,
                                   node->long_syncs - vitals->last.long_syncs}};
 
-    if (!has_stalled || more.of[SYNC_COUNT] > 1) /* a pause of the process looks like a long sync */
+    /* Ignore a single sync during a stall, because a pause of the process looks like a long sync. */
+    if (!has_stalled || more.of[SYNC_COUNT] > 1)
         amounts_add(&vitals->syncs[vitals->period], &more);
     if (!node->waits_for_disk)
         vitals->disk_waits_ms = 0;
@@ -221,7 +220,8 @@ static void follow_quorum(struct vitals *vitals, bool has_quorum)
     }
 }
 
-/* The elections of a start do not count. A quick election is one event, the new leader, so a loss is reported only if it lasts. */
+/* Tracks the loss and the changes of the leader. The elections at a start do not count. A loss is reported only if it
+ * lasts, so a quick election gives only one event. */
 static void follow_leader(struct vitals *vitals, const struct vitals_reading *reading)
 {
     if (reading->has_leader || vitals->leaderless_ms == 0)
@@ -245,7 +245,8 @@ bool vitals_election_is_overdue(const struct vitals *vitals)
            vitals->now_ms - vitals->last_quorumless_ms >= vitals->grace_ms;
 }
 
-/* An election, an own stall or a full disk explains a wait, so the time begins again after it. */
+/* Tracks how long this member's commands have waited without a decision. An election, a stall of this member or a full
+ * disk explains a wait, so the time restarts after these. */
 static void follow_decisions(struct vitals *vitals, const struct vitals_reading *reading)
 {
     bool is_explained = !reading->has_leader || vitals->now_ms < vitals->blind_until_ms ||

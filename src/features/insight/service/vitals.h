@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* vitals.h -- follows a member's links, disk and leaders over time, and notices when they change.
  *
- * It gets a reading several times a second, and has no clock and no other input. A link has a break when its
+ * It gets measurements (struct vitals_reading) several times a second, and has no clock and no other input. A link has a break when its
  * connection ends, or when its peer counts as lost. A shorter silence is no break, because a busy peer causes
  * such silences too.
  */
@@ -79,8 +79,9 @@ struct vitals {
     /* These are the times of the last reading without a quorum, and of the last decision under a leader. */
     uint64_t last_quorumless_ms, decided_ms;
     bool is_quorum_reported;
-    bool was_led; /* it has had a leader, and has not reported its loss yet */
-    uint64_t disk_slow_ms, disk_waits_ms; /* likewise */
+    bool was_led; /* The member has had a leader, and has not reported its loss yet. */
+    /* Since these times the disk has been slow, and a write has waited for it. Each is 0 otherwise. */
+    uint64_t disk_slow_ms, disk_waits_ms;
     /* These are the times of the last readings with a low and with a full disk. They are 0 if there was none. */
     uint64_t last_low_ms, last_full_ms;
     /* Since this time, commands of this member have waited while no slot was decided. It is 0 if none waits. */

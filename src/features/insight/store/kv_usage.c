@@ -54,13 +54,15 @@ bool kv_usage_step(struct kv_usage_reader *reader, const struct kv *kv, kv_visit
                               first.size > 0 ? first : (struct kv_bytes){(const uint8_t *)"", 1},
                               reader->range_end, &span);
 
-    if (reader->compacted != kv->compacted) /* the key's history now begins elsewhere */
+    /* After a compaction the key's history begins elsewhere, so count it again. */
+    if (reader->compacted != kv->compacted)
         usage_forget_key(reader);
     reader->compacted = kv->compacted;
     for (; has_keys && (key_index = span_at(kv, &span)) != NULL; index_next(&span.from)) {
         struct kv_bytes key = store_key(&kv->store, key_index_last(*key_index));
 
-        if (reader->counted > 0 && key_compare(key, first) != 0) /* it has left the index */
+        /* The key that was partly counted has left the index. */
+        if (reader->counted > 0 && key_compare(key, first) != 0)
             usage_forget_key(reader);
         index_prefetch(&kv->index, &span.from);
         if (records_left == 0 || !usage_count(reader, kv, *key_index, &records_left))

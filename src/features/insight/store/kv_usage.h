@@ -10,7 +10,8 @@
 #include "byte_buffer.h"
 #include "kv.h"
 
-struct kv_usage { /* The bytes count keys and values. */
+/* The room that keys take. The bytes count both keys and values. */
+struct kv_usage {
     uint64_t keys, live_bytes, history_bytes, revisions;
     /* This is the part of the live and history bytes that is newer than the reader's revision. */
     uint64_t recent_bytes;
@@ -22,12 +23,12 @@ struct kv_usage_reader { /* The owner sets the first three fields, and zeroes th
     /* This has the meaning that it has in a range request, and must not be empty. */
     struct kv_bytes range_end;
     int64_t revision;
-    uint32_t counted;  /* how many revisions of that key are counted so far */
+    uint32_t counted;  /* how many revisions of the present key are counted so far */
     int64_t compacted; /* the store's compacted revision when they were counted */
     struct kv_usage usage;
 };
 
-/* The key is borrowed for the call. Returns false to end the reading before this key. */
+/* Receives the usage of one key, which is borrowed for the call. Returns false to end the reading before this key. */
 typedef bool kv_visit_usage(void *context, struct kv_bytes key, const struct kv_usage *usage);
 
 /* Reads some dozen revisions. Returns true if there is more to do. Otherwise reader->key has failed for lack of

@@ -89,7 +89,7 @@ const struct logger *chronicle_file_logger(struct chronicle_file *file)
 
 /* ---- the thread ---- */
 
-/* Returns 0 or an errno. */
+/* Writes one page to the file, which it opens if needed. Returns 0 or an errno. */
 static int page_store(struct chronicle_file *file, uint32_t page, const uint8_t *bytes)
 {
     ssize_t count;
@@ -105,10 +105,8 @@ static int page_store(struct chronicle_file *file, uint32_t page, const uint8_t 
     return count < 0 ? errno : count < (ssize_t)CHRONICLE_PAGE_BYTES ? ENOSPC : 0;
 }
 
-/*
- * The caller holds the mutex, which this function releases for each write. Returns false if a page
- * remains unwritten.
- */
+/* Writes the pages that have changed. The caller holds the mutex, which this function releases for each write. Returns
+ * false if a page remains unwritten. */
 static bool file_write_pages(struct chronicle_file *file)
 {
     struct chronicle *chronicle = &file->chronicle;
@@ -198,7 +196,7 @@ struct chronicle_file *chronicle_file_open(const char *directory, const struct l
     event_tap_init(&file->tap);
     file->descriptor = -1;
     if (snprintf(file->path, sizeof(file->path), "%s/events", directory) >= (int)sizeof(file->path))
-        file->path[0] = '\0'; /* the journal refuses such a folder */
+        file->path[0] = '\0'; /* The journal refuses such a long path anyway. */
     (void)uv_mutex_init(&file->mutex);
     (void)uv_cond_init(&file->changed);
     (void)uv_cond_init(&file->written);
@@ -206,7 +204,7 @@ struct chronicle_file *chronicle_file_open(const char *directory, const struct l
     return file;
 }
 
-/* The caller holds the mutex. */
+/* Adds the event "stopped". The caller holds the mutex. */
 static void record_stop(struct chronicle_file *file, const char *reason)
 {
     char text[2 * CHRONICLE_TEXT_BYTES];
