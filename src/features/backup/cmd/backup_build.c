@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* backup_build.c -- writes the snapshot of a moment: for decree backup export, and for decree snapshot restore --to. */
+/* backup_build.c -- writes a snapshot of the store as it was at a past moment, for `decree backup export` and `decree
+ * snapshot restore --to`.
+ */
 #include <errno.h>
 #include <inttypes.h>
 #include <sys/stat.h>
@@ -62,7 +64,7 @@ static void annex_close(void *opened)
     (void)opened;
 }
 
-/* Errors: NOMEM; IO, which the target has explained. */
+/* Writes the snapshot's bytes to the target. Errors: NOMEM; IO, for which the target has written the text. */
 static int build_write_bytes(struct building *building, struct etcd_writer *writer,
                              struct sha256 *sha256, struct snapshot_target *target)
 {

@@ -22,7 +22,7 @@ static const char UNPROVEN[] = "does not prove to have the backup's history";
 static const char NEEDS_ROOT[] =
     "proves its history only to root, and no follower of this backup is at its revision";
 
-/* An empty txn is a linearizable read that needs no rights. */
+/* Gets the cluster's id and revision with an empty txn, which is a linearizable read that needs no rights. */
 static enum grpc_status cluster_ask_position(struct client *client, uint64_t *ret_id,
                                              int64_t *ret_revision)
 {
@@ -71,7 +71,8 @@ static void cluster_match_without_root(const struct backup_folder *folder, struc
         match->doubt = NEEDS_ROOT;
 }
 
-/* A test restore reads the newest files again, so it gets a folder of its own. */
+/* Checks that the cluster has the backup's history. A test restore reads the newest files again, so it gets its own struct
+ * backup_folder. */
 static void cluster_match_history(const struct backup_folder *folder, struct client *client,
                                   uint64_t id, struct cluster_match *match)
 {

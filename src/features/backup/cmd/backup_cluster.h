@@ -22,8 +22,8 @@ struct cluster_match {
     bool is_up_to_date;
 };
 
-/* Reads the folder, and gives a running follower some seconds to catch up. Errors: INVALID if there is no backup, and those of
- * reading. */
+/* Checks whether the client's cluster is the backup's. Reads the folder, and gives a running follower some seconds to
+ * catch up. Errors: INVALID if there is no backup, and those of reading. */
 int backup_match_cluster(struct backup_folder *folder, struct client *client,
                          struct cluster_match *ret_match);
 

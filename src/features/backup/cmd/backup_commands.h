@@ -19,7 +19,7 @@ struct backup_arguments {
     bool wants_deletions, is_dry_run, allows_other_cluster;
 };
 
-/* Each returns the exit status. */
+/* These carry out the subcommands of `decree backup`, and return the exit status. */
 int backup_follow(const struct backup_arguments *arguments);
 int backup_status(const struct backup_arguments *arguments);
 int backup_list(const struct backup_arguments *arguments);

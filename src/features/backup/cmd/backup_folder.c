@@ -66,7 +66,7 @@ static uint64_t folder_number_of(const char *name, const char *ending)
                : 0;
 }
 
-/* Returns 0, an errno, or BACKUP_WRONG. */
+/* Reads the end mark (backup_file.h). Returns 0, an errno, or BACKUP_WRONG. */
 static int folder_read_mark(const struct backup_folder *folder, struct backup_mark *ret_mark)
 {
     int file = open(backup_path(folder->path, 0, MARK_ENDING).text, O_RDONLY | O_CLOEXEC);
@@ -281,10 +281,8 @@ int backup_folder_read_newest(struct backup_folder *folder)
     return error;
 }
 
-/*
- * Only a follower of release 0.3.0 writes no mark. It writes no digests either, so a missing mark
- * is an error if the last frame has a digest.
- */
+/* Checks that the folder has a sound end mark. Only a follower of release 0.3.0 writes no mark. It writes no digests
+ * either, so a missing mark is an error if the last frame has a digest. */
 static int folder_check_mark(struct backup_folder *folder, const struct backup_place *end)
 {
     struct backup_path path = backup_path(folder->path, 0, MARK_ENDING);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* backup_folder.h -- the folder of a backup on the disk (backup_file.h). Readers need no lock, and may work beside the follower.
- * Errors are those of decree/error.h, with a text in the folder's sentence. */
+/* backup_folder.h -- lists, reads and locks the folder of a backup (backup_file.h). Readers need no lock, and may work
+ * while `decree backup --follow` writes. Errors are those of decree/error.h, with a text in folder->sentence.
+ */
 #ifndef DECREE_CMD_BACKUP_FOLDER_H
 #define DECREE_CMD_BACKUP_FOLDER_H
 
@@ -44,8 +45,8 @@ struct backup_path backup_path(const char *folder, uint64_t number, const char *
 int backup_folder_list(struct backup_folder *folder);
 void backup_folder_release(struct backup_folder *folder);
 
-/* Both list the folder, and fill its moments. The second reads only as much as the newest span needs. Damage is no error, and gets
- * a warning on standard error. Errors: those of the listing, and VERSION. */
+/* Both list the folder, and fill its moments. The second reads only as much as the newest span (backup_moments.h) needs.
+ * Damage is no error, and gets a warning on standard error. Errors: those of the listing, and VERSION. */
 int backup_folder_read(struct backup_folder *folder);
 int backup_folder_read_newest(struct backup_folder *folder);
 
@@ -59,10 +60,11 @@ int backup_folder_read_between(struct backup_folder *folder, uint64_t first, uin
  */
 int backup_folder_check_end(struct backup_folder *folder, const struct backup_moment *latest);
 
-/* The highest number that a file has, or has had. */
+/* Returns the highest number that a file of the folder has, or has had. */
 uint64_t backup_folder_last_number(const struct backup_folder *folder);
 
-/* The reader needs a close after an error too. The close returns `error`, or else IO if a read has failed. */
+/* These open and close a file of changes. The reader needs a close after an error too. The close returns `error`, or else
+ * IO if a read has failed. */
 int backup_folder_open_file(struct backup_folder *folder, uint64_t number,
                             struct backup_reader *ret_reader);
 int backup_folder_close_file(struct backup_folder *folder, uint64_t number,
@@ -78,10 +80,10 @@ int backup_snapshot_identify(const char *path, struct backup_full *ret_full);
 bool backup_folder_has_lost_snapshot(const struct backup_folder *folder, uint64_t number,
                                      const struct backup_full *full);
 
-/* Returns true if the folder now has a mark whose checksum is right. */
+/* Returns true if the folder now has an end mark (backup_file.h) whose checksum is right. */
 bool backup_folder_has_mark(const struct backup_folder *folder);
 
-/* Returns false if the mark cannot be written. */
+/* Writes the end mark. Returns false if it cannot. */
 bool backup_folder_write_mark(const struct backup_folder *folder, const struct backup_mark *mark);
 
 /* Makes the folder if it is missing, and locks it until the process ends. *lock is the descriptor, and -1 at first. A later call

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /* backup_follow.c -- decree backup --follow: appends each message of decree.v1.Backup to the newest file as a frame.
  *
- * All decisions are made at a checked message, which comes once a second: the file is synced, a full snapshot is begun or named,
- * and the next file is begun. When a stream ends, the file is cut back to its last whole frame, or after an error of the disk to
- * its last synced one. The next stream continues from there.
+ * Once a second, a message is marked as checked: a quorum has confirmed it. All decisions are made then: the file is
+ * synced, a full snapshot is begun or confirmed, and the next file is begun. When a stream ends, the file is cut back to
+ * its last whole frame, or after an error of the disk to its last synced one. The next stream continues from there.
  *
- * A stream may come from another history. So the follower sends the digest of its last whole frame, and takes only a stream whose
- * member confirms it. If a member cannot tell, its stream is ended at the first message, and backup_proof.h decides.
+ * A stream may come from another history. So the follower sends the digest of its last whole frame, and takes only a
+ * stream whose member confirms it. If a member cannot tell, its stream is ended at the first message, and backup_proof.h
+ * decides.
  */
 #include <assert.h>
 #include <errno.h>
@@ -47,10 +48,11 @@
 #define REPORT_MS 600000
 #define KEPT_BYTES ((size_t)1 << 20)
 
-enum doubt { /* This says why the first message of a stream has not proved the member's history. */
-             DOUBT_NONE = 0,
-             DOUBT_DIGEST, /* the member needs the digest for its own compaction */
-             DOUBT_HASH    /* the member knows no digests */
+/* This says why the first message of a stream has not proved the member's history. */
+enum doubt {
+    DOUBT_NONE = 0,
+    DOUBT_DIGEST, /* The member needs a digest for its own compacted revision. */
+    DOUBT_HASH    /* the member knows no digests */
 };
 
 struct follower {
@@ -69,11 +71,11 @@ struct follower {
     bool is_marked;          /* The folder's mark is up to date. */
     bool has_entries;        /* Entries were written after the mark. */
     bool is_tentative;   /* this process has begun the chain, and has no full snapshot for it yet */
-    bool has_lost_files; /* Files are lost or damaged, and the folder's sentence says how. */
+    bool has_lost_files; /* Files are lost or damaged; folder.sentence says how. */
 
     enum doubt doubt;
     int64_t member_compacted; /* With DOUBT_DIGEST, this is the member's compacted revision. */
-    /* The history was proved on this connection. That matters only for a member without digests. */
+    /* This is the number of the connection on which the history was proved. That matters only for a member without digests. */
     uint64_t proven_connection;
 
     struct full_job job;
@@ -83,7 +85,7 @@ struct follower {
     struct backup_base base;
     int64_t first_revision; /* the first revision that the chain can restore; 0: none yet */
     int64_t copy_ms;        /* the time of the newest moment that can be restored; 0: none */
-    /* The member's clock plus this offset is an upper bound of the monotonic clock here. */
+    /* The member's clock plus this offset is an upper bound of the local monotonic clock. */
     int64_t clock_offset_ms;
     bool has_message, is_announced, has_ever_followed, has_told_refusal, has_retention, has_scrub;
     /* These are times of the monotonic clock, except for the interval full_retry_ms. */
@@ -138,7 +140,7 @@ static bool follower_begin_file(struct follower *follower, uint64_t cluster_id)
     struct backup_path path = backup_path(follower->folder.path, header.number, BACKUP_CHANGES);
     struct fs *fs = fs_system();
 
-    /* Readers demand a mark as soon as the chain has a snapshot. */
+    /* Write an empty end mark for a new chain, because readers demand one as soon as the chain has a snapshot. */
     if (follower->cluster_id == 0 && !backup_folder_has_mark(&follower->folder))
         (void)backup_folder_write_mark(&follower->folder, &(struct backup_mark){0});
     follower->file = open(path.text, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
@@ -257,7 +259,8 @@ static void follower_check_snapshot(struct follower *follower)
 
 /* ---- the end of a stream, and of a chain ---- */
 
-/* After a failed sync nobody knows what the disk has, so all that is not synced is written again. */
+/* Truncates the file to its last whole frame. After a failed sync nobody knows what the disk has, so it then goes back to
+ * the last synced frame. */
 static bool follower_cut_back(struct follower *follower)
 {
     struct stat found;
@@ -357,10 +360,8 @@ static bool follower_name_full(struct follower *follower, struct backup_frame fr
     return true;
 }
 
-/*
- * An extra snapshot does no harm. So one is due if the wall clock or the monotonic clock says so,
- * and also if the date has gone back.
- */
+/* Returns true if a new full snapshot is due. An extra one does no harm, so either the wall clock or the monotonic clock
+ * may say so, and a date that has gone back counts too. */
 static bool follower_is_full_due(const struct follower *follower)
 {
     int64_t every_ms = follower->arguments->full_every_ms;
@@ -407,7 +408,7 @@ static void follower_report(struct follower *follower)
                backup_age_text(backup_now_ms() - follower->copy_ms).text, follower->whole.revision);
 }
 
-/* Returns false to end the stream. */
+/* Does the work that is due once a second, at a checked message. Returns false to end the stream. */
 static bool follower_on_check(struct follower *follower, const struct backup_frame *frame)
 {
     if (!follower_sync(follower) || !follower_is_sound(follower) ||
@@ -426,7 +427,8 @@ static bool follower_on_check(struct follower *follower, const struct backup_fra
     return backup_folder_lock(&follower->folder, &follower->lock) == 0;
 }
 
-/* Judges a stream by its first message. The first stream of a chain needs no proof. */
+/* Returns true if the stream's first message proves that the member has the backup's history. The first stream of a chain
+ * needs no proof. */
 static bool follower_trusts_stream(struct follower *follower,
                                    const Decree__V1__BackupChanges *changes)
 {
@@ -491,7 +493,7 @@ static bool is_refusal(enum grpc_status code)
            code == GRPC_INVALID_ARGUMENT || code == GRPC_UNIMPLEMENTED;
 }
 
-/* A refusal needs the operator, so an earlier complaint must not hide it. */
+/* Logs the server's error. The first refusal is logged at once, even just after another error, because it needs the operator. */
 static void follower_complain_of_server(struct follower *follower, enum grpc_status code)
 {
     if (is_refusal(code) && !follower->has_told_refusal) {
@@ -536,7 +538,7 @@ static void follower_begin_anew(struct follower *follower, const char *reason)
     follower_end_chain(follower);
 }
 
-/* Returns false if the server has not answered. */
+/* Proves by a test restore that the member has the backup's history. Returns false if the server has not answered. */
 static bool follower_prove(struct follower *follower)
 {
     uint64_t connection = client_connection_number(follower->client);
@@ -589,7 +591,8 @@ static unsigned follower_recover(struct follower *follower, enum grpc_status cod
     return pause_ms;
 }
 
-/* The folder may be deleted at any time, and another follower may take the new one. This one then ends at once, with its threads. */
+/* Locks the folder, and retries until that works. The folder may be deleted at any time, and another follower may lock the
+ * new one. This process then ends at once. */
 static void follower_await_lock(struct follower *follower)
 {
     int error;
@@ -603,10 +606,8 @@ static void follower_await_lock(struct follower *follower)
     }
 }
 
-/*
- * Once the follower has followed the cluster, it retries after every error. Until then, it ends if
- * all servers refuse it.
- */
+/* Follows the cluster, one stream after another. After the first success it retries after every error. Until then, it ends
+ * if all servers refuse it. */
 static int follower_run(struct follower *follower)
 {
     size_t servers = client_endpoint_count(follower->client), failures = 0, refusals = 0;
@@ -632,7 +633,7 @@ static int follower_run(struct follower *follower)
 
 /* ---- the start ---- */
 
-/* A newest file that has never had a whole frame is deleted. */
+/* Reads the newest files of the folder. A newest file that has never had a whole frame is deleted. */
 static int follower_read_folder(struct follower *follower)
 {
     struct backup_folder *folder = &follower->folder;
@@ -654,10 +655,8 @@ static int follower_read_folder(struct follower *follower)
     }
 }
 
-/*
- * If the newest file is damaged or missing, a new chain begins. If it has only lost its end, the
- * follower fetches those changes again.
- */
+/* Continues where the folder ends. If the newest file is damaged or missing, a new chain begins. If it has only lost its
+ * end, the follower fetches those changes again. */
 static int follower_resume(struct follower *follower)
 {
     const struct backup_moments *moments = &follower->folder.moments;

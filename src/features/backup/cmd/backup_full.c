@@ -31,7 +31,7 @@ static bool full_take_blob(void *context, uint64_t left, const uint8_t *data, si
            snapshot_target_write(&saving->target, data, size) == EXIT_OK;
 }
 
-/* Each step returns NULL, or why it has failed. */
+/* This and the following steps of a snapshot return NULL, or why they have failed. */
 static const char *full_check_cluster(struct full_job *job)
 {
     Etcdserverpb__StatusResponse *status;
@@ -114,8 +114,8 @@ bool full_job_start(struct full_job *job, const struct client_settings *settings
     return job->is_running;
 }
 
-/* One address may lead to two clusters with the same id. If the process that has sent the snapshot has the chain's history up to
- * a later revision, the snapshot is of that history. A member of release 0.3.0 cannot tell. */
+/* Checks that the snapshot belongs to the backup's history, because one address may lead to two clusters with the same id.
+ * It does if the process that has sent it has that history up to a later revision. A member of release 0.3.0 cannot tell. */
 static const char *full_check_history(struct full_job *job, const struct backup_place *end)
 {
     struct history_answer answer;

@@ -10,7 +10,8 @@
 #include "client_options.h"
 
 struct full_job {
-    /* The owner sets these before the start. The snapshot must be of this cluster, and have this revision or a later one. */
+    /* The owner sets the next three fields before the start. The snapshot must come from the cluster cluster_id, and have
+     * revision_min or a later revision. */
     struct backup_path path;
     uint64_t cluster_id;
     int64_t revision_min;

@@ -68,7 +68,7 @@ static int proof_find_moment(struct backup_folder *folder, const struct backup_p
     return 0;
 }
 
-/* The caller must close the store, even after an error. */
+/* Restores the moment as a test, and compacts the store. The caller must close the store, even after an error. */
 static int proof_restore(struct backup_store *store, struct backup_folder *folder,
                          const struct backup_moment *moment, int64_t compacted)
 {

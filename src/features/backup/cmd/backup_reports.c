@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* backup_reports.c -- decree backup status, list and changes: they read the folder, and need no server. */
+/* backup_reports.c -- decree backup status, list and changes. They read the folder, and need no server. */
 #include <inttypes.h>
 
 #include <decree/error.h>

@@ -35,10 +35,8 @@ struct retention {
     size_t count;
 };
 
-/*
- * A snapshot that is new, or was taken again, starts with the age 0. Only the first scan of the
- * folder has read the moments, which give older snapshots their ages.
- */
+/* Returns the time from which the files before this snapshot may be deleted. A snapshot that is new, or was taken again,
+ * starts with the age 0. Older ones get their ages from the first scan of the folder. */
 static int64_t retention_due_ms(const struct retention *retention, const struct aged_snapshot *seen)
 {
     const struct backup_moments *moments = &retention->folder.moments;
@@ -74,8 +72,8 @@ static bool retention_look(struct retention *retention)
             continue;
         for (size_t j = 0; fault != 0 && j < retention->count; j++)
             if (retention->snapshots[j].file == seen->file)
-                seen->full =
-                    retention->snapshots[j].full; /* it keeps its age while it cannot be read */
+                seen->full = retention->snapshots[j]
+                                 .full; /* A snapshot keeps its age while it cannot be read. */
         seen->due_ms = retention_due_ms(retention, seen);
         count++;
     }

@@ -15,11 +15,11 @@ struct backup_revision {
     uint64_t history; /* the number of the first file of its chain */
 };
 
-/* The revision is borrowed. Returns false to stop. */
+/* Receives one revision, which is borrowed. Returns false to stop. */
 typedef bool backup_revision_take(void *context, const struct backup_revision *revision);
 
-/* Lists the folder first. A damaged file is explained on standard error and noted in the folder, and the next file follows.
- * Errors: INVALID if the folder has no backup, and those of reading. */
+/* Calls `take` for each revision that has changed a key with the prefix. A damaged file is reported on standard error,
+ * noted in the folder, and skipped. Errors: INVALID if the folder has no backup, and those of reading. */
 int backup_revisions_visit(struct backup_folder *folder, const char *prefix,
                            backup_revision_take *take, void *context);
 

@@ -82,7 +82,8 @@ static int scrub_snapshot(struct scrubber *scrubber, const char *path)
     return fault;
 }
 
-/* `next` is the header of the file that follows, or all zero. It shows whether this file has lost its end. */
+/* Checks a file of changes. `next` is the header of the file that follows, or all zero. It shows whether this file has
+ * lost its end. */
 static int scrub_changes(struct backup_folder *folder, uint64_t number,
                          const struct backup_header *next, struct backup_header *ret_header)
 {
@@ -105,7 +106,8 @@ static int scrub_changes(struct backup_folder *folder, uint64_t number,
     return result == BACKUP_DAMAGED ? BACKUP_WRONG : 0;
 }
 
-/* A file that is gone may be one that the follower has deleted, and a lack of resources says nothing about the file. */
+/* Returns true if the error means that the file is damaged. A file that is gone may be one that the follower has deleted,
+ * and a lack of resources says nothing about the file. */
 static bool is_fault_of_file(int fault)
 {
     return fault != 0 && fault != ENOENT && fault != ENOMEM && fault != EMFILE && fault != ENFILE;

@@ -155,7 +155,7 @@ int backup_moment_latest(struct backup_folder *folder, struct backup_moment *ret
     return error;
 }
 
-/* Returns NOT_FOUND for a moment that the follower may still write. */
+/* Finds the moment that --to names. Returns NOT_FOUND for a moment that the follower may still write. */
 static int find_wish(struct backup_folder *folder, const char *to, struct backup_moment *ret_moment)
 {
     size_t count;

@@ -20,13 +20,14 @@ int backup_moment_find(struct backup_folder *folder, const char *to,
  */
 int backup_moment_latest(struct backup_folder *folder, struct backup_moment *ret_moment);
 
-/* A process has one open store at a time, because each may take its whole budget of memory. Another thread waits in the load. */
+/* A store that is restored from a backup. A process has only one open at a time, because each may take its whole budget of
+ * memory. Another thread waits in backup_store_load(). */
 struct backup_store {
     struct file_store file;
     /* The owner may set this after the load. The replay then leaves out the compactions. */
     bool keeps_history;
     bool drops_values;
-    /* This counts the leases whose time is unknown; see REPLAY_STAND_IN_SECONDS. */
+    /* This counts the leases whose TTL is unknown; see REPLAY_STAND_IN_SECONDS. */
     uint64_t stand_ins;
 };
 

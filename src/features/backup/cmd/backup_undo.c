@@ -45,7 +45,7 @@ struct undo {
 
     struct backup_moment moment;
     struct backup_store store;
-    struct kv_pair *pairs; /* they borrow from the store */
+    struct kv_pair *pairs; /* These borrow from the store. */
     size_t count, room;
     bool lacks_memory;
     uint64_t fates[PUT_REFUSED + 1];
@@ -231,7 +231,7 @@ static int undo_compare_pairs(const void *left, const void *right)
                       : (a->mod_revision < b->mod_revision) - (a->mod_revision > b->mod_revision);
 }
 
-/* It reads all keys from the prefix on, and undo_add_pair() leaves out the others. */
+/* Collects all pairs with the prefix. The range has all keys from the prefix on, and undo_add_pair() leaves out the others. */
 static void undo_add_prefix(struct undo *undo)
 {
     const struct kv_bytes zero = {(const uint8_t *)"", 1};
@@ -244,7 +244,7 @@ static void undo_add_prefix(struct undo *undo)
     (void)kv_range(undo->store.file.kv, &request, undo_add_pair, undo, &result);
 }
 
-/* The caller must close undo->store, even after an error. */
+/* Restores the store, and collects the pairs to put back. The caller must close undo->store, even after an error. */
 static int undo_collect_pairs(struct undo *undo)
 {
     const struct backup_moment *moment = &undo->moment;
@@ -369,7 +369,7 @@ static int undo_check_cluster(struct undo *undo)
 static int undo_choose(struct undo *undo)
 {
     const struct backup_arguments *arguments = undo->arguments;
-    /* The walk gets its own struct, because it would reset the chains that were read. */
+    /* backup_revisions_visit() gets its own struct, because it would reset what undo->folder has read. */
     struct backup_folder walked = {.path = arguments->folder};
     int error;
 

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* client_backup.h -- the stream of decree.v1.Backup. */
+/* client_backup.h -- the client's calls for a backup: the stream of decree.v1.Backup, and the hash of the history. */
 #ifndef DECREE_CLIENT_CLIENT_BACKUP_H
 #define DECREE_CLIENT_CLIENT_BACKUP_H
 
 #include "backup.pb-c.h"
 #include "client.h"
 
-/* The message is borrowed. Returns false to end the stream. */
+/* Receives one message of the stream, which is borrowed. Returns false to end the stream. */
 typedef bool client_backup_take(void *context, const Decree__V1__BackupChanges *changes);
 
 /* Receives the changes of one server. CANCELLED: take has ended the stream. After any other end, the next call goes to the next

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* cmd_backup.c -- decree backup: its command lines. */
+/* cmd_backup.c -- parses the command lines of `decree backup` and its subcommands. */
 #include <decree/error.h>
 
 #include "backup_command_rows.h"

@@ -6,7 +6,8 @@
 #define BATCH_PAIRS_MAX 48u
 #define BATCH_BYTES_MAX ((size_t)256 << 10)
 
-struct guarded_put { /* the messages point to each other */
+/* A put with a compare that its key is absent. The messages point to each other. */
+struct guarded_put {
     Etcdserverpb__RequestOp op, put_op, *success[1];
     Etcdserverpb__TxnRequest txn;
     Etcdserverpb__Compare is_absent, *compares[1];
@@ -37,7 +38,7 @@ static enum grpc_status put_look_up_lease(struct put_back *back, int64_t lease)
     return GRPC_OK;
 }
 
-/* A txn without its put still tells whether the key is absent. */
+/* Builds the txn that puts the pair only if its key is absent. Unless `writes` is set, it has no put, and only tests the key. */
 static void put_guard(struct guarded_put *guarded, const struct kv_pair *pair, bool writes)
 {
     etcdserverpb__compare__init(&guarded->is_absent);
@@ -109,10 +110,8 @@ static enum grpc_status put_batch(struct put_back *back, const struct kv_pair *p
     return GRPC_OK;
 }
 
-/*
- * A request can fail because of one pair: a lease may end between its look-up and the put, and a
- * server may have lower limits. Such a request has changed nothing.
- */
+/* Returns true if the request may have failed because of one pair: a lease may end between its look-up and the put, and a
+ * server may have lower limits. Such a request has changed nothing. */
 static bool put_is_about_a_pair(const struct put_back *back, enum grpc_status code)
 {
     return (code == GRPC_NOT_FOUND || code == GRPC_INVALID_ARGUMENT) &&

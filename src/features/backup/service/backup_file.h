@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* backup_file.h -- the files of changes in the folder of `decree backup`.
+/* backup_file.h -- the format of the files in the folder of `decree backup`.
  *
  *     00000007.changes     a header and frames. It begins with a new feed (change_feed.h), so it has all users and leases
  *     00000007.snapshot    an ordinary snapshot, taken while that file was written. It counts once a frame names it

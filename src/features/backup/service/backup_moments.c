@@ -49,7 +49,8 @@ static bool moments_add_base(struct backup_moments *moments, const struct backup
     return true;
 }
 
-/* If the follower's clock was set back, a time may be in two spans. */
+/* Extends the present span with a checked frame, or begins a new span. If the follower's clock was set back, a time may be
+ * in two spans. */
 static bool moments_add_check(struct backup_moments *moments, const struct backup_place *place)
 {
     size_t chain = moments->chain_count - 1;
@@ -92,7 +93,7 @@ static void moments_count_time(struct backup_moments *moments, int64_t time_ms)
     moments->checked_ms = time_ms;
 }
 
-/* Returns true if the wished revision is the current one at some point of this frame. */
+/* Returns true if the requested revision is the current one at some point of this frame. */
 static bool moments_is_wished(const struct backup_wish *wish, const struct backup_place *before,
                               const struct backup_place *place)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* backup_moments.h -- the moments that the files of a backup (backup_file.h) can restore, and the one that a user means.
+/* backup_moments.h -- finds the moments that a backup's files (backup_file.h) can restore, and the one that a user asks for.
  *
  * A CHAIN is a sequence of files that continue each other. It has every revision from that of its
  * first snapshot to its last one. A SPAN is a part of a chain in which the follower saw each change
@@ -37,7 +37,7 @@ struct backup_base { /* This is a snapshot whose file exists. */
     size_t chain;
     uint64_t file;
     int64_t time_ms;
-    /* This is the followed time of all files, up to the frame that confirms the snapshot. */
+    /* This is for how long the cluster had been followed when this snapshot was confirmed (see FOLLOWED TIME above). */
     int64_t followed_ms;
     /* This is the chain's last place before the file with the snapshot's number. */
     struct backup_place before_file;
@@ -59,7 +59,7 @@ struct backup_chain {
     uint64_t cluster_id;
     int64_t first_revision; /* 0 if the chain has no snapshot */
     struct backup_place last;
-    /* This is the wished moment in this chain, unless the wish is a time. */
+    /* This is the moment that the user asks for in this chain, unless it is given as a time. */
     struct backup_moment found;
 };
 
@@ -78,17 +78,12 @@ struct backup_moments { /* The owner sets the first three fields, and zeroes the
     struct backup_base *bases;
     size_t chain_count, span_count, base_count, chain_room, span_room, base_room;
     int64_t followed_ms;
-    /*
-     * If this is not 0, the clock was set back, and has shown the wished time at this revision too.
-     */
+    /* If this is not 0, the clock was set back, and has shown the requested time at this revision too. */
     int64_t rival_revision;
     uint64_t lost_base; /* This is the last file that names a snapshot which is missing, or 0. */
     bool is_torn;       /* The predecessor of the last file is missing, or has lost its end. */
 
-    /*
-     * before_wish is the last frame up to the wished time. at_wish is the same frame, once a span
-     * contains that time.
-     */
+    /* before_wish is the last frame up to the requested time. at_wish is the same frame, once a span contains that time. */
     struct backup_place before_wish, at_wish;
     struct backup_place before_file;
     int64_t checked_ms; /* the time of the last checked frame */
@@ -106,8 +101,8 @@ enum backup_read backup_moments_add(struct backup_moments *moments, struct backu
                                     uint64_t number);
 
 /*
- * Finds the wished moment in this chain, after all files have been added. Returns false if the
- * chain lacks it. Only a wish for a revision can match in several chains.
+ * Finds the requested moment in this chain, after all files have been added. Returns false if the
+ * chain lacks it. Only a request for a revision can match in several chains.
  */
 bool backup_moments_find(const struct backup_moments *moments, size_t chain,
                          struct backup_moment *ret_moment);

@@ -30,7 +30,7 @@ METHODS_DECLARE(BACKUP_METHODS)
 #define TURN_BYTES ((size_t)1 << 20)
 #define KEPT_BYTES ((size_t)256 << 10)
 
-/* The struct outlives its call while a read is under way. */
+/* The state of one stream. It outlives its call while a read is under way. */
 struct backup_stream {
     struct backup_stream *next; /* The list begins at backend->side_context. */
     struct grpc_call *call;     /* NULL once the call has ended */
@@ -109,7 +109,7 @@ static void backup_on_command(void *context, const struct command *command)
 
 /* ---- sending ---- */
 
-/* Returns false if the stream has ended. */
+/* Ends the stream if the member can no longer serve it. Returns false in that case. */
 static bool backup_may_go_on(struct backup_stream *stream)
 {
     struct grpc_call *call = stream->call;
@@ -175,7 +175,8 @@ static enum feed_result backup_make_message(struct backup_stream *stream)
     return result;
 }
 
-/* A turn may apply many large commands, so the stream sends several messages in it, or it would never catch up. */
+/* Sends the stream's new changes. A turn may apply many large commands, so it sends several messages, or it would never
+ * catch up. */
 static void backup_work(struct task *task)
 {
     struct backup_stream *stream = list_owner(task, struct backup_stream, work);
@@ -235,7 +236,8 @@ static void backup_on_read(void *argument, int error, decree_slot slot, void *re
     }
 }
 
-/* The stream makes no further read until it has sent all that its last read has shown. */
+/* Starts the stream's linearizable read, once a second. It makes no further read until it has sent all that the last one
+ * has shown. */
 static void backup_check(struct task *task)
 {
     struct backup_stream *stream = list_owner(task, struct backup_stream, check);

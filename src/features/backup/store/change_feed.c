@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* change_feed.c -- the feed of change_feed.h. */
+/* change_feed.c -- encodes a store's changes as the entries of change_feed.h. */
 #include "change_feed.h"
 
 #include "change_bytes.h"
@@ -54,7 +54,7 @@ static size_t feed_write_lease(const struct kv *kv, int64_t id, uint8_t *entry)
 
 /* ---- notes ---- */
 
-/* Returns false if there is no room. Otherwise the caller writes exactly size bytes. */
+/* Makes room for a note of this size, or returns false. The caller then writes exactly `size` bytes. */
 static bool feed_begin_note(struct change_feed *feed, size_t size, struct writer *ret_writer)
 {
     uint8_t *room;
@@ -148,7 +148,7 @@ static bool feed_copy_users_and_leases(struct change_feed *feed)
     return !feed->notes.failed;
 }
 
-/* Returns false if no note is due before the next revision. */
+/* Moves the next note to `out`. Returns false if no note is due before the next revision. */
 static bool feed_give_note(struct change_feed *feed, struct byte_buffer *out)
 {
     struct byte_buffer *notes = &feed->notes;
@@ -178,7 +178,8 @@ static bool feed_give_note(struct change_feed *feed, struct byte_buffer *out)
 
 /* ---- opening ---- */
 
-/* A compaction may have removed the first change of its own revision. */
+/* Returns the checksum of the revision's first entry, or 0 if it is unknown. A compaction may have removed the first
+ * change of its own revision. */
 static uint64_t feed_find_proof(const struct kv *kv, int64_t revision)
 {
     struct byte_buffer entry = {0};
@@ -257,7 +258,8 @@ void change_feed_close(struct change_feed *feed)
 
 /* ---- filling ---- */
 
-/* A late change may name a lease that the reader has never heard of, so that lease follows it. */
+/* Appends the next change of a key. One that is older than the feed may name a lease that the reader has never heard of,
+ * so that lease follows it. */
 static bool feed_give_change(struct change_feed *feed, struct byte_buffer *out)
 {
     uint8_t entry[LEASE_ENTRY_BYTES_MAX];
@@ -306,7 +308,7 @@ static enum feed_result feed_begin_walk(struct change_feed *feed)
     return FEED_IDLE;
 }
 
-/* A portion ends between two revisions if it can. Late changes and others never share one. */
+/* A portion ends between two revisions if it can. Changes from before and after the feed's opening never share a portion. */
 enum feed_result change_feed_fill(struct change_feed *feed, struct byte_buffer *out)
 {
     enum feed_result result = feed->notes.failed ? FEED_NO_ROOM : feed_begin_walk(feed);

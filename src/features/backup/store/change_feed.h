@@ -28,14 +28,14 @@ enum feed_kind { FEED_KEY = 1, FEED_LEASE, FEED_ENDED, FEED_RESET, FEED_USER, FE
 enum feed_result {
     FEED_IDLE = 0,  /* The feed has no more entries now. */
     FEED_MORE,      /* call again soon */
-    FEED_COMPACTED, /* this and the next two end the feed */
+    FEED_COMPACTED, /* This result and the next two end the feed. */
     FEED_FOREIGN,   /* The store has a different history than the reader. */
     FEED_NO_ROOM    /* memory has run out, or too many notes wait */
 };
 
 struct feed_position {
     int64_t revision; /* the last revision that is complete */
-    /* The store is compacted at this revision, which is at most the one above. -1 means unknown. */
+    /* The store is compacted at this revision, which is at most `revision`. -1 means unknown. */
     int64_t compacted;
     /* This is the digest for that revision and compaction (history_digest.h), or 0 if unknown. */
     uint64_t digest;
@@ -57,7 +57,7 @@ struct change_feed { /* all zero while the feed is closed */
     const struct kv *kv;
     struct feed_position at;
     struct history_search *search; /* exists only while the feed opens */
-    bool is_proven;                /* the store has the history of the reader's digest */
+    bool is_proven;                /* The reader's digest matches the store's history. */
     /*
      * These are the running totals of history_digest.h, at the position and after the last entry.
      */
@@ -66,7 +66,7 @@ struct change_feed { /* all zero while the feed is closed */
     struct kv_walk walk;
     bool is_walking, is_ready, is_inside; /* The feed pins the store while is_walking is set. */
     uint64_t next_proof;
-    /* Each note has a revision in 8 bytes, a size in 4 bytes, and an entry. */
+    /* Commands about leases and users wait here as notes. Each note has a revision in 8 bytes, a size in 4 bytes, and an entry. */
     struct byte_buffer notes;
     size_t notes_given, notes_max, copy_left;
     /* One fill yields about this many bytes. The owner may change it after the opening. */
@@ -102,7 +102,7 @@ struct feed_entry {
     uint64_t number; /* RESET: the auth revision; USER: `since` */
 };
 
-/* The entry borrows from the reader's bytes. Returns false if they are no entry. */
+/* Reads one entry, which borrows from the reader's bytes. Returns false if they are no valid entry. */
 bool feed_entry_read(struct reader *reader, struct feed_entry *ret_entry);
 
 /*
@@ -126,10 +126,8 @@ struct change_replay {
  */
 void change_replay_begin(struct change_replay *replay, struct kv *kv, int64_t until);
 
-/*
- * Both return NULL, or what is wrong. After an error the store can only be freed. `compacted` comes
- * from the position after the entries.
- */
+/* These apply some entries, and finish the replay. Both return NULL, or what is wrong. After an error the store can only
+ * be freed. `compacted` comes from the position after the entries. */
 const char *change_replay_add(struct change_replay *replay, struct kv_bytes entries,
                               int64_t compacted);
 const char *change_replay_end(struct change_replay *replay, uint64_t *ret_stand_ins);

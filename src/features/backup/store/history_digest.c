@@ -57,7 +57,8 @@ static const struct compaction_note *history_find_note(const struct kv *kv, int6
     return found;
 }
 
-/* The store's total belongs to its revision only when no tombstone is owed, and no delta has added later records. */
+/* Takes the store's present total as the start of the search. Returns false if it has to wait: the total matches the
+ * revision only when no tombstone is still to be written, and no delta has added later records. */
 static bool search_begin(struct history_search *search)
 {
     const struct kv *kv = search->kv;
@@ -75,7 +76,8 @@ static bool search_begin(struct history_search *search)
     return true;
 }
 
-/* Returns true if there is more to do. A reader may add a note to a const store, because no answer depends on it. */
+/* Does a slice of the sum that the compaction's note needs. Returns true if there is more to do. A reader may add a note
+ * to a const store, because no answer depends on it. */
 static bool search_make_note(struct history_search *search)
 {
     const struct kv *kv = search->kv;

@@ -51,7 +51,7 @@ enum history_verdict {
 enum history_verdict history_compare(const struct kv *kv, uint64_t total, int64_t compacted,
                                      uint64_t digest);
 
-/* Tells a digest from 0, and from the odd checksums that release 0.3.0 has in its place. */
+/* Returns true if the number is a digest, and not 0 or one of the odd checksums that release 0.3.0 has in its place. */
 static inline bool history_is_digest(uint64_t number)
 {
     return number != 0 && (number & 1) == 0;
