@@ -24,14 +24,12 @@ struct base_pieces {
     struct kv *kv; /* NULL: no base is loaded */
     uint8_t sum[SHA256_BYTES];
     struct base_cursor cursors[DECREE_MEMBERS_MAX];
-    size_t next_cursor; /* the one that a new reader takes */
+    size_t next_cursor; /* the cursor that a new reader takes */
 };
 
-/*
- * Reads *size bytes of the snapshot with this sum, or fewer at its end, and sets *size to their
- * number. Returns false if it can read none. It then writes `reason`, which needs SENTENCE_BYTES,
- * unless the folder simply has no such base or offset.
- */
+/* Reads *size bytes at the offset `at` of the snapshot with this sum, or fewer at its end, and sets *size to their number.
+ * Returns false if it can read none. It then writes `reason`, which needs SENTENCE_BYTES, unless the folder simply has no
+ * such base or offset. */
 bool base_pieces_read(struct base_pieces *pieces, const uint8_t *sum, uint64_t at, uint8_t *data,
                       size_t *size, char *reason);
 

@@ -23,10 +23,8 @@ struct replay {
 
 /* ---- JSON ---- */
 
-/*
- * Ids do not fit into the parser's integers, so numbers are read as doubles. Each id is also
- * available from another place.
- */
+/* Parses JSON of etcd. Ids do not fit into the parser's integers, so numbers are read as doubles. Each id is also
+ * available from another place. */
 static json_t *parse_json(struct kv_bytes text)
 {
     return text.size == 0 ? NULL
@@ -215,7 +213,8 @@ static bool log_confirms(const struct etcd_wal *wal, uint64_t index)
     return false;
 }
 
-/* As in etcd, an older file stands in for a damaged one. Returns CORRUPT if only damaged ones are left. */
+/* Reads the members from the latest .snap file. As in etcd, an older file stands in for a damaged one. Returns CORRUPT if
+ * only damaged ones are left. */
 static int read_snap(struct replay *replay)
 {
     struct etcd_folder *folder = replay->folder;
@@ -242,7 +241,8 @@ static int read_snap(struct replay *replay)
 
 /* ---- the log ---- */
 
-/* etcd orders a change before it judges it, so the log also has those that it has refused. */
+/* Returns true if etcd has refused this change of members. etcd logs a change before it checks it, so the log has refused
+ * ones too. */
 static bool is_refused(const struct replay *replay, const struct takeover_member *wanted,
                        bool is_new)
 {
@@ -257,7 +257,7 @@ static bool is_refused(const struct replay *replay, const struct takeover_member
             roster_contact_is_https(&other->contact) == roster_contact_is_https(&wanted->contact))
             return true;
         if (is_new && wanted->is_learner && other->is_learner &&
-            !replay->folder->position.knows_members) /* before 3.6, the limit is one */
+            !replay->folder->position.knows_members) /* before 3.6, etcd allows only one learner */
             return true;
     }
     return false;
@@ -319,7 +319,8 @@ static int apply_entry(struct replay *replay, enum etcd_entry_kind kind, struct 
     return error;
 }
 
-/* A folder that etcd has restored has the names only in the changes that have added its members. */
+/* Takes a member's name from the change that has added it, unless it has one. A folder that etcd has restored has the
+ * names only there. */
 static void take_first_name(struct replay *replay, struct kv_bytes change)
 {
     struct takeover_member *member = find_member(&replay->members->view,

@@ -22,7 +22,8 @@ struct etcd_view {
     bool has_v2_keys;
 };
 
-/* Errors, with the folder's sentence: CORRUPT, IO, NOMEM; TOO_LARGE: etcd has more members than decree can have. */
+/* Reads etcd's members from its folder. Errors, with the folder's sentence: CORRUPT, IO, NOMEM; TOO_LARGE: etcd has more
+ * members than decree can have. */
 int etcd_view_read(struct etcd_folder *folder, struct etcd_view *ret_members);
 
 #endif

@@ -31,7 +31,7 @@ static void end_fetch(struct takeover *takeover)
     takeover->fetched_bytes = 0;
 }
 
-/* After a lost connection, the next call continues the file. */
+/* Downloads the agreed store (the base) from the member that has it. After a lost connection, the next call continues the file. */
 static int fetch_base(struct takeover *takeover)
 {
     const char *home = takeover->layout->home;
@@ -67,7 +67,8 @@ static int fetch_base(struct takeover *takeover)
     return error != 0 ? error : base_file_name(home, takeover->sentence);
 }
 
-/* The record is durable before any peer hears that this member is ready. */
+/* Gets the agreed base, and records that this member is a founder. The record is durable before any peer hears that this
+ * member is ready. */
 static int become_founder(struct takeover *takeover, const struct takeover_claim *source,
                           uint64_t digest)
 {
@@ -98,7 +99,7 @@ static int become_founder(struct takeover *takeover, const struct takeover_claim
 
 /* ---- waiting ---- */
 
-/* Nothing is logged in the first second, because members often start together. */
+/* Logs why the takeover waits. Nothing is logged in the first second, because members often start together. */
 static void report_wait(struct takeover *takeover, const char *reason, const char *hint)
 {
     uint64_t silent_ns = uv_hrtime() - takeover->reported_ns;
@@ -253,8 +254,8 @@ static int follow_successor(struct takeover *takeover, const struct roster *rost
 
 /* ---- the steps ---- */
 
-/* Without --listen-peer-urls, the port is at the address in etcd's folder, which serve_security.c has not seen.
- * It logs nothing, because the start warns of the same settings. */
+/* Sets up TLS for the peer port. Without --listen-peer-urls, the port is at the address in etcd's folder, which
+ * serve_security.c has not seen. This logs nothing, because the start warns of the same settings. */
 static int takeover_open_tls(struct takeover *takeover)
 {
     const struct takeover_view *view = &takeover->members.view;
@@ -267,10 +268,8 @@ static int takeover_open_tls(struct takeover *takeover)
     return serve_tls_open(&takeover->tls, &tls, NULL, takeover->sentence);
 }
 
-/*
- * The port opens before the conversion, which may take minutes, because the others must know that
- * this member will come.
- */
+/* Opens the port for the other members. That comes before the conversion, which may take minutes, because they must know
+ * that this member will come. */
 static int open_peers(struct takeover *takeover)
 {
     const struct serve_options *options = takeover->options;
@@ -406,8 +405,8 @@ static int lock_home(struct takeover *takeover)
                          strerror(-result));
 }
 
-/* After a refusal the folder is as etcd has left it, unless the others may rely on this member's base. Without the
- * record, nobody knows whether they do. */
+/* Unlocks member/decree. After a refusal it also deletes that folder, unless the others may rely on this member's base.
+ * Without the record, nobody knows whether they do. */
 static void leave_home(const struct takeover *takeover, int error)
 {
     static const char *const names[] = {TAKEOVER_RECORD_NAME, TAKEOVER_RECORD_NAME ".new",
@@ -425,7 +424,7 @@ static void leave_home(const struct takeover *takeover, int error)
     fs_system()->ops->close(fs_system(), takeover->lock);
 }
 
-/* The start reports its progress here, because etcd's log has hundreds of megabytes. */
+/* Reads etcd's folder and its members. It reports its progress, because etcd's log has hundreds of megabytes. */
 static int read_folder(struct takeover *takeover)
 {
     struct start_report report;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* takeover.h -- makes the folder of a stopped etcd one that a member of decree starts from; takeover_plan.h has the protocol.
+/* takeover.h -- converts the folder of a stopped etcd so that a member of decree can start from it. takeover_plan.h has
+ * the protocol.
  *
  * All that it writes is in DATA/member/decree: the base, and the record of takeover_record.h. The takeover is over when the
  * member's start has added an identity. Until then each start continues it, or begins it again if etcd has run meanwhile.

@@ -21,7 +21,7 @@ struct takeover {
     struct etcd_folder folder;
     struct etcd_view members;
     struct takeover_record record; /* The other members are sent the claim in this record. */
-    bool is_converted;             /* the claim is complete */
+    bool is_converted;             /* The claim is complete. */
     struct takeover_claim source;
     /* This is the part of the source's base that has arrived, or NULL if no fetch has begun. */
     struct base_file *fetched;
@@ -34,7 +34,7 @@ struct takeover {
     char reported[TEXT_BYTES];
 };
 
-/* Writes the sentence, and returns the error. */
+/* Writes the text of a refusal to takeover->sentence, and returns its error code. */
 int takeover_refuse(const struct takeover *takeover, struct start_refusal refusal);
 
 /* Reads the record of an earlier start, or begins one. After an error its role is 0. */

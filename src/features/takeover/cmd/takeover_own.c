@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* takeover_own.c -- makes this member's claim and base from the folder of its etcd; see
- * takeover_inside.h.
+/* takeover_own.c -- converts this member's etcd database into a store (its base), and describes that for the other members
+ * (its claim). See takeover_inside.h.
  */
 #include "takeover_inside.h"
 
@@ -21,7 +21,7 @@ int takeover_refuse(const struct takeover *takeover, struct start_refusal refusa
 
 /* ---- this member's claim ---- */
 
-/* Nobody else knows the name and the address of a member that is alone, so its flags count. */
+/* Makes this member the only one of its cluster. Nobody else knows its name and address then, so its flags count. */
 static void make_alone(struct takeover *takeover)
 {
     const struct serve_options *options = takeover->options;
@@ -131,7 +131,7 @@ void takeover_remove_annex(const struct takeover *takeover)
         takeover_remove(takeover, base_annex_names[i]);
 }
 
-/* A member that decides alone learns of a refusal here. */
+/* Writes the base from this member's own database. A member that decides alone learns of a refusal here. */
 static int write_own_base(struct takeover *takeover, struct base_file *file, const struct kv *kv,
                           const struct etcd_snapshot *snapshot)
 {
@@ -157,7 +157,8 @@ static int write_own_base(struct takeover *takeover, struct base_file *file, con
     if (error == 0)
         error = base_file_write(file, own->sum);
     takeover_remove_annex(takeover);
-    if (error == 0) /* etcd never changes these buckets, so all members have the same */
+    /* etcd never changes the buckets of the ordered log and the registers, so each member restores its own. */
+    if (error == 0)
         error = snapshot_annex_restore(snapshot->path, takeover->layout->home, takeover->sentence);
     return error != 0 ? error : base_file_name(takeover->layout->home, takeover->sentence);
 }
@@ -204,7 +205,8 @@ int takeover_convert(struct takeover *takeover)
     return error;
 }
 
-/* An earlier start has done the work, unless etcd has run since then. A record that cannot be read now may still be valid. */
+/* The record of an earlier start is used again, unless etcd has run since then. An I/O error ends the start, because a
+ * record that cannot be read now may still be valid. */
 int takeover_resume(struct takeover *takeover)
 {
     struct takeover_record *record = &takeover->record;

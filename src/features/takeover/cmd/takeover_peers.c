@@ -36,9 +36,7 @@ struct takeover_peer {
     http1_client_done *on_answer;  /* receives the answer to that call */
     uint64_t heard_ms;             /* when its claim last came; 0: it has no claim */
     unsigned url;                  /* which of its URLs is called */
-    /*
-     * These are the values of own->ready that are on their way to the peer, and that the peer has.
-     */
+    /* `telling` is the value of own->ready that is on its way to the peer, and `told` the one that the peer has. */
     uint64_t telling, told;
     char reason[REASON_BYTES];
     struct takeover_claim claim;
@@ -110,7 +108,7 @@ static size_t encode_own(struct takeover_peers *peers)
     return (size_t)(writer.at - peers->bytes);
 }
 
-/* Returns the sender, or NULL with a reason. */
+/* Decodes and stores another member's claim. Returns the sender, or NULL with a reason. */
 static struct takeover_peer *take_claim(struct takeover_peers *peers, const uint8_t *data,
                                         size_t size, const char **ret_reason)
 {
@@ -162,7 +160,8 @@ static void answer_claim(struct http_call *call)
     http_call_answer(call, 200, BINARY, peers->bytes, encode_own(peers));
 }
 
-/* No base is sent while the owner is away, because the owner replaces it then. */
+/* Answers a request for a piece of the base. None is sent after takeover_peers_leave(), because the base is being replaced
+ * then. */
 static void answer_base(struct http_call *call)
 {
     struct takeover_peers *peers = http_call_context(call);
@@ -191,7 +190,7 @@ void takeover_peers_forget_base(struct takeover_peers *peers)
 
 /* ---- calling ---- */
 
-/* The peer's URLs are tried in turn until one answers. */
+/* Chooses the address for the next call. The peer's URLs are tried in turn until one answers. */
 static void choose_address(struct takeover_peer *peer, struct cluster_member *ret_address)
 {
     const struct roster_contact *contact = &peer->contact;
@@ -226,7 +225,7 @@ static struct endpoint endpoint_of(struct takeover_peer *peer)
     return endpoint;
 }
 
-/* If the reason is not empty, the peer's claim is dropped. */
+/* Records the result of a call to the peer. If the reason is not empty, the peer's claim is dropped. */
 static void end_call(struct takeover_peer *peer, const char *reason)
 {
     (void)snprintf(peer->reason, sizeof(peer->reason), "%s", reason);

@@ -21,7 +21,8 @@
 
 struct takeover_peers;
 
-struct takeover_peers_options { /* all borrowed */
+/* Everything in the options is borrowed. */
+struct takeover_peers_options {
     /*
      * The owner may change only the field `ready`, except between takeover_peers_leave() and
      * takeover_peers_return().
@@ -35,7 +36,8 @@ struct takeover_peers_options { /* all borrowed */
     const struct logger *logger;
 };
 
-/* Errors, with a sentence of SENTENCE_BYTES: IO, NOMEM. Close it after an error too. */
+/* Opens the port, and prepares the calls to the other members. Errors, with a sentence of SENTENCE_BYTES: IO, NOMEM. Close
+ * it after an error too. */
 int takeover_peers_open(struct takeover_peers **ret_peers,
                         const struct takeover_peers_options *options, char *sentence);
 

@@ -34,7 +34,8 @@ struct takeover_record {
     struct takeover_view view;
 };
 
-/* Errors, with a sentence of SENTENCE_BYTES: IO, NOMEM; of reading also NOT_FOUND, CORRUPT and VERSION. */
+/* These write and read the record. Errors, with a sentence of SENTENCE_BYTES: IO, NOMEM; of reading also NOT_FOUND,
+ * CORRUPT and VERSION. */
 int takeover_record_write(const struct takeover_record *record, const char *folder, char *sentence);
 int takeover_record_read(struct takeover_record *record, const char *folder, char *sentence);
 

@@ -92,7 +92,7 @@ static const struct takeover_claim *claim_of(struct hearing hearing, uint64_t id
     return NULL;
 }
 
-/* The operator need only tell one member that another is lost. */
+/* Returns true if any claim lists the member as lost, so the operator need only tell one member. */
 static bool is_lost(struct hearing hearing, uint64_t id)
 {
     for (uint32_t i = 0; i < hearing.count; i++)
@@ -110,7 +110,8 @@ static bool drops_writes(struct hearing hearing)
     return false;
 }
 
-/* Revisions and entries rise together. They only disagree between folders that were restored from different snapshots. */
+/* Returns true if `one` has the later database. Revisions and Raft indexes rise together. They only disagree between
+ * folders that were restored from different snapshots. */
 static bool is_later(const struct takeover_claim *one, const struct takeover_claim *other)
 {
     const uint64_t pairs[][2] = {{one->revision, other->revision},

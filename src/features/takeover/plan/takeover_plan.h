@@ -57,7 +57,8 @@ struct takeover_claim {
     bool drops_writes; /* the operator accepts the loss of missing writes */
     uint8_t sum[TAKEOVER_SUM_BYTES]; /* the SHA-256 of the base that the database yields */
     uint64_t base_bytes;
-    uint64_t ready; /* the digest of the plan whose base the member keeps; 0: none */
+    /* This is the digest of the plan whose base the member has stored, or 0 while it has none. */
+    uint64_t ready;
     uint32_t lost_count;
     uint64_t lost[DECREE_MEMBERS_MAX]; /* the operator says that these members will not come */
     struct takeover_view view;
@@ -65,7 +66,7 @@ struct takeover_claim {
 
 enum takeover_step {
     TAKEOVER_HEAR = 1, /* The claims of the awaited members have not arrived yet. */
-    TAKEOVER_PREPARE,  /* this member must keep the source's base, and set ready to the digest */
+    TAKEOVER_PREPARE,  /* This member must store the source's base, and set `ready`. */
     TAKEOVER_WAIT,     /* the awaited members are not ready */
     TAKEOVER_FOUND,
     TAKEOVER_JOIN /* this member is a learner, or counts as lost; it waits until the cluster runs */
@@ -91,7 +92,7 @@ struct takeover_plan { /* borrows from the claims */
 int takeover_decide(const struct takeover_claim *const *claims, uint32_t count,
                     bool is_alone_for_long, struct takeover_plan *ret_plan);
 
-/* Returns NULL if the view has no such member. */
+/* Finds the member with this id. Returns NULL if the view has no such member. */
 const struct takeover_member *takeover_find(const struct takeover_view *view, uint64_t id);
 
 /*
@@ -111,7 +112,8 @@ void takeover_founders(const struct takeover_view *view, struct cluster_spec *re
  */
 uint64_t takeover_cluster_id(uint64_t etcd_cluster_id);
 
-/* Input is untrusted. Reading returns false if it is invalid; the output is undefined then. */
+/* These encode and decode claims and views. The input is untrusted. Reading returns false if it is invalid, and the output
+ * is undefined then. */
 void takeover_claim_write(const struct takeover_claim *claim, struct writer *writer);
 bool takeover_claim_read(struct reader *reader, struct takeover_claim *claim);
 void takeover_view_write(const struct takeover_view *view, struct writer *writer);

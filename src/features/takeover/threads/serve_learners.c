@@ -2,7 +2,7 @@
 /* serve_learners.c -- see serve_learners.h. */
 #include "serve_learners.h"
 
-/* This limits one request to add a learner. */
+/* This is the timeout of one request to add a learner. */
 #define TIMEOUT_NS UINT64_C(5000000000)
 
 static void on_learner_added(void *argument, int error, const struct roster_outcome *outcome)
