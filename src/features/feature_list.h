@@ -14,7 +14,7 @@
 /* The store can have only one extension; see kv_extension.h. */
 #define STORE_FEATURE(X) X(migration_extension)
 
-/* See service_feature.h. */
+/* These features add to the services; see service_feature.h. */
 #define SERVICE_FEATURES(X) X(migration_services) X(insight_services)
 
 /* All rows of methods, in the order of the metrics and of reflection. method_table.h has those of the kernel. */
@@ -28,10 +28,10 @@
     PAXOSKV_METHODS(__VA_ARGS__)   \
     ABOUT_METHODS(__VA_ARGS__)
 
-/* See server_feature.h. */
+/* These features add to the server; see server_feature.h. */
 #define SERVER_FEATURES(X) X(migration_server) X(insight_server)
 
-/* See command_feature.h. */
+/* These features add commands to the program; see command_feature.h. */
 /* clang-format off */
 #define COMMAND_FEATURES(X) \
     X(migration_program)    \

@@ -115,7 +115,7 @@ static void master_on_signal(uv_signal_t *handle, int number)
     ((struct master *)handle->data)->interrupted = true;
 }
 
-/* Works like master_wait(), with the given timeout. */
+/* Runs the loop until `question` returns true, for at most patience_ms. Returns false after a timeout or a signal. */
 static bool master_wait_ms(struct master *master, uint64_t patience_ms,
                            bool (*question)(struct master *master, void *context), void *context)
 {
@@ -156,7 +156,7 @@ static bool wait_for_more(void *context, int descriptor)
     return true;
 }
 
-/* The log takes any bytes, so a message in a code page is only a warning. */
+/* Parses a line of the script. The log takes any bytes, so a message that is not UTF-8 gives only a warning. */
 static bool master_parse_line(struct master *master, char *text, struct script_line *line)
 {
     const struct text_lookalike *lookalike = text_lookalike_in_line(text);
@@ -175,7 +175,7 @@ static bool master_parse_line(struct master *master, char *text, struct script_l
 
 /* ---- the whole script ---- */
 
-/* At a terminal, a mistake is reported and the script continues. */
+/* Plays the script line by line. At a terminal, a mistake is reported and the script continues. */
 static void play_all(struct master *master, struct text_lines *script)
 {
     bool forgiving = isatty(script->descriptor);
@@ -210,7 +210,7 @@ static bool all_gone(struct master *master, void *context)
     return true;
 }
 
-/* If the data folders are kept, the processes get time for an orderly stop. */
+/* Ends all processes. If their data folders are kept, they get time for an orderly stop. */
 static void end_all(struct master *master)
 {
     for (size_t i = 0; i < master->all_count; i++) {
@@ -415,7 +415,7 @@ static void master_on_gone(void *context, struct child *child)
     char last[512];
 
     if (child->told || child->port == 0)
-        return; /* the code that waits for it reports this */
+        return; /* The code that waits for it reports its end. */
     if (child->armed && child->exit_signal == SIGKILL) {
         master_note(master, "process %u has crashed, as requested in line %u", child->id,
                     child->ordered);
@@ -668,7 +668,8 @@ static bool play_msg(struct master *master, const struct script_line *line)
         return true;
     }
     give(sent, child);
-    if (child->armed) /* It is no failure if it never reaches its crash point. */
+    /* Wait for the ordered crash or the ack. It is no failure if the process never reaches its crash point. */
+    if (child->armed)
         (void)master_wait(master, crash_or_ack, sent);
     return !master->interrupted;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* process_server.c -- a process of the chat log: its work, the lines that it takes, its start and its stop.
+/* process_server.c -- one process of the chat log. It takes commands as lines from `decree master`, and runs a node.
  *
  *     folder and addresses -> pid file, locked -> the port for the master -> node -> 'ready'
  *
@@ -123,7 +123,7 @@ static void session_unref(struct session *session)
     if (session->references == 0)
         free(session);
     else if (session->references == 1 && session->ended && session->connection != NULL)
-        line_finish(session->connection); /* it has all its answers */
+        line_finish(session->connection); /* The client has had all its answers. */
 }
 
 /* Sends "LENGTH-word bytes", if the connection is still open. */
@@ -173,7 +173,7 @@ static void arm_sending(struct process *process, struct session *session, enum f
     process_order(process, point, count == 0 ? FAILPOINT_BEFORE : FAILPOINT_AFTER, receivers);
 }
 
-/* Returns false if the first word is no order to crash. */
+/* Handles a line that orders a crash. Returns false if the first word is no such order. */
 static bool on_crash(struct process *process, struct session *session, char **words, size_t count)
 {
     static const struct {
@@ -314,7 +314,7 @@ static void on_too_long(void *context, struct line_connection *connection)
     session_reply(line_data(connection), "error", "the line is too long");
 }
 
-/* A client that sends no more may still wait for answers. */
+/* Notes that the client sends no more lines. The connection stays open while answers are due. */
 static void on_ended(void *context, struct line_connection *connection)
 {
     struct session *session = line_data(connection);
@@ -424,10 +424,8 @@ static bool leads(const struct process *process)
     return status->leading && status->decided >= process->inherited;
 }
 
-/*
- * A new leader first proposes what earlier leaders have left. A crash was not ordered for those
- * proposals, so a leader's failpoints are armed only after them.
- */
+/* Arms the ordered crashes. A new leader first proposes what earlier leaders have left. No crash was ordered for those
+ * proposals, so a leader's failpoints are armed only after them. */
 static void look_at_orders(struct process *process)
 {
     const struct decree_status *status = host_latest_status(process->host);
@@ -665,7 +663,8 @@ static bool is_ripe(struct process *process, const struct ask *ask)
 
     if (ask->iteration >= process->iteration || status->decided < ask->slot) {
         if (status->leader == 0 && waited_ms >= LEADER_PATIENCE_MS && status->decided < ask->slot)
-            process_work_campaign(process); /* no leader can report that slot */
+            process_work_campaign(
+                process); /* No leader is there to send the decision of that slot. */
         return false;
     }
     return !ask->reading || waited_ms >= READ_PATIENCE_MS;

@@ -16,7 +16,7 @@ struct log_tls {
     struct tls_paths client_paths, peer_paths;
 };
 
-/* Its input is a zeroed struct log_tls. */
+/* This parses the TLS options. Its input is a zeroed struct log_tls. */
 extern const struct argp log_tls_argp;
 
 /*
@@ -25,7 +25,7 @@ extern const struct argp log_tls_argp;
  */
 const char *log_tls_set(struct log_tls *tls, const char *name, const char *value);
 
-/* The options borrow from tls. Errors: INVALID. */
+/* Turns the settings into the server's TLS options, which borrow from tls. Errors: INVALID. */
 int log_tls_read(struct log_tls *tls, struct serve_tls_options *options, char *error_text);
 
 #endif

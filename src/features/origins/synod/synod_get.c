@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* synod_get.c -- decree synod get ADDRESS: the flags, the tries, and the value on stdout.
+/* synod_get.c -- decree synod get ADDRESS: asks a node for the chosen value, and prints it.
  *
  * The user need not name the node's kind. All nodes answer GET /value, so that is tried first. The
  * gRPC call is tried next, for proxies that speak only HTTP/2.

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* synod_json.h -- the steps of a synod for programs: one JSON object a line, on stdout.
+/* synod_json.h -- prints the steps of a synod to stdout, as one JSON object a line.
  *
  * `seconds` is the time since the start. A value is "value" if it is UTF-8, else "value_base64".
  */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* synod_text.h -- the steps of a synod as sentences for people. */
+/* synod_text.h -- prints the steps of a synod as sentences for people. */
 #ifndef DECREE_CMD_SYNOD_TEXT_H
 #define DECREE_CMD_SYNOD_TEXT_H
 

@@ -101,7 +101,7 @@ static void handle_event(struct synod_warnings *warnings, const char *event, con
         explain(warnings);
 }
 
-/* The journal's thread calls this too. */
+/* Handles a log line under a mutex, because the journal's thread logs too. */
 static void on_log_event(void *context, enum decree_log_level level, const char *event,
                          const char *details)
 {

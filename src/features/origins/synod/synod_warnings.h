@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* synod_warnings.h -- what goes wrong on disk and network, as lines on stderr.
+/* synod_warnings.h -- prints a synod's warnings about disk and network to stderr.
  *
  * A trouble usually repeats, so the same warning is printed only once in a while. Two warnings are
  * the same if event and reason are, whatever else differs. When nodes seem to have different

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* synod_host.c -- the host of a synod: its turn, and its reports to the observer. It opens mostly by host_common.h:
- * it locks the data directory, listens, restores the state, and only then begins to send. */
+/* synod_host.c -- runs a synod on an event loop, and reports its steps to an observer. It opens mostly by host_common.h:
+ * it locks the data directory, listens, restores the state, and only then begins to send.
+ */
 #include "synod_host.h"
 
 #include <assert.h>
@@ -17,7 +18,7 @@
 #include "value_source.h"
 
 #define MS_NS UINT64_C(1000000)
-/* The wait between two questions about the decision stops growing at this time. */
+/* A node asks the others for the decision at growing intervals, up to this one. */
 #define ASK_AGAIN_MAX_NS (2000 * MS_NS)
 
 /* A few ballots fill a few kilobytes; a small first segment makes a new node start fast. */
@@ -65,7 +66,7 @@ static void synod_host_notice(struct synod_host *host, const struct synod_happen
         host->observe(host->observe_context, happening);
 }
 
-/* No step fails, because the host passes only valid events. */
+/* Passes an event to the synod. That never fails, because the host passes only valid events. */
 static void step(struct synod_host *host, struct decree_synod_event event)
 {
     int error;
@@ -96,7 +97,7 @@ static void notice_heard(struct synod_host *host, const struct decree_synod_mess
         happening.type = SYNOD_REFUSAL_HEARD;
         break;
     case DECREE_SYNOD_NONE:
-    case DECREE_SYNOD_PREPARE: /* the answer is reported */
+    case DECREE_SYNOD_PREPARE: /* The answer to a request is reported instead. */
     case DECREE_SYNOD_ACCEPT:
     case DECREE_SYNOD_DECIDED:
     case DECREE_SYNOD_ASK:
@@ -135,7 +136,8 @@ static void synod_host_on_persisted(void *context, decree_lsn lsn)
 
 /* ---- sent messages ---- */
 
-/* A message to all nodes is reported once, with peer 0. */
+/* Returns the kind of report for a message that is sent. *ret_once is set for a message to all nodes, which is reported
+ * once, with peer 0. */
 static enum synod_happening_type happening_of(enum decree_synod_message_type type, bool *ret_once)
 {
     *ret_once = type == DECREE_SYNOD_PREPARE || type == DECREE_SYNOD_ACCEPT;
