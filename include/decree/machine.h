@@ -24,8 +24,10 @@
  * way back, because versions only rise.
  *
  * A member whose program cannot run the version in force changes no data. Its open fails with VERSION, or it ends
- * with DECREE_FATE_UNFIT before its machine gets a command or a state of that version. The text names the remedy.
- * The files of a group may change all the same, because decree_groups_open() moves records from the shared journal there.
+ * with DECREE_FATE_UNFIT before its machine gets a command or a state of that version.
+ * The error text of the open, or the text from decree_node_fate(), names the remedy. Groups (groups.h) are an exception
+ * to "changes no data": decree_groups_open() may still move a group's records from the journal that all groups share
+ * into the group's own files.
  *
  * All this holds for the machines of node.h and disk.h, and for each group of groups.h by itself. sim.h tests it.
  */

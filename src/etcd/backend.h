@@ -66,8 +66,9 @@ struct backend {
     uint64_t store_changes;
     /* An expired lease also counts as revoked. */
     uint64_t leases_granted, leases_revoked, leases_expired;
-    const struct annex_source
-        *annex; /* the state beside the store, for snapshots; NULL: there is none */
+    /* A snapshot reads the member's ordered log and registers from this. It is NULL if there are
+     * none. */
+    const struct annex_source *annex;
     const uint64_t *spoiled_reads; /* see kv_mend.h; NULL: the store has no files */
     struct member_memory *memory;  /* NULL: there is no budget of memory */
     /* Reads the node's metrics. Returns false if there is no node now. It is NULL for a backend

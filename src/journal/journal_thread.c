@@ -137,7 +137,8 @@ int journal_thread_start(struct journal_thread **ret_thread, struct disk_journal
         .tail_bytes = chosen != 0 && chosen < CHECKPOINT_DUE_BYTES ? chosen : CHECKPOINT_DUE_BYTES,
         .spare_bytes = chosen != 0 && chosen < SPARE_BYTES / 2 ? 2 * chosen : SPARE_BYTES,
         .fill_bytes = SEGMENT_STEP_BYTES,
-        .hasty_records = 1500, /* that is 75,000 records in a second */
+        /* The records are counted per idle_ns, which is 20 ms, so this means 75,000 in a second. */
+        .hasty_records = 1500,
         .fetch_slots = 4096,
         .may_go_back = options->may_go_back};
     struct journal_thread *thread = calloc(1, sizeof(*thread));

@@ -229,8 +229,9 @@ enum stream_kind {
     STREAM_OFFER, /* number: the applied slot */
     /* This is piece `index`. `number` is about the size of the whole stream. */
     STREAM_PIECE,
-    STREAM_ALIVE, /* answers a repeated ask */
-    STREAM_GONE   /* the stream has failed, or is unknown */
+    /* The sender answers a repeated STREAM_ASK with this, to show that the stream still exists. */
+    STREAM_ALIVE,
+    STREAM_GONE /* the stream has failed, or is unknown */
 };
 
 struct stream_message {

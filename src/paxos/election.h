@@ -39,8 +39,10 @@ struct election {
     uint64_t heard_round[DECREE_MEMBERS_MAX]; /* the round of each member's latest heartbeat */
     uint64_t acked_round[DECREE_MEMBERS_MAX];
     uint64_t acked_ns[DECREE_MEMBERS_MAX];
-    uint64_t backoff_ns;    /* the wait before the next scout; it grows with each lost ballot */
-    uint64_t highest_round; /* the highest round of any ballot that this node has seen */
+    uint64_t backoff_ns; /* the wait before the next scout; it grows with each lost ballot */
+    /* This is the highest round of the ballots in the heartbeats and their answers that this node
+     * has received, and of those that election_back_off() was given. */
+    uint64_t highest_round;
     /* Another node's scout has until this time to become leader. It is 0 if this node yields to no
      * scout. */
     uint64_t yield_until_ns;

@@ -110,9 +110,10 @@ struct catch_up {
     struct catch_up_peer *peer; /* the peer whose list is being processed, or NULL */
     uint32_t turn;              /* the index of the last such peer */
     size_t at;                  /* the place of the next stretch in that list */
-    uint64_t passed;            /* how many versions of that stretch are done */
-    bool compacts;              /* The second pass over the list, which compacts, is under way. */
-    bool has_fetched;           /* The first pass has begun a get. */
+    /* This counts the finished versions of the stretch (struct catch_up_stretch) at `at`. */
+    uint64_t passed;
+    bool compacts;    /* The second pass over the list, which compacts, is under way. */
+    bool has_fetched; /* The first pass has begun a get. */
     /* After such a get, the second pass waits until this record is durable. */
     uint64_t record;
     uint64_t due_ns;

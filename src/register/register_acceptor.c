@@ -277,8 +277,9 @@ static void register_learn_below(const struct register_acceptor *acceptor, struc
     (void)register_on_decided(acceptor, cell, &decided);
 }
 
-/* Learns the decisions of all versions of a run. If memory runs out, this node learns of them
- * later. */
+/* A DECIDED message may cover a run, which is a series of consecutive versions (run.h). This
+ * function learns the decisions of all but the last, which the caller handles. If memory runs out,
+ * this node learns of them later. */
 static void register_learn_run(const struct register_acceptor *acceptor, struct cell *cell,
                                const struct decree_register_message *message)
 {

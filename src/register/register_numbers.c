@@ -7,8 +7,8 @@
 
 #include "registers_core.h"
 
-/* The next incarnation is recorded this many numbers before the range ends. They last for days
- * under full load. */
+/* Each incarnation has a range of numbers for requests. The next incarnation is recorded when only
+ * this many numbers are left, which is enough for days under full load. */
 #define NUMBERS_AHEAD (UINT64_C(1) << 36)
 #define LATE_ROUNDS (UINT64_C(1) << 62)
 #define LATE_BITS 16u

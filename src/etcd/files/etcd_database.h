@@ -41,7 +41,9 @@ struct etcd_database {
 
     int64_t revision, compacted; /* the revisions of the store */
     uint64_t lease_count, alarm_count;
-    uint64_t missing_leases; /* only etcd_database_load() counts them */
+    /* This counts the leases that keys name, but that the file lacks. Only etcd_database_load()
+     * sets it. */
+    uint64_t missing_leases;
 
     /* These are set after an error. */
     char reason[ETCD_DATABASE_REASON_BYTES];

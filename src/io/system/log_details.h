@@ -8,7 +8,9 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-struct log_detail { /* borrows from the details */
+/* This is one key=value pair. Its pointers point into the string that log_detail_next() was
+ * given. */
+struct log_detail {
     const char *key, *value;
     size_t key_size, value_size; /* the value is without its quotes */
     bool has_value;              /* false: a word without '=' */

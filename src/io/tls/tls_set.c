@@ -70,7 +70,8 @@ static int set_note_times(struct tls_set *set, const struct tls_file *file, cons
     return 0;
 }
 
-/* Decodes a file, and notes a block that was skipped. */
+/* Decodes a PEM file into `items`. If a damaged PEM block was skipped, this function describes the
+ * damage in set->flaw. */
 static int set_decode(struct tls_set *set, struct tls_items *items, const struct tls_file *file,
                       enum tls_item_kind wanted, char *error_text)
 {

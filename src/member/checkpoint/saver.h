@@ -47,8 +47,9 @@ struct saving { /* one checkpoint */
     /* Records that the journal still needs after the checkpoint are being appended again. */
     bool appends_again;
     uint64_t again_bytes; /* about the size of those records */
-    uint64_t next_ns;     /* time of the next slice */
-    uint64_t given_ns;    /* when the last piece was given to the journal */
+    /* The saver does its next short slice of work on the checkpoint at this time. */
+    uint64_t next_ns;
+    uint64_t given_ns; /* when the last piece was given to the journal */
     uint64_t began_ns;
     uint64_t asked; /* The checkpoint answers the requests up to this number. */
 };
@@ -66,7 +67,8 @@ struct saver {
     bool may_be_local;
     bool is_needed;       /* a peer waits for a checkpoint that it can load */
     uint64_t saved_bytes; /* save_size() of the state in the latest checkpoint; 0: not known */
-    uint64_t sized_ns;    /* when save_size() was last asked */
+    /* This is the time of the last call of saver_measure(). */
+    uint64_t sized_ns;
     /* The pause after the last checkpoint ends at this time. */
     uint64_t rests_until_ns;
     uint64_t command_ns; /* when a record with a value was last appended */

@@ -12,7 +12,8 @@
 #define SAMPLES_AHEAD 6u
 #define STORE_COMMAND 0x4bu /* the first byte of the store's commands; see machines.h */
 #define ODD_FACTOR UINT64_C(0x9e3779b97f4a7c15)
-#define NOTE_ELECTIONS 3u /* A peer's samples count for this many election timeouts. */
+/* The samples that a peer has reported expire after this many election timeouts. */
+#define NOTE_ELECTIONS 3u
 /* A difference waits this many election timeouts for a majority, before it is a dispute. */
 #define DISPUTE_ELECTIONS 3u
 /* A difference waits this many election timeouts if a running voter has not reported the slot

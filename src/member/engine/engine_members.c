@@ -123,7 +123,8 @@ static void members_update_registers(struct engine *engine)
     register_core_set_members(&engine->registers, engine->registers_wait ? NULL : roster);
 }
 
-/* Call this after each change of the peers, or of their greetings. */
+/* Recomputes the feature level that all members certainly have. Call this when the set of peers has
+ * changed, or when a peer has reported what its release can do. */
 static void members_update_level(struct engine *engine)
 {
     decree_node_id member;

@@ -89,8 +89,9 @@ struct repair {
     struct roster next; /* the roster of the recovered cluster */
 };
 
-/* Answers a survey; every member does that. `votes` has room for SURVEY_SLOTS; the answer borrows
- * it, and the values. */
+/* Answers a survey, in which a damaged member asks for this member's promise and votes. Healthy
+ * members call this too. `votes` must have room for SURVEY_SLOTS entries. The answer points to that
+ * array, and takes no references to the values of the votes. */
 struct survey_answer repair_answer(const struct repair *repair, struct survey_ask ask,
                                    struct decree_pvalue *votes);
 

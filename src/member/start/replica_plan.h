@@ -88,7 +88,9 @@ struct replica_round { /* in a set, bit i stands for replica i */
     bool is_requester;  /* this program is no replica, and makes that request */
     uint64_t waited_ms; /* since the first round; the caller keeps it current */
 
-    uint32_t known;          /* members of any roster so far, also of earlier rounds */
+    /* This is the set of replicas that any answer has listed as members, in this round or an
+     * earlier one. */
+    uint32_t known;
     uint32_t request_rounds; /* the last request counts until so many more rounds have begun */
 
     bool is_last;             /* replica 0 founds the cluster if the answers stay as they were */

@@ -133,8 +133,9 @@ void etcd_clients_init(struct etcd_clients *clients, struct etcd_members *member
 /* Call this after the members have stopped. */
 void etcd_clients_release(struct etcd_clients *clients);
 
-/* Adds a client. A keeper must be added right after its session, and a follower right after its
- * archivist. */
+/* Adds a client. Two roles work with the client that was added just before them. So add a keeper
+ * right after the session whose lease it renews, and a follower right after the archivist on whose
+ * snapshots it replays changes. */
 void etcd_clients_add(struct etcd_clients *clients, const struct etcd_role *role);
 
 /* Makes about half of the resting clients act within this time. */

@@ -118,7 +118,9 @@ struct user_host { /* This records the programs that a node has run, and outlive
     /* The node's data directory was replaced, and may have lost its agreement to a switch of the
      * version. */
     bool was_set_back;
-    decree_node_id switched_as; /* its id in the roster of the switch; 0: none */
+    /* This is the member id that the node had when the cluster switched to the new version. It is 0
+     * if the node has taken part in no switch. */
+    decree_node_id switched_as;
 };
 
 struct user_upgrade {

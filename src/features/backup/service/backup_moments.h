@@ -8,9 +8,10 @@
  * A revision means the last moment at which it was the current one. So the revision before a deletion has all users and leases
  * that were made before that deletion.
  *
- * The FOLLOWED TIME measures ages without trusting a date. A member marks one frame a second as checked, by its steady clock. Each
- * such frame adds the time since the one before by the follower's clock, but at most that second. So a jump of a clock, or a pause
- * of the follower, makes nothing older.
+ * The FOLLOWED TIME is how long the follower has been receiving changes. It gives the age of a part of the backup without trusting
+ * a date. About once a second, the member that sends the changes marks a message as checked, and the follower stores it as a frame
+ * with the time of its own clock. Each checked frame adds the time since the previous one, but at most one second. So neither a
+ * jump of a clock nor a pause of the follower makes the backup look much older.
  */
 #ifndef DECREE_ETCD_BACKUP_MOMENTS_H
 #define DECREE_ETCD_BACKUP_MOMENTS_H

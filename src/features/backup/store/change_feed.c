@@ -15,10 +15,9 @@
 
 /* ---- entries ---- */
 
-/*
- * Appends the change. If it is the first of its revision, this returns the entry's checksum, which
- * is never 0.
- */
+/* Appends an entry for the change to `out`. Returns the checksum of that entry, which is never 0,
+ * if the change is the first of its revision. Returns 0 for any other change, and if memory runs
+ * out. */
 static uint64_t feed_add_change(struct byte_buffer *out, const struct kv_change *change)
 {
     size_t size = 1 + kv_change_bytes_max(change);

@@ -57,7 +57,9 @@ struct change_feed { /* all zero while the feed is closed */
     const struct kv *kv;
     struct feed_position at;
     struct history_search *search; /* exists only while the feed opens */
-    bool is_proven;                /* The reader's digest matches the store's history. */
+    /* The feed was opened at a position with a digest, and the store's history has the same digest
+     * there. So the feed's reader is known to have the same history. */
+    bool is_proven;
     /*
      * These are the running totals of history_digest.h, at the position and after the last entry.
      */

@@ -15,8 +15,10 @@
 #include "group_folders.h"
 #include "sharing.h"
 
-/* Reads the notes on disks (disk_notes.h), or creates them. Call it at the start, when the data directory is locked. With
- * damaged notes, the process assumes that it may have lost a disk. Errors: IO, NOMEM, VERSION. */
+/* Reads the file in which this process notes the identities of its own disk and of the other
+ * processes' disks (disk_notes.h), or creates it. Call it at the start, when the data directory is
+ * locked. If the file is damaged, the process assumes that it may have lost a disk. Errors: IO,
+ * NOMEM, VERSION. */
 int group_clerk_start(struct sharing *sharing, const struct group_folders *folders,
                       struct store_error *ret_error);
 

@@ -136,7 +136,8 @@ static inline bool migration_serves(const struct migration *migration)
            migration->phase == MIGRATION_RETURNING || migration->phase == MIGRATION_RECALLING;
 }
 
-/* Returns true if nobody serves, and calls wait. */
+/* Returns true in the phases in which neither etcd nor this store serves, so that the calls of
+ * clients have to wait. */
 static inline bool migration_pauses(const struct migration *migration)
 {
     return migration->phase == MIGRATION_FENCED || migration->phase == MIGRATION_CLOSED ||

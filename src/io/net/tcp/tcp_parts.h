@@ -99,7 +99,10 @@ void votes_send_receipt(struct inbound *inbound);
 /* Sends a receipt to a peer of release 0.3.0, which sends no probes. That keeps a firewall from
  * forgetting its idle connection. */
 void votes_keep_alive(struct tcp *tcp, decree_node_id peer);
-void votes_drop(struct inbound *inbound); /* for a connection that is closing */
+
+/* Discards the votes that still wait to be sent on a connection. Call it when the connection is
+ * closing. */
+void votes_drop(struct inbound *inbound);
 
 /* Handles `count` new bytes on a link that is UP. Delivers the complete votes, and returns false if
  * anything else has come. The sink may close the link. */

@@ -22,8 +22,8 @@ int slab_check_value(struct slab_origin origin, const struct slab_item *item);
 int slab_check_order(struct slab_origin origin, const struct slab_table *table);
 int slab_check_header(struct slab_origin origin, const uint8_t *mapped);
 
-/* Reads the table from the disk again, for a caller that repeats its own check. Returns 0 or an
- * errno. */
+/* Reads the table from the disk again. A caller whose own check of the table has failed calls this,
+ * and then repeats the check. Returns 0 or an errno. */
 int slab_reread_table(struct slab_origin origin, const struct slab_table *table);
 
 /* Returns the errno in a result of the functions above, or 0 if it has none. */

@@ -118,8 +118,9 @@ void store_truncate(struct store *store, uint32_t first);
 
 #define STORE_GAP_SLAB_BYTES_MAX (UINT64_C(0xe0) << 24) /* offsets have 32 bits */
 
-/* Adds empty slabs for records of this revision. They get their numbers now, so later records come
- * after them. Returns the first number. */
+/* Reserves a gap: empty slabs that store_fill_gap() fills later with records of this revision. The
+ * slabs get their numbers now, so records that are appended meanwhile come after them. Returns the
+ * number of the first slab. */
 uint32_t store_add_gap(struct store *store, uint32_t slab_count, int64_t revision);
 
 /* Copies the record to the end of a slab of a gap. Returns its position. */
