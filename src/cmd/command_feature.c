@@ -8,7 +8,7 @@
 
 struct command_hooks command_hooks(void)
 {
-    struct command_hooks all = {NULL};
+    struct command_hooks all = {0};
 
     for (size_t i = 0; command_features[i] != NULL; i++) {
         const struct command_hooks *own = &command_features[i]->hooks;
