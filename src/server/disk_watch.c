@@ -188,9 +188,12 @@ static void carry_out_orders(struct disk_watch *watch, struct kv_backend *backen
     folder->wants_list |= orders->wants_checkpoint;
     host_refuse_peers(host, orders->refuses_peers);
     host_note_room(host,
-                   &(struct shortage_room){orders->peer_bytes, orders->beside_bytes,
-                                           orders->instead_bytes, orders->is_tight,
-                                           host_disk_is_full(host)},
+                   &(struct shortage_room){.command_bytes = orders->peer_bytes,
+                                           .beside_bytes = orders->beside_bytes,
+                                           .instead_bytes = orders->instead_bytes,
+                                           .whole_bytes = orders->whole_bytes,
+                                           .is_tight = orders->is_tight,
+                                           .is_stuck = host_disk_is_full(host)},
                    watch->look.admitted_bytes);
     if (orders->trims_journal)
         host_trim_journal(host);

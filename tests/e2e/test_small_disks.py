@@ -64,15 +64,24 @@ def test_a_member_that_starts_on_a_disk_which_another_program_has_filled_frees_i
                "the member holds its spare room again")
 
 
+def has_key(node, key):
+    with contextlib.suppress(rpc.Failure):
+        return node.client.range(key, serializable=True, count_only=True, timeout=5).count == 1
+
+
 def overfilled(make_cluster, make_disk):
-    """The first member has a small disk, and the others have taken more than fits there. A sixth of the keys begins with 1."""
+    """The first member has a small disk, and the others have taken more than fits there. A sixth of the keys begins with 1.
+
+    The first member applies the first keys one by one, so it has slab files however slow it is."""
     cluster = make_cluster(3, STEADY)
     small, large = cluster.nodes[:2]
     disk = make_disk(32 << 20)
     small.data = str(disk / "data")
     cluster.started()
     for number in range(48):
-        wait_until(lambda: try_put(large, b"%d/%d" % (number % 6 == 5, number)), 120, "the other two members take writes")
+        key = b"%d/%d" % (number % 6 == 5, number)
+        wait_until(lambda: try_put(large, key), 120, "the other two members take writes")
+        wait_until(lambda: has_key(small, key) or "disk_too_small" in small.text_of_log(), 60, "the first member keeps up")
     wait_until(lambda: "disk_too_small" in small.text_of_log(), 60, "the small disk is full")
     return cluster, small, large, disk
 
@@ -121,6 +130,29 @@ def test_a_member_that_its_peers_have_filled_returns_when_the_live_data_fit(make
     small.kill()
     cluster.start(small)
     wait_until_back(small)  # It has the data on its own disk, and votes.
+
+
+def test_a_member_without_slab_files_returns_when_the_live_data_fit(make_cluster, make_disk):
+    cluster = make_cluster(3, STEADY)
+    small, large = cluster.nodes[:2]
+    disk = make_disk(64 << 20)
+    small.data = str(disk / "data")
+    cluster.started()
+    for number in range(4):
+        wait_until(lambda: try_put(large, b"0/%d" % number), 120, "the cluster takes writes")
+    wait_until(lambda: has_key(small, b"0/3") and (disk / "data" / "spare").exists(), 60, "the first member has 4 MB")
+    small.kill()
+    for number in range(5):
+        wait_until(lambda: try_put(large, b"1/%d" % number), 120, "the other two members take writes")
+    compact(large, large.client.delete(b"0/", b"00", timeout=60).header.revision)
+    ballast = disk / "ballast"
+    ballast.write_bytes(bytes(shutil.disk_usage(disk).free - 11_500_000))
+    cluster.start(small)
+    wait_until(lambda: "disk_too_small" in small.text_of_log(), 60, "the first member pauses")
+    # This room is enough for the peers' 5 MB, but not for a further checkpoint of the old keys beside them.
+    os.truncate(ballast, ballast.stat().st_size + shutil.disk_usage(disk).free - 12_900_000)
+    wait_until(lambda: has_key(small, b"1/4"), 60, "the member has the live data")
+    assert "store_given_up" not in small.text_of_log()
 
 
 def test_a_member_keeps_its_store_while_only_one_peer_has_a_later_one(make_cluster, make_disk):

@@ -184,6 +184,26 @@ static void peers_leave_the_room_for_a_checkpoint_and_a_state_fits_in_the_place_
     }
 }
 
+/* The member has paused with 16 MiB for its state and the free space together. */
+static void the_same_whole_state_fits_wherever_the_member_holds_its_own(void **state)
+{
+    (void)state;
+    for (uint64_t filed = 0; filed <= 16 * MIB; filed += MIB) {
+        for (uint64_t unfiled = 0; unfiled <= 8 * MIB; unfiled += MIB) {
+            const struct disk_facts facts = {.room = 16 * MIB - filed,
+                                             .journal_room = 16 * MIB - filed,
+                                             .segment = 4 * MIB,
+                                             .unfiled = unfiled,
+                                             .filed = filed};
+            struct disk_orders orders = disk_guard_judge(&(struct disk_guard){0}, &facts, 0);
+
+            assert_in_range(filed > 0 ? orders.instead_bytes : orders.whole_bytes, 8 * MIB,
+                            9 * MIB);
+            assert_int_equal(filed > 0 ? orders.whole_bytes : orders.instead_bytes, 0);
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -193,6 +213,7 @@ int main(void)
         cmocka_unit_test(the_spare_file_goes_only_for_a_checkpoint_that_fits_and_frees_space),
         cmocka_unit_test(
             peers_leave_the_room_for_a_checkpoint_and_a_state_fits_in_the_place_of_the_files),
+        cmocka_unit_test(the_same_whole_state_fits_wherever_the_member_holds_its_own),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

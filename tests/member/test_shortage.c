@@ -13,7 +13,7 @@
 
 static const struct shortage_peers TWO = {.able = 6, .ahead = 6, .quorum = 2};
 static const struct shortage_peers ONE = {.able = 2, .ahead = 2, .quorum = 2, .is_needed = true};
-static const struct shortage_room FULL = {0, 2 * MIB, 10 * MIB, true, false};
+static const struct shortage_room FULL = {0, 2 * MIB, 10 * MIB, true, false, 0};
 
 static bool admits(struct shortage *shortage, const struct shortage_peers *peers, uint64_t bytes,
                    bool is_vote)
@@ -114,6 +114,23 @@ static void the_state_goes_only_if_able_voters_with_a_later_one_are_a_quorum(voi
     }
 }
 
+static void a_member_without_files_takes_a_whole_state_beside_its_own(void **state)
+{
+    struct shortage shortage = paused();
+
+    (void)state;
+    shortage_on_room(
+        &shortage, &(struct shortage_room){.beside_bytes = 2 * MIB, .whole_bytes = 6 * MIB}, 0, 0);
+    assert_false(gives_up(&shortage, &TWO, 6 * MIB + 1));
+    assert_int_equal(shortage_judge(&shortage, &TWO, 1, 6 * MIB + 1, true, LATER_NS),
+                     SHORTAGE_DECLINE);
+    assert_int_equal(shortage_judge(&shortage, &TWO, 1, 6 * MIB, false, LATER_NS),
+                     SHORTAGE_DECLINE);
+    assert_true(shortage_asks(&shortage, &TWO, LATER_NS));
+    assert_true(shortage.asks_whole);
+    assert_int_equal(shortage_judge(&shortage, &TWO, 2, 6 * MIB, true, LATER_NS), SHORTAGE_TAKE);
+}
+
 static void a_peer_that_returns_is_asked_for_its_proof(void **state)
 {
     (void)state;
@@ -145,7 +162,7 @@ static void a_stuck_journal_gets_room_although_no_slot_is_missing(void **state)
     struct shortage shortage = {.is_measured = false};
 
     (void)state;
-    shortage_on_room(&shortage, &(struct shortage_room){0, 2 * MIB, 10 * MIB, true, true}, 0, 0);
+    shortage_on_room(&shortage, &(struct shortage_room){0, 2 * MIB, 10 * MIB, true, true, 0}, 0, 0);
     assert_true(
         gives_up(&shortage, &(struct shortage_peers){.able = 6, .level = 6, .quorum = 2}, MIB));
 }
@@ -158,6 +175,7 @@ int main(void)
         cmocka_unit_test(a_needed_member_votes_but_replays_nothing_large),
         cmocka_unit_test(changes_that_fit_are_taken_and_end_the_pause),
         cmocka_unit_test(the_state_goes_only_if_able_voters_with_a_later_one_are_a_quorum),
+        cmocka_unit_test(a_member_without_files_takes_a_whole_state_beside_its_own),
         cmocka_unit_test(a_peer_that_returns_is_asked_for_its_proof),
         cmocka_unit_test(old_proofs_and_mere_changes_prove_nothing),
         cmocka_unit_test(a_stuck_journal_gets_room_although_no_slot_is_missing),

@@ -91,13 +91,13 @@ static uint64_t stream_bytes_for(uint64_t room)
     return room - room / FILED_PART;
 }
 
-/* Returns the size of a peer's state that fits if the member deletes its own. The slabs in memory
- * are deleted too, so they need no room. If the journal has a separate disk, deleting the slab
- * files frees nothing there. */
-static uint64_t instead_bytes(const struct disk_facts *facts, uint64_t room, uint64_t journal_room,
-                              uint64_t journal_reserve)
+/* Returns the size of a peer's whole state that fits once the member's slab files are gone. That
+ * state replaces the slabs in memory too, so they need no room. If the journal has a separate disk,
+ * deleting the slab files frees nothing there. */
+static uint64_t replacing_bytes(const struct disk_facts *facts, uint64_t room,
+                                uint64_t journal_room, uint64_t journal_reserve)
 {
-    if (facts->filed == 0 || (facts->is_journal_apart && journal_room < facts->segment))
+    if (facts->is_journal_apart && journal_room < facts->segment)
         return 0;
     return stream_bytes_for(beyond(min_u64(room, UINT64_MAX - facts->filed) + facts->filed,
                                    journal_reserve + facts->tombstones));
@@ -120,6 +120,7 @@ struct disk_orders disk_guard_judge(struct disk_guard *guard, const struct disk_
     bool is_tight = headroom < TIGHT_SEGMENTS * facts->segment + facts->unfiled;
     bool is_scarce = headroom < SCARCE_SEGMENTS * facts->segment;
     bool can_free = (facts->grown > 0 || facts->unwritten > facts->segment) && room >= checkpoint;
+    uint64_t replacing = replacing_bytes(facts, room, journal_room, journal_reserve);
 
     guard_follow(guard, headroom, now_ns);
     return (struct disk_orders){
@@ -132,7 +133,8 @@ struct disk_orders disk_guard_judge(struct disk_guard *guard, const struct disk_
         .unseen_bytes = headroom / UNSEEN_PART,
         .peer_bytes = for_peers / COPIES,
         .beside_bytes = stream_bytes_for(beyond(room, least - (SPARE_BYTES - MIB))),
-        .instead_bytes = instead_bytes(facts, room, journal_room, journal_reserve),
+        .instead_bytes = facts->filed > 0 ? replacing : 0,
+        .whole_bytes = facts->filed == 0 ? replacing : 0,
         .rewrite_bytes = beyond(room, checkpoint + MIB)};
 }
 

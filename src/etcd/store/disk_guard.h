@@ -74,6 +74,8 @@ struct disk_orders {
     uint64_t beside_bytes;
     /* A peer's whole state of this size fits if the member first deletes its own. */
     uint64_t instead_bytes;
+    /* A peer's whole state of this size fits beside the member's. It is 0 if there are slab files. */
+    uint64_t whole_bytes;
     bool is_tight, wants_checkpoint, trims_journal, refuses_peers, wants_spare_file;
 };
 

@@ -121,21 +121,29 @@ bool shortage_asks(struct shortage *shortage, const struct shortage_peers *peers
     return true;
 }
 
+static bool shortage_fits_beside(const struct shortage_room *room, uint64_t bytes, bool is_whole)
+{
+    return !room->is_stuck &&
+           bytes <= max_u64(room->beside_bytes, is_whole ? room->whole_bytes : 0);
+}
+
 enum shortage_verdict shortage_judge(struct shortage *shortage, const struct shortage_peers *peers,
                                      uint32_t seat, uint64_t bytes, bool is_whole, uint64_t now_ns)
 {
     bool is_proof = is_whole && bytes <= shortage->room.instead_bytes;
+    bool fits = shortage_fits_beside(&shortage->room, bytes, is_whole);
+    bool whole_could_fit = bytes <= shortage->room.instead_bytes ||
+                           shortage_fits_beside(&shortage->room, bytes, true);
     bool is_new_proof;
 
     assert(seat < DECREE_MEMBERS_MAX && peers->quorum > 0);
-    if (!shortage->is_measured ||
-        (bytes <= shortage->room.beside_bytes && !shortage->room.is_stuck))
+    if (!shortage->is_measured || fits)
         return SHORTAGE_TAKE;
     shortage_pause(shortage, bytes, now_ns);
     is_new_proof = is_proof && now_ns >= shortage->proved_until_ns[seat];
     if (is_whole)
         shortage->proved_until_ns[seat] = is_proof ? now_ns + SHORTAGE_PROOF_NS : 0;
-    shortage->wants_whole = is_new_proof || (!is_whole && bytes <= shortage->room.instead_bytes);
+    shortage->wants_whole = is_new_proof || (!is_whole && whole_could_fit);
     if (shortage->wants_whole)
         shortage->ask_ns = now_ns;
     if (!is_proof ||

@@ -38,6 +38,9 @@ struct shortage_room { /* the free disk space, as the owner has measured it */
     uint64_t instead_bytes;
     bool is_tight; /* Checkpoints come early, to free room. */
     bool is_stuck; /* The journal waits for space. */
+    /* A whole state of this size fits beside the present one. It may be larger than beside_bytes,
+     * because the present state then needs no further checkpoint. */
+    uint64_t whole_bytes;
 };
 
 /* In these sets, the member in seat n has bit n - 1. */
