@@ -76,10 +76,21 @@ def test_nobody_gains_a_right_and_writers_see_no_error(sides):
     assert_etcd_is_as_before(sides)
 
 
+def set_full_alarm(sides, action, user="root"):
+    token = call(sides.etcd_client, "Auth", "Authenticate", name=user, password="secret").token
+    sides.etcd_client.channel.unary_unary("/etcdserverpb.Maintenance/Alarm")(
+        messages.AlarmRequest(action=action, memberID=7, alarm=1).SerializeToString(), 20, [("token", token)])
+
+
 def test_a_try_that_is_taken_back_leaves_the_users_as_they_were(sides):
-    with_users(sides).migrate("--from", sides.url, *ROOT)
-    assert "--max-pause" in sides.migrate("--cut-over", "--max-pause", "1ms", *ROOT, status=1)
-    sides.migrate("--cancel", *ROOT)
+    proxy = Tripwire(with_users(sides).address, lambda: set_full_alarm(sides, 1))
+    with proxy.listener:
+        sides.migrate("--from", proxy.url, *ROOT)
+        text = sides.migrate("--cut-over", "--ignore-clients", "--max-pause", "60s", *ROOT, status=1)
+        assert text.count("was taken back: etcd has an alarm") == 1 and "pause:" in text, text
+        assert "failure: the cut-over was taken back" in sides.migrate("--status", *ROOT)
+        set_full_alarm(sides, 2)
+        sides.migrate("--cancel", *ROOT)
     assert_etcd_is_as_before(sides)
 
 
@@ -114,10 +125,7 @@ def test_a_lock_that_was_opened_is_closed_again(sides):
 
 def test_a_lock_outlasts_another_alarm(sides):
     with_users(sides).migrate("--from", sides.url, "--cut-over", *ROOT)
-    login = ROOT if etcd_takes(sides, "user", "list", *ROOT) else ("--user", "decree-migration:secret")
-    token = call(sides.etcd_client, "Auth", "Authenticate", name=login[1].split(":")[0], password="secret").token
-    sides.etcd_client.channel.unary_unary("/etcdserverpb.Maintenance/Alarm")(
-        messages.AlarmRequest(action=1, memberID=7, alarm=1).SerializeToString(), 20, [("token", token)])
+    set_full_alarm(sides, 1, "root" if etcd_takes(sides, "user", "list", *ROOT) else "decree-migration")
     wait_until(lambda: not etcd_takes(sides, "del", "nothing", *GUEST), 30, "etcd checks rights")
     assert_nobody_has_gained(sides)
 
@@ -144,7 +152,11 @@ class Delay:
         with contextlib.suppress(OSError):
             while data := source.recv(1 << 16):
                 sink.sendall(data)
+        with contextlib.suppress(OSError):
             sink.shutdown(socket.SHUT_RDWR)
+
+    def holds(self, data):
+        return b"late" in data
 
     def pass_requests(self, near, far):
         streams, sending = set(), threading.Lock()
@@ -153,7 +165,7 @@ class Delay:
             while preface.startswith(b"PRI") and (head := near.recv(9, socket.MSG_WAITALL)):
                 size = int.from_bytes(head[:3], "big")
                 frame = head + (near.recv(size, socket.MSG_WAITALL) if size else b"")
-                if head[3] == 0 and b"late" in frame:
+                if head[3] == 0 and self.holds(frame[9:]):
                     streams.add(head[5:])
                 with sending:
                     if head[5:] in streams and not self.is_over.is_set():
@@ -167,6 +179,20 @@ class Delay:
         for far, sending, frame in self.held:
             with sending:
                 far.sendall(frame)
+
+
+class Tripwire(Delay):
+    """A proxy before etcd. It calls `action` once, before it passes on the first call of a lock or of an alarm."""
+
+    def __init__(self, address, action):
+        self.action, self.has_acted = action, False
+        super().__init__(address)
+
+    def holds(self, data):
+        if not self.has_acted and re.search(rb"decree-migration-[0-9a-f]{7}|^.{5}\x08\x01\x10", data, re.DOTALL):
+            self.action()
+            self.has_acted = True
+        return False
 
 
 def test_calls_of_root_that_pass_the_lock_take_effect_in_decree(sides):
@@ -219,19 +245,17 @@ def test_a_side_that_answers_is_not_lost(sides):
 
 
 def test_probes_fail_while_a_pause_cannot_end(sides):
-    """Each password takes etcd so long that it can be stopped while the lock closes."""
-    with_users(sides).stop_etcd()
-    sides.start_etcd("--bcrypt-cost", "14", is_locked=True)
-    wait_until(lambda: etcd_takes(sides, "get", "x", *ROOT), 60, "etcd serves")
-    if not re.match(r"etcd Version: 3\.[45]\.", run(program("etcd"), "--version").stdout):
-        pytest.skip("only the lock of etcd 3.4 or 3.5 makes the pause long enough")
-    sides.migrate("--from", sides.url, *ROOT)
-    with subprocess.Popen([DECREE, "migrate", "--cut-over", "--quiet-time", "200ms", "--max-pause", "60s", "--endpoints",
-                           sides.cluster.endpoints, *ROOT]) as command:
-        wait_until(lambda: "phase=fenced" in sides.cluster.nodes[0].text_of_log(), 60, "the pause begins")
-        sides.stop_etcd()
-        command.kill()
+    proxy = Tripwire(with_users(sides).address, sides.stop_etcd)
+    with proxy.listener:
+        sides.migrate("--from", proxy.url, *ROOT)
+        with subprocess.Popen([DECREE, "migrate", "--cut-over", "--ignore-clients", "--max-pause", "60s", "--endpoints",
+                               sides.cluster.endpoints, *ROOT]) as command:
+            try:
+                wait_until(lambda: proxy.has_acted, 60, "etcd has stopped in the pause")
+            finally:
+                command.kill()
     wait_until(lambda: get(sides, "/readyz")[0] == 503, 30, "the member is not ready")
+    assert sides.state(*ROOT)["phase"] == "fenced"
     assert "decree serves." in sides.migrate("--without", "etcd", *ROOT)
     wait_until(lambda: get(sides, "/readyz")[0] == 200, 30, "the member is ready")
     sides.decree("put", "staff/a", "2", *ALICE)

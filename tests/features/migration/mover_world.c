@@ -281,6 +281,12 @@ void call_model(struct link_call *call, const char *token)
         (void)snprintf(call->text, LINK_TEXT_BYTES, "connection refused");
         return;
     }
+    if (strstr(call->path, "/Authenticate") != NULL || strstr(call->path, "/UserAdd") != NULL ||
+        strstr(call->path, "/UserChangePassword") != NULL)
+        world.now_ms += world.hash_ms;
+    if (strstr(call->path, "/UserGrantRole") != NULL ||
+        strstr(call->path, "/UserRevokeRole") != NULL)
+        world.now_ms += world.role_ms;
     world.hashes += strstr(call->path, "/HashKV") != NULL;
     if (world.is_stranger) {
         call->status = GRPC_INVALID_ARGUMENT;
@@ -343,6 +349,7 @@ static bool calls_arrive(struct link_call *const *calls, size_t count,
         byte_buffer_append(&world.late.request, calls[0]->request.data, calls[0]->request.size);
         (void)snprintf(world.late_token, sizeof(world.late_token), "%s", terms->token);
         world.late_until_ms = until_ms;
+        world.now_ms = world.awaits_timeout ? until_ms : world.now_ms;
     }
     if (hold == HOLD_IN_NETWORK || world.now_ms >= until_ms)
         status = GRPC_UNAVAILABLE;
@@ -384,6 +391,8 @@ static void link_rest(void *context, uint64_t ms)
 {
     (void)context;
     world.now_ms += ms;
+    for (; world.writes_in_rest > 0; world.writes_in_rest--)
+        write_somewhere();
 }
 
 static bool link_connect(void *context, const Decree__V1__MigrationSource *source, const char *url,
@@ -542,12 +551,11 @@ static int member_propose(void *context, const struct command *command, enum kv_
 
     if (actor->is_dead)
         return DECREE_LOST;
-    if (migration_serves(kv_migration(old))) {
+    if (migration_serves(kv_migration(old)))
         memset(world.is_renewed, 0, sizeof(world.is_renewed));
+    if (!migration_pauses(kv_migration(old)))
         world.closed_ms = world.now_ms;
-    }
-    if ((phase() == MIGRATION_CLOSED || phase() == MIGRATION_OPENING) &&
-        world.now_ms > world.closed_ms + world.longest_pause_ms)
+    if (world.now_ms > world.closed_ms + world.longest_pause_ms)
         world.longest_pause_ms = world.now_ms - world.closed_ms;
     world.pauses += phase() == MIGRATION_FENCED;
     *ret_error = apply_to(old, command);

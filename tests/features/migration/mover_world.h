@@ -83,10 +83,14 @@ struct world {
     uint64_t sums[REVISIONS_MAX]; /* The keys had this sum_of_keys() at each revision. */
     enum hold hold;
     const char *held_method;
+    bool awaits_timeout; /* A call that is held in the network fails only when its time is over. */
     struct link_call late; /* in the network */
     char late_token[REMOTE_TOKEN_BYTES];
     uint64_t late_until_ms;
     uint64_t round_ms; /* of each exchange that has many calls */
+    /* etcd takes so long to hash a password, and to give or take a role. */
+    uint64_t hash_ms, role_ms;
+    unsigned writes_in_rest; /* The client makes so many writes during the mover's next rest. */
     uint64_t closed_ms, longest_pause_ms;
     bool is_renewed[LEASES_MAX]; /* in etcd, since decree has last served */
 };

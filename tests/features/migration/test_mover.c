@@ -77,11 +77,13 @@ static void a_count_that_passes_is_no_client(void **state)
     world_release();
 }
 
-static void etcd_is_not_asked_for_a_hash_while_it_serves(void **state)
+/* An etcd that hashes stops its writers, and on the way back it lets its leases run out. */
+static void etcd_is_not_asked_for_a_hash(void **state)
 {
     (void)state;
     world_init(FAULT_NONE, 0);
     run_until(true);
+    run_until(false);
     assert_int_equal(world.hashes, 0);
     world_release();
 }
@@ -487,21 +489,27 @@ static void a_refusal_of_another_etcd_ends_no_recall(void **state)
     world_release();
 }
 
-static void add_many_users(void)
+static void write_to_model(struct command command)
+{
+    command.caller.kind = CALLER_SERVER;
+    assert_int_equal(apply_to(world.backend.kv, &command), KV_OK);
+}
+
+static void add_many_users(void (*apply)(struct command command))
 {
     struct command command = {.op = COMMAND_AUTH,
-                              .u.auth = {.action = AUTH_ROLE_ADD, .role = TEXT("staff")}};
+                              .u.auth = {.action = AUTH_ROLE_ADD, .role = TEXT("many")}};
     char name[8];
 
-    write_to_decree(command);
+    apply(command);
     for (unsigned i = 0; i < 150; i++) {
         (void)snprintf(name, sizeof(name), "u%u", i);
         command.u.auth = (struct command_auth){
             .action = AUTH_USER_ADD, .user = TEXT(name), .no_password = true};
-        write_to_decree(command);
+        apply(command);
         command.u.auth = (struct command_auth){
-            .action = AUTH_USER_GRANT_ROLE, .user = TEXT(name), .role = TEXT("staff")};
-        write_to_decree(command);
+            .action = AUTH_USER_GRANT_ROLE, .user = TEXT(name), .role = TEXT("many")};
+        apply(command);
     }
 }
 
@@ -515,7 +523,7 @@ static void a_return_that_does_not_fit_into_the_pause_is_refused(void **state)
 
         world_init_serving();
         if (has_users)
-            add_many_users();
+            add_many_users(write_to_decree);
         else
             grant_many_leases(10);
         world.round_ms = 400;
@@ -533,6 +541,98 @@ static void a_return_that_does_not_fit_into_the_pause_is_refused(void **state)
     }
 }
 
+/* Returns true if decree serves in the end. */
+static bool cut_over_from_slow_etcd(uint64_t hash_ms, uint64_t role_ms)
+{
+    struct actor actor;
+    bool serves;
+
+    world_init_with_old_etcd();
+    add_many_users(write_to_model);
+    world.hash_ms = hash_ms;
+    world.role_ms = role_ms;
+    actor_init(&actor);
+    for (unsigned steps = 0;
+         phase() != MIGRATION_SERVING && kv_migration(world.decree)->wants_cut_over != 0; steps++)
+        assert_true(steps < 4 * STEPS_MAX && mover_step(actor.mover));
+    actor_release(&actor);
+    assert_in_range(world.longest_pause_ms, 0, 1500);
+    serves = phase() == MIGRATION_SERVING;
+    world_release();
+    return serves;
+}
+
+static void a_lock_is_opened_again_within_the_pause(void **state)
+{
+    (void)state;
+    assert_true(cut_over_from_slow_etcd(100, 2));
+    assert_true(cut_over_from_slow_etcd(250, 0));
+    assert_false(cut_over_from_slow_etcd(100, 4));
+    assert_false(cut_over_from_slow_etcd(0, 30));
+    assert_int_not_equal(world.pauses, 0);
+    assert_false(cut_over_from_slow_etcd(600, 0));
+    assert_int_equal(world.pauses, 0);
+}
+
+/* The lock stays closed while the call may still arrive, but no longer. */
+static void a_call_without_an_answer_is_waited_for_only_once(void **state)
+{
+    (void)state;
+    world_init_with_old_etcd();
+    world.held_method = "/UserRevokeRole";
+    world.hold = HOLD_IN_NETWORK;
+    world.awaits_timeout = true;
+    run_until(true);
+    assert_in_range(world.longest_pause_ms, REMOTE_DOUBT_MS, REMOTE_DOUBT_MS + 500);
+    byte_buffer_release(&world.late.request);
+    world_release();
+}
+
+static void the_pause_of_the_way_back_counts_a_new_login(void **state)
+{
+    Decree__V1__MigrationProgress *note;
+    struct kv_bytes bytes;
+
+    (void)state;
+    world_init(FAULT_NONE, 0);
+    world_add_users();
+    run_until(true);
+    world.hash_ms = 300;
+    world.longest_pause_ms = 0;
+    run_until(false);
+    bytes = kv_migration(world.decree)->note;
+    note = decree__v1__migration_progress__unpack(NULL, bytes.size, bytes.data);
+    assert_in_range(note->paused_ms - world.longest_pause_ms, 300, 350);
+    remote_free(note);
+    world_release();
+}
+
+/* The limit outlasts failed calls, but not an etcd that stays away. */
+static void fast_writers_are_limited_while_decree_waits_for_etcd(void **state)
+{
+    struct actor actor;
+    uint64_t began_ms;
+
+    (void)state;
+    world_init_serving();
+    world.is_etcd_lost = true;
+    assert_int_equal(order(MIGRATION_BACK), KV_OK);
+    actor_init(&actor);
+    world.writes_in_rest = 200;
+    for (unsigned steps = 0; steps < 4; steps++)
+        assert_true(mover_step(actor.mover) && kv_migration(world.decree)->delay_ms == 0);
+    world.writes_in_rest = 600;
+    assert_true(mover_step(actor.mover));
+    for (began_ms = world.now_ms; kv_migration(world.decree)->delay_ms != 0;)
+        assert_true(world.now_ms < began_ms + 600000 && mover_step(actor.mover));
+    assert_true(world.now_ms > began_ms + 60000);
+    actor_release(&actor);
+    world.is_etcd_lost = false;
+    run_until(false);
+    assert_one_side_has_all();
+    world_release();
+}
+
 /* An argument is a pattern for the names of the tests to run. */
 int main(int argc, char **argv)
 {
@@ -543,11 +643,15 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_copied_key_never_has_a_lease_without_an_end),
         cmocka_unit_test(a_guard_that_etcd_does_not_let_in_says_so),
         cmocka_unit_test(a_late_call_changes_nothing),
+        cmocka_unit_test(a_call_without_an_answer_is_waited_for_only_once),
+        cmocka_unit_test(a_lock_is_opened_again_within_the_pause),
+        cmocka_unit_test(the_pause_of_the_way_back_counts_a_new_login),
+        cmocka_unit_test(fast_writers_are_limited_while_decree_waits_for_etcd),
         cmocka_unit_test(a_successor_sends_nothing_while_a_late_txn_can_arrive),
         cmocka_unit_test(a_cluster_that_is_recovered_in_the_pause_lets_etcd_serve),
         cmocka_unit_test(renewals_can_be_owed_with_users),
         cmocka_unit_test(a_long_tail_arrives_in_order),
-        cmocka_unit_test(etcd_is_not_asked_for_a_hash_while_it_serves),
+        cmocka_unit_test(etcd_is_not_asked_for_a_hash),
         cmocka_unit_test(a_return_that_does_not_fit_into_the_pause_is_refused),
         cmocka_unit_test(a_new_access_remembers_that_etcd_was_changed),
         cmocka_unit_test(a_refusal_of_another_etcd_ends_no_recall),

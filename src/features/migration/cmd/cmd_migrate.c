@@ -96,9 +96,18 @@ static int show(const struct run *run)
     return output_finish();
 }
 
+/* Shows the status, and then the reason. A status for people leaves its failure out if that is the reason. */
 static int refuse(const struct run *run, const char *text)
 {
-    (void)show(run);
+    Decree__V1__MigrationReport report = *run->report;
+    char none[] = "";
+
+    report.failure = text == report.failure ? none : report.failure;
+    if (run->arguments.client.format == OUTPUT_JSON)
+        migrate_print_json(run->report);
+    else
+        migrate_print_status(&report);
+    (void)output_finish();
     migrate_print_line(stderr, "decree migrate: ", text);
     return EXIT_FAILED;
 }
@@ -285,16 +294,27 @@ static int await_end(struct run *run, const char *phases,
     return status;
 }
 
-/* Shows the status if the migration is in one of the phases in `goals`, and fails otherwise. It first waits a moment,
- * because the leader records the length of a pause only after its end. */
-static int conclude(struct run *run, const char *goals, const char *otherwise)
+/* Waits a moment, because the leader records the length of a pause only after its end. */
+static void await_count_of_pause(struct run *run)
 {
-    for (unsigned i = 0; i < 20 && is_in(run, "serving passing") && run->report->progress != NULL &&
-                         run->report->progress->activity[0] != '\0';
-         i++) {
+    uint64_t began_ms = now_ms();
+
+    while (is_in(run, "serving passing") && run->report->progress != NULL) {
+        const char *activity = run->report->progress->activity;
+        uint64_t most_ms = LINE_MS +
+                           (strcmp(activity, MOVER_AWAITS_LOGINS) == 0 ? MOVER_LOGINS_MS : 0);
+
+        if (activity[0] == '\0' || now_ms() >= began_ms + most_ms)
+            return;
         uv_sleep(POLL_MS);
         (void)ask_status(run);
     }
+}
+
+/* Shows the status if the migration is in one of the phases in `goals`, and fails otherwise. */
+static int conclude(struct run *run, const char *goals, const char *otherwise)
+{
+    await_count_of_pause(run);
     if (is_in(run, goals))
         return show(run);
     return refuse(run, run->report->failure[0] != '\0' ? run->report->failure : otherwise);
@@ -420,7 +440,7 @@ static int order_back(struct run *run)
     if (status == EXIT_OK)
         status = await_end(run, "returning closed opening lifting", NULL);
     if (status == EXIT_OK && is_in(run, "recalling") && run->report->failure[0] != '\0')
-        migrate_print_line(stderr, "giving up: ", run->report->failure);
+        fprintf(stderr, "giving up; `decree migrate --status` shows why\n");
     if (status == EXIT_OK)
         status = await_end(run, "recalling", NULL);
     if (status == EXIT_OK)

@@ -12,6 +12,7 @@
 #define TEXT(text) ((struct kv_bytes){(const uint8_t *)(text), strlen(text)})
 #define ROOT TEXT("root")
 #define OWN_USER TEXT(REMOTE_OWN_USER)
+#define FIRST_BATCH 16u
 #define RECORD_VERSION 1u
 #define RECORD_BYTES_MAX ((size_t)1 << 20) /* etcd surely takes a request of this size. */
 
@@ -50,14 +51,35 @@ static void changes_add(struct changes *changes, enum auth_action action, struct
             .action = action, .user = user, .role = role};
 }
 
-/* Sends the changes of users and roles to etcd in batches, and frees them. */
+/* Brings the remote's deadline nearer after a batch of changes, because undoing the batch takes as long again. If the next
+ * batch, which needs next_ms, could not be made and undone in time, the deadline is now. */
+static void set_time_aside(struct remote *remote, uint64_t took_ms, uint64_t next_ms)
+{
+    uint64_t now_ms = remote_now_ms(remote);
+
+    remote->deadline_ms = remote->deadline_ms > now_ms + took_ms + 2 * next_ms
+                              ? remote->deadline_ms - took_ms
+                              : now_ms;
+}
+
+/* Sends the changes of users and roles to etcd in batches, and frees them. A batch cannot be stopped, so under a deadline
+ * the first one is small, and each tells how long the next will take. */
 static bool changes_send(struct remote *remote, struct changes *changes)
 {
     bool is_done = !changes->failed || remote_fail(remote, "out of memory");
+    size_t most = remote->deadline_ms != 0 ? FIRST_BATCH : REMOTE_BATCH;
 
     for (size_t at = 0, count; is_done && at < changes->count; at += count) {
-        count = remote_users_batch(changes->all + at, changes->count - at);
+        uint64_t began_ms = remote_now_ms(remote), took_ms;
+        size_t left = changes->count - at;
+
+        count = remote_users_batch(changes->all + at, left < most ? left : most);
         is_done = remote_users_change(remote, changes->all + at, count);
+        took_ms = remote_now_ms(remote) - began_ms;
+        left -= count;
+        most = 2 * most < REMOTE_BATCH ? 2 * most : REMOTE_BATCH;
+        if (remote->deadline_ms != 0)
+            set_time_aside(remote, took_ms, took_ms * (left < most ? left : most) / count);
     }
     free(changes->all);
     *changes = (struct changes){0};

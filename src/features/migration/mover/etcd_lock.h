@@ -50,7 +50,7 @@ bool etcd_lock_changes_root(const struct etcd_lock *lock);
 bool etcd_lock_set_root(struct etcd_lock *lock, bool is_shut);
 
 /* Locks etcd: writes the record, adds the migration's own user, takes the roles of the other users, and changes root's
- * password. */
+ * password. If the remote has a deadline, the time for giving the roles back is taken from it. */
 bool etcd_lock_close(struct etcd_lock *lock, const struct kv *present);
 bool etcd_lock_is_closed(const struct etcd_lock *lock, const struct kv *present);
 

@@ -10,6 +10,7 @@
 #include "kv_walk.h"
 #include "mover_inside.h"
 
+#define WAITING "waiting for etcd"
 #define REPLAYING "sending decree's changes to etcd"
 #define COMPARING "comparing the hashes"
 #define SAMPLE_KEYS 16
@@ -185,7 +186,9 @@ static bool prepare(struct mover *mover)
     struct alarm_fences fences;
     bool has_alarm, has_lock, is_foreign;
 
-    if (!mover_note(mover, "waiting for etcd") || !find_position(mover) || !check_keys(mover) ||
+    if (!replay_limit_ahead(mover) ||
+        !mover_note(mover, mover->state.delay_ms > 0 ? WAITING " with writers limited" : WAITING) ||
+        !find_position(mover) || !check_keys(mover) ||
         !fence_refuse_foreign(mover, MOVER_GIVES_UP) || !fence_find_alarms(mover, &fences) ||
         !fence_find_lock(mover, &has_lock, &is_foreign))
         return false;
@@ -259,6 +262,8 @@ static bool run_round(struct mover *mover)
     return is_done;
 }
 
+/* Compares the hashes. etcd's comes from a snapshot, although it has no writers now. While etcd hashes by itself, it may
+ * answer no renewal, and so it would end the leases that are shorter than that. */
 static bool prove(struct mover *mover)
 {
     struct store_hash here, there;
@@ -266,7 +271,7 @@ static bool prove(struct mover *mover)
     if (!mover_note(mover, COMPARING) || !mover_hash_here(mover, 0, &here) ||
         !mover_note(mover, REPLAYING) || !replay_up_to(mover, here.revision) ||
         !compact_etcd(mover, here.compacted) || !mover_note(mover, COMPARING) ||
-        !mover_hash_etcd(mover, &there))
+        !snapshot_hash(mover, &there))
         return false;
     if (there.compacted > here.compacted && there.compacted > 0)
         return mover_propose(mover, MIGRATION_COMPACT, (uint64_t)there.compacted, 0, 0,
@@ -313,6 +318,10 @@ static bool renew_in_pause(struct mover *mover)
                         ? mover_call_for_leases(mover, LEASES_RENEW, &long_ones)
                         : mover_propose(mover, MIGRATION_OWE, true, 0, 0, (struct kv_bytes){0}));
 
+    mover->work.login_wait_ms = MOVER_LOGINS_MS;
+    for (size_t i = 0; long_ones.count > LONG_LEASES_IN_PAUSE_MAX && i < long_ones.count; i++)
+        if ((uint64_t)long_ones.all[i].number < mover->work.login_wait_ms / 250)
+            mover->work.login_wait_ms = (uint64_t)long_ones.all[i].number * 250;
     lease_rows_release(&short_ones);
     lease_rows_release(&long_ones);
     return is_done;
@@ -356,14 +365,24 @@ bool move_back_renew_the_rest(struct mover *mover)
            mover_note(mover, "");
 }
 
+/* etcd does not know decree's tokens, so clients with passwords wait until they have logged in again. The mover logs in
+ * at the same moment, and so waits about as long as they do. */
+static void await_logins(struct mover *mover)
+{
+    if (mover->is_auth_enabled && mover_note(mover, MOVER_AWAITS_LOGINS))
+        (void)remote_time_login(&mover->remote, mover->work.login_wait_ms);
+}
+
 static bool open_etcd(struct mover *mover, uint64_t paused_since_ms)
 {
     if (!return_users_set(mover, USERS_OPEN) || !mover_enter(mover, MIGRATION_PASSING, 0))
         return false;
-    if (paused_since_ms != 0)
+    if (paused_since_ms != 0) {
+        await_logins(mover);
         mover_count_pause(mover, paused_since_ms);
-    else
+    } else {
         mover->progress.paused_ms = 0; /* Nobody has timed the whole pause. */
+    }
     mover->work = (struct mover_work){0};
     return mover_note(mover, "");
 }

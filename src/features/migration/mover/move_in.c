@@ -7,6 +7,7 @@
 #include <inttypes.h>
 
 #include "mover_inside.h"
+#include "remote_users.h"
 
 #define FOLLOWING "following etcd"
 #define PUMP_MS 50u
@@ -299,6 +300,8 @@ struct cut {
     bool is_old_etcd, locks;
     /* This is remote.users_changed as it was before the fence was raised. */
     uint64_t users_changed;
+    /* The pause keeps this time free for opening the lock again. etcd_lock_close() adds the time for the roles. */
+    uint64_t reserve_ms;
 };
 
 static bool check_alarms(struct mover *mover, bool needs_own)
@@ -409,16 +412,42 @@ static bool close_the_gap(struct mover *mover)
     }
 }
 
+/* Fails unless the pause has room to close the lock and to open it again. Closing makes etcd hash three passwords, and
+ * takes all roles. Opening reads the users, gives the roles back, and hashes up to two passwords. A change of a role is
+ * assumed to cost as much as reading a user. */
+static bool check_time_for_lock(struct mover *mover, struct cut *cut)
+{
+    uint64_t login_ms = remote_time_login(&mover->remote, mover->state.pause_ms);
+    uint64_t began_ms = mover_now_ms(mover), read_ms, users = 0, needed_ms;
+    struct kv *present = NULL;
+    bool is_read = remote_users_fetch(&mover->remote, &present);
+    uint64_t grants = is_read ? remote_users_count_grants(present, &users) : 0;
+
+    kv_free(present);
+    if (!is_read)
+        return mover_fail_remote(mover);
+    read_ms = mover_now_ms(mover) - began_ms;
+    cut->reserve_ms = 2 * read_ms + 2 * login_ms;
+    needed_ms = 3 * login_ms + 2 * read_ms * grants / (users + 1) + cut->reserve_ms;
+    return needed_ms < mover->state.pause_ms ||
+           mover_fail(mover,
+                      ++mover->work.tries >= MOVER_TRIES_MAX ? MOVER_DROPS_WISH : MOVER_TRIES_AGAIN,
+                      "locking etcd, and unlocking it after a failure, would take about %" PRIu64
+                      " ms; raise --max-pause",
+                      needed_ms);
+}
+
 /* Checks that etcd can be locked, and renews its leases, because they still expire in a locked etcd. If one expired before
  * the members begin to renew them, the way back would be lost. */
-static bool prepare_lock(struct mover *mover)
+static bool prepare_lock(struct mover *mover, struct cut *cut)
 {
     if (!mover_has_new_peers(mover))
         return mover_fail(
             mover, MOVER_DROPS_WISH,
             "an alarm would open this etcd to everybody, and a member of decree may run the release "
             "0.3.0, which has no other fence; start or upgrade all members");
-    return mover_call_for_leases(mover, LEASES_RENEW, &mover->leases) && close_the_gap(mover);
+    return check_time_for_lock(mover, cut) &&
+           mover_call_for_leases(mover, LEASES_RENEW, &mover->leases) && close_the_gap(mover);
 }
 
 static bool prepare_cut(struct mover *mover, struct cut *cut)
@@ -428,7 +457,7 @@ static bool prepare_cut(struct mover *mover, struct cut *cut)
         !close_the_gap(mover))
         return false;
     cut->locks = cut->is_old_etcd && mover->is_auth_enabled;
-    if ((cut->locks && !prepare_lock(mover)) || !other_clients_have_no_streams(mover))
+    if ((cut->locks && !prepare_lock(mover, cut)) || !other_clients_have_no_streams(mover))
         return false;
     cut->users_changed = mover->remote.users_changed;
     return cut->locks == (cut->is_old_etcd && mover->is_auth_enabled) ||
@@ -460,7 +489,7 @@ static bool cut_over(struct mover *mover)
     began_ms = mover_now_ms(mover);
     if (!mover_enter(mover, MIGRATION_FENCED, 0))
         return false;
-    mover->remote.deadline_ms = began_ms + mover->state.pause_ms;
+    mover->remote.deadline_ms = began_ms + mover->state.pause_ms - cut.reserve_ms;
     has_all = take_the_rest(mover, &cut);
     mover->remote.deadline_ms = 0;
     if (has_all && mover_enter(mover, MIGRATION_SERVING, mover->progress.etcd_revision)) {

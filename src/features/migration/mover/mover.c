@@ -132,6 +132,19 @@ static void log_trouble(void *argument, const struct member_view *view)
              mover->attempt, mover->verdict >= MOVER_DROPS_WISH, mover->trouble);
 }
 
+/* Calls the cut-over off. The command ends with that, so the pause of the last try is published first. */
+static void drop_wish(struct mover *mover)
+{
+    char reason[MOVER_TEXT_BYTES];
+
+    memcpy(reason, mover->trouble, sizeof(reason));
+    mover->trouble[0] = '\0';
+    mover->noted_ms = 0;
+    (void)mover_note(mover, "");
+    (void)mover_propose(mover, MIGRATION_ENTER, MIGRATION_FOLLOWING, 0, true,
+                        (struct kv_bytes){(const uint8_t *)reason, strlen(reason)});
+}
+
 static void report_trouble(struct mover *mover)
 {
     const struct kv_bytes text = {(const uint8_t *)mover->trouble, strlen(mover->trouble)};
@@ -151,11 +164,10 @@ static void report_trouble(struct mover *mover)
                             is_inward ? MIGRATION_LIFTING : MIGRATION_RECALLING, 0, true, text);
         forget_work(mover);
     } else if (mover->verdict == MOVER_DROPS_WISH && phase != MIGRATION_COPYING) {
-        (void)mover_propose(mover, MIGRATION_ENTER, MIGRATION_FOLLOWING, 0, true, text);
+        drop_wish(mover);
     } else {
-        if (phase == MIGRATION_RETURNING &&
-            mover->state.delay_ms >
-                0) /* Stop slowing writers down for an etcd that accepts nothing. */
+        if (phase == MIGRATION_RETURNING && mover->state.delay_ms > 0 &&
+            mover_now_ms(mover) >= mover->work.limited_until_ms)
             (void)mover_propose(mover, MIGRATION_HOLD, mover->state.floor, 0, 0,
                                 (struct kv_bytes){0});
         (void)mover_note(mover, mover->progress.activity);

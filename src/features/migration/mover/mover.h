@@ -18,6 +18,10 @@
 /* A failure ends with these words if the way back needs a new etcd. The command then prints the steps. */
 #define MOVER_RESTORE "; go back to an etcd that is restored from a new snapshot of decree"
 
+/* The mover reports this activity just after the way back, for at most MOVER_LOGINS_MS. The pause is not counted until then. */
+#define MOVER_AWAITS_LOGINS "waiting for clients to log in at etcd"
+#define MOVER_LOGINS_MS 10000u
+
 struct mover;
 
 /* The ports are copied. logger is borrowed, and may be NULL; it is used only within member_port.look(). Returns NULL when

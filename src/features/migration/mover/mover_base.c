@@ -37,7 +37,7 @@ bool mover_fail_remote(struct mover *mover)
 {
     if (mover->remote.deadline_ms != 0 && mover_now_ms(mover) >= mover->remote.deadline_ms)
         return mover_fail(mover, MOVER_TRIES_AGAIN,
-                          "the pause took longer than %" PRIu64 " ms (%s); see --max-pause",
+                          "the pause would take longer than %" PRIu64 " ms (%s); see --max-pause",
                           mover->state.pause_ms, mover->remote.text);
     return mover_fail(mover, MOVER_TRIES_AGAIN, "%s", mover->remote.text);
 }
@@ -113,7 +113,7 @@ bool mover_is_current(struct mover *mover)
         return mover_fail(mover, MOVER_TRIES_AGAIN, "another attempt has begun");
     if (mover->remote.deadline_ms != 0 && mover_now_ms(mover) >= mover->remote.deadline_ms)
         return mover_fail(mover, MOVER_TRIES_AGAIN,
-                          "the pause took longer than %" PRIu64 " ms; see --max-pause",
+                          "the pause would take longer than %" PRIu64 " ms; see --max-pause",
                           mover->state.pause_ms);
     return true;
 }

@@ -106,7 +106,12 @@ struct mover_work {
     uint64_t locked_revision;
     /* The lock has revoked so many roles in so much time. Unlocking is estimated from that, as opening_ms. */
     uint64_t revocations, revocations_ms, opening_ms;
+    /* After the hand-over, the mover waits at most so long for its login. Renewals that are owed wait for that too, so it is at
+     * most a quarter of their shortest TTL. */
+    uint64_t login_wait_ms;
     struct pace pace;
+    /* A trouble does not end the limit on writers before this time. They would undo the work of minutes in a few seconds. */
+    uint64_t limited_until_ms;
     /* A window of txns may have this many revisions more than CHAIN_REVISIONS; see replay.c. */
     size_t extra_revisions;
     unsigned resting_windows;
@@ -265,7 +270,7 @@ bool first_copy_run(struct mover *mover,
 bool first_copy_download(struct mover *mover, struct bolt_file *ret_file);
 void first_copy_drop_download(struct mover *mover);
 
-/* Computes the same hash as mover_hash_etcd(), but from a snapshot, so that etcd's writers need not wait. */
+/* Computes the same hash as mover_hash_etcd(), but from a snapshot, so that etcd goes on answering. */
 bool snapshot_hash(struct mover *mover, struct store_hash *ret_hash);
 
 /* Checks that no client has a stream open directly at etcd. For that it makes the members hold back the streams that they
@@ -281,6 +286,8 @@ bool move_back_step(struct mover *mover);
 /* Renews etcd's leases after the way back, while state.owes_renewals is set. */
 bool move_back_renew_the_rest(struct mover *mover);
 
+/* Limits very fast writers before anything was sent to etcd. */
+bool replay_limit_ahead(struct mover *mover);
 bool replay_up_to(struct mover *mover, int64_t revision);
 
 enum users_goal { USERS_LOCKED = 1, USERS_OPEN, USERS_AS_BEFORE };

@@ -280,13 +280,39 @@ bool remote_become_own_user(struct remote *remote)
     return log_in(remote);
 }
 
+uint64_t remote_time_login(struct remote *remote, uint64_t most_ms)
+{
+    uint64_t began_ms = remote_now_ms(remote);
+
+    assert(remote->deadline_ms == 0);
+    if (remote->source->user[0] == '\0')
+        return 0;
+    remote->deadline_ms = began_ms + most_ms;
+    remote_free(authenticate(remote, remote->source->user, remote->source->password).response);
+    remote->deadline_ms = 0;
+    return remote_now_ms(remote) - began_ms;
+}
+
+static bool may_send_changes(void *argument)
+{
+    struct remote *remote = argument;
+
+    if (!remote->may_act(remote->actor))
+        return false;
+    remote->sent_ms = remote_now_ms(remote);
+    return true;
+}
+
+/* Notes until when a change without an answer may still reach etcd. One that was never sent cannot. */
 static void note_doubt(struct remote *remote, const struct remote_call *calls, size_t count)
 {
-    for (size_t i = 0; i < count; i++)
+    uint64_t since_ms = remote->timeout_ms > CALL_MS ? remote_now_ms(remote) : remote->sent_ms;
+
+    for (size_t i = 0; i < count && remote->sent_ms != 0; i++)
         if (calls[i].wire.status == GRPC_UNAVAILABLE ||
             calls[i].wire.status == GRPC_DEADLINE_EXCEEDED ||
             calls[i].wire.status == GRPC_INTERNAL || calls[i].wire.status == GRPC_CANCELLED)
-            remote->doubt_until_ms = remote_now_ms(remote) + REMOTE_DOUBT_MS;
+            remote->doubt_until_ms = since_ms + REMOTE_DOUBT_MS;
 }
 
 static bool exchange_here(struct remote *remote, struct remote_call *calls, size_t count, bool acts)
@@ -297,9 +323,10 @@ static bool exchange_here(struct remote *remote, struct remote_call *calls, size
          * all others for REMOTE_DOUBT_MS. */
         const struct link_terms terms = {remote->token,
                                          acts ? timeout_ms : remote_left_ms(remote, timeout_ms),
-                                         acts ? remote->may_act : NULL, remote->actor};
+                                         acts ? may_send_changes : NULL, remote};
         size_t first = 0;
 
+        remote->sent_ms = 0;
         send_calls(remote, calls, count, &terms, logins > 0);
         if (acts)
             note_doubt(remote, calls, count);

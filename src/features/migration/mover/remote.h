@@ -39,6 +39,8 @@ struct remote {
     void *actor;
     /* Until then, a change that has got no answer may still reach etcd. */
     uint64_t doubt_until_ms;
+    /* may_act() has let the changes of the last exchange leave at this time; 0: none has left. */
+    uint64_t sent_ms;
 
     /* The source's URLs come first, and then those that etcd's members advertise. */
     char urls[REMOTE_URLS_MAX][REMOTE_URL_BYTES];
@@ -90,6 +92,10 @@ bool remote_connect_to(struct remote *remote, size_t index);
 const char *remote_own_password(const struct remote *remote);
 void remote_derive_secret(struct kv_bytes bytes, char secret[REMOTE_SECRET_BYTES]);
 bool remote_become_own_user(struct remote *remote);
+
+/* Returns how long a login of the source's user takes now, up to most_ms. Returns 0 if the source has no user. The
+ * connection and the token stay as they are. */
+uint64_t remote_time_login(struct remote *remote, uint64_t most_ms);
 
 /* Sets the reason, and returns false. */
 bool remote_fail(struct remote *remote, const char *text);

@@ -140,6 +140,16 @@ bool remote_users_fetch(struct remote *remote, struct kv **ret_users)
     return true;
 }
 
+uint64_t remote_users_count_grants(const struct kv *users, uint64_t *ret_user_count)
+{
+    struct kv_user user;
+    uint64_t grants = 0;
+
+    for (*ret_user_count = 0; kv_user_at(users, (size_t)*ret_user_count, &user); ++*ret_user_count)
+        grants += user.role_count;
+    return grants;
+}
+
 /* ---- changing ---- */
 
 struct auth_request {

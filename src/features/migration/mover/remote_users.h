@@ -23,6 +23,9 @@ bool remote_users_set_password(struct remote *remote, const char *user, const ch
 /* Returns a new store with etcd's users and its authentication on or off, as in etcd. kv_free() has to follow, also after a failure. */
 bool remote_users_fetch(struct remote *remote, struct kv **ret_users);
 
+/* Returns how many roles all users have together. */
+uint64_t remote_users_count_grants(const struct kv *users, uint64_t *ret_user_count);
+
 /* Returns true for the role that has a lock's record (etcd_lock.h). Reading the users leaves such roles out. */
 bool remote_users_is_lock(const char *role, uint64_t *ret_identity);
 

@@ -55,6 +55,14 @@
 #define STAND_IN_SECONDS 60
 /* Members of the release 0.3.0 delay each write by at most this time. */
 #define DELAY_MS_MAX 512u
+/* Writers are free again when etcd has taken nothing for so long. */
+#define LIMIT_KEPT_MS 15000u
+/* Before etcd's rate is known, the writers are watched for AHEAD_WATCH_MS. If they make more revisions in a second than
+ * most etcds take, they get AHEAD_GAP_US. That limit waits AHEAD_KEPT_MS for an etcd, which is enough to restore one. */
+#define AHEAD_WATCH_MS 200u
+#define AHEAD_PER_SECOND 1500u
+#define AHEAD_GAP_US 1000u
+#define AHEAD_KEPT_MS 300000u
 
 /* ---- the changes of some revisions ---- */
 
@@ -676,6 +684,29 @@ static uint64_t delay_of(const struct mover *mover)
     return gap_us / 100 < DELAY_MS_MAX ? gap_us / 100 : DELAY_MS_MAX;
 }
 
+bool replay_limit_ahead(struct mover *mover)
+{
+    struct mover_work *work = &mover->work;
+    uint64_t began_ms = mover_now_ms(mover);
+    int64_t revision = mover->revision;
+
+    if (work->limited_until_ms != 0)
+        return true;
+    for (uint64_t now_ms; (now_ms = mover_now_ms(mover)) < began_ms + AHEAD_WATCH_MS;) {
+        mover_rest(mover, began_ms + AHEAD_WATCH_MS - now_ms);
+        if (!mover_is_current(mover))
+            return false;
+    }
+    if ((uint64_t)(mover->revision - revision) * 1000 <=
+        AHEAD_PER_SECOND * (mover_now_ms(mover) - began_ms))
+        return true;
+    work->pace.gap_us = AHEAD_GAP_US;
+    work->limited_until_ms = mover_now_ms(mover) + AHEAD_KEPT_MS;
+    mover->progress.slowed_ms = migration_longest_delay_ms(&mover->state);
+    return mover_propose(mover, MIGRATION_HOLD, mover->state.floor, delay_of(mover), 0,
+                         (struct kv_bytes){0});
+}
+
 /* Slows decree's writers down if etcd cannot keep up with them. It also lets compactions free the history that etcd has
  * received. */
 static bool keep_pace(struct mover *mover)
@@ -695,8 +726,9 @@ static bool keep_pace(struct mover *mover)
                           " ms; stop some writers, or let writes wait longer "
                           "with --max-pause",
                           pace->sent, pace->written, migration_longest_delay_ms(&mover->state));
+    mover->work.limited_until_ms = mover_now_ms(mover) + LIMIT_KEPT_MS;
     mover->progress.left_ms = pace->left_ms;
-    mover->progress.limit_per_second = pace->gap_us > 0 ? pace->sent / 2 + 1 : 0;
+    mover->progress.limit_per_second = pace->gap_us > 0 && pace->sent > 0 ? pace->sent / 2 + 1 : 0;
     if (pace->gap_us > 0)
         mover->progress.slowed_ms = migration_longest_delay_ms(&mover->state);
     return mover_propose(mover, MIGRATION_HOLD, (uint64_t)position + 1, delay_of(mover), 0,

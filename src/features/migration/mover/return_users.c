@@ -190,16 +190,6 @@ static bool read_present(struct plan *plan)
            mover_fail_remote(plan->mover);
 }
 
-static uint64_t count_grants(const struct kv *kv, uint64_t *ret_users)
-{
-    struct kv_user user;
-    uint64_t grants = 0;
-
-    for (*ret_users = 0; kv_user_at(kv, (size_t)*ret_users, &user); ++*ret_users)
-        grants += user.role_count;
-    return grants;
-}
-
 /* Estimates how long it will take to unlock etcd. That reads the users, grants what the lock has revoked, and makes a few
  * more calls. If no revocations were timed, a grant is assumed to cost as much as reading a user. */
 static void estimate_opening(struct mover_work *work, uint64_t read_ms, uint64_t users,
@@ -220,7 +210,7 @@ static bool reach_goal(struct plan *plan, enum users_goal goal)
 {
     struct mover *mover = plan->mover;
     uint64_t revision = kv_auth_revision(plan->wanted), began_ms = mover_now_ms(mover), read_ms;
-    uint64_t users, read_users, grants = count_grants(plan->wanted, &users);
+    uint64_t users, read_users, grants = remote_users_count_grants(plan->wanted, &users);
     struct kv_user user;
 
     mover->remote.lacks_own_user = false;
@@ -230,7 +220,7 @@ static bool reach_goal(struct plan *plan, enum users_goal goal)
     if (goal != USERS_LOCKED && !kv_user(plan->present, OWN_USER, &user))
         return etcd_lock_remove_record(&plan->lock) || mover_fail_remote(mover);
     read_ms = mover_now_ms(mover) - began_ms;
-    (void)count_grants(plan->present, &read_users);
+    (void)remote_users_count_grants(plan->present, &read_users);
     shape_wanted(plan, goal);
     if (!(goal == USERS_LOCKED ? begin_lock(plan) : give_root_back(plan)) ||
         !delete_changed_users(plan) ||

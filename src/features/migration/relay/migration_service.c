@@ -94,6 +94,9 @@ static void reply_report(struct grpc_call *call)
     report.owes_renewals = migration->owes_renewals != 0;
     report.progress = decree__v1__migration_progress__unpack(NULL, migration->note.size,
                                                              migration->note.data);
+    /* The mover does not see how long a write has waited before and after the pause. */
+    if (report.progress != NULL && report.progress->paused_ms < call_relay(call)->paused_ms)
+        report.progress->paused_ms = call_relay(call)->paused_ms;
     if (port->context != NULL && !migration_serves(migration))
         report.relay_trouble = loose(port->trouble(port->context));
     report.room = &room;

@@ -66,6 +66,7 @@ static void relay_turn(void *context)
     if (migration->attempt == relay->attempt && migration->order == relay->order &&
         migration->delay_ms == relay->delay_ms)
         return;
+    relay->paused_ms = migration->order == relay->order ? relay->paused_ms : 0;
     relay->attempt = migration->attempt;
     relay->order = migration->order;
     relay->delay_ms = migration->delay_ms;

@@ -37,6 +37,8 @@ struct relay {
     bool is_active; /* calls have to pass relay_takes() */
     bool has_local_streams;
     uint64_t next_write_us; /* The next write may begin then; see MIGRATION_GAP. */
+    /* Since the last order, no write that has met a pause at this member has waited longer than this. */
+    uint64_t paused_ms;
 };
 
 static inline struct relay *call_relay(const struct grpc_call *call)

@@ -38,7 +38,8 @@ struct passage {
     bool borrows_certificate, has_no_token;
     struct relay_hearing hearing;
     uint64_t waiting_since_ms;
-    uint64_t due_ms;   /* A write waits until then while etcd catches up. */
+    uint64_t due_ms; /* A write waits until then while etcd catches up. */
+    bool has_met_pause;
     bool is_busy;      /* The backend is working on a read or command of this passage. */
     bool is_confirmed; /* That read or command has succeeded. */
     bool is_sent;
@@ -130,6 +131,8 @@ static struct grpc_call *passage_release(struct passage *passage)
     struct grpc_call *call = passage->call;
     bool is_unary = passage->is_unary;
 
+    if (passage->has_met_pause && passage_waited_ms(passage) > passage->relay->paused_ms)
+        passage->relay->paused_ms = passage_waited_ms(passage);
     passage_free(passage);
     if (is_unary)
         return grpc_resume(call) ? call : NULL;
@@ -472,6 +475,8 @@ static void passage_depart(struct passage *passage)
     const struct migration *migration = relay_migration(passage->relay);
     bool is_late = passage_waited_ms(passage) > passage->relay->services->request_timeout_ms;
 
+    passage->has_met_pause |= migration_pauses(migration) &&
+                              call_method(passage->call)->metric == METHOD_WRITES;
     if (migration_serves(migration) &&
         (migration->delay_ms == 0 || tasks_now_ms(passage_tasks(passage)) >= passage->due_ms)) {
         passage_go_home(passage);
