@@ -41,7 +41,7 @@ cmd_sources = cmd_sim_sources + features_cmd + files(
   'serve/cmd_serve.c', 'serve/data_folder.c', 'serve/etcd_config_file.c', 'serve/etcd_urls.c',
   'serve/flag_rows.c', 'serve/serve_flags.c', 'serve/serve_folder.c', 'serve/serve_arguments.c', 'serve/serve_security.c', 'serve/serve_settings.c',
   'serve/etcd_lines.c', 'serve/log_file.c', 'serve/log_outputs.c', 'serve/srv_members.c',
-  'serve/replica_start.c', 'serve/serve_members.c', 'serve/shared_flags.c', 'serve/tls_flags.c',
+  'serve/replica_marks.c', 'serve/replica_start.c', 'serve/serve_members.c', 'serve/shared_flags.c', 'serve/tls_flags.c',
   'text/environment.c', 'text/text_file.c', 'text/text_lines.c', 'text/text_lookalike.c', 'text/text_number.c',
   'watch/cmd_watch.c',
 )

@@ -68,6 +68,9 @@
               "whose volumes are lost (variable DECREE_FOUND_ON_REQUEST)") \
     X(requests_founding, SWITCH, false, .own = "request-founding", .group = GROUP_MEMBER, \
       .help = "With --auto-join: run no member, but ask the replicas to found a cluster, and end when they have one") \
+    X(store_traces, TEXT, NULL, .own = "store-traces", .word = "DIR/PREFIX", .group = GROUP_MEMBER, \
+      .help = "With --request-founding: request nothing if a file in DIR begins with PREFIX, such as a backup. When the " \
+              "replicas have a cluster, make such a file") \
     X(cluster_state, TEXT, NULL, .etcd = "initial-cluster-state", .word = "STATE", .choices = "new or existing", \
       .help = "new; or existing, for a member that was added to a running cluster. It has no effect on a member that has data") \
     X(force_new_cluster, SWITCH, false, .etcd = "force-new-cluster", \

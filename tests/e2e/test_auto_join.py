@@ -112,6 +112,48 @@ def test_an_empty_cluster_begins_only_on_request(replicas):
     replicas.stay_empty(0, 1)
 
 
+def test_a_request_with_traces_acts_once(replicas):
+    def request(traces):
+        return subprocess.run([DECREE, "serve", "--request-founding", f"--auto-join=db-{{n}}=127.0.0.1{{n}}:{replicas.port}",
+                               "--replicas=1", f"--store-traces={traces}"], cwd=replicas.folder, capture_output=True, text=True,
+                              timeout=SECONDS)
+
+    replicas.count = 1
+    replicas.arguments.append("--found-on-request")
+    replicas.run(0)
+    assert "needs a folder" in request("one-").stderr and "missing" in request("missing/one-").stderr
+    assert request("./one-").returncode == request("./one-").returncode == 0
+    replicas.lose(0)
+    replicas.run(0)
+    done = request("./one-")
+    assert done.returncode == 78 and "a store has existed" in done.stderr
+    replicas.stay_empty(0)
+    assert request("./two-").returncode == 0
+
+
+def test_a_recovered_store_waits_only_for_its_first_start(replicas):
+    def recover():
+        replicas.nodes[0].kill()
+        subprocess.run([DECREE, "recover", "--data", replicas.nodes[0].data], check=True, capture_output=True)
+
+    def restart(awaited):
+        replicas.nodes[0].kill()
+        replicas.arguments[-1] = f"--wait-for-replicas={awaited}"
+        replicas.run(0)
+
+    replicas.count = 1
+    replicas.arguments.append("--wait-for-replicas=1")
+    replicas.run(0)
+    replicas.put_city()
+    for _ in range(2):
+        recover()
+        restart(3)
+        replicas.logs(0, "no answer from db-1, db-2")
+        for awaited in (1, 3):
+            restart(awaited)
+            assert replicas.has_city(0)
+
+
 def test_a_query_alone_changes_nothing(replicas):
     replicas.count = 2
     replicas.run(0, 1)
@@ -221,7 +263,7 @@ def test_a_replica_on_the_folder_of_etcd_admits_others(replicas):
 
 @pytest.mark.parametrize("line, complaint", [
     ("--replicas=3", "need each other"), ("--auto-join=a{n}=127.0.0.1:1{n}", "need each other"),
-    ("--request-founding", "needs --auto-join"),
+    ("--request-founding", "needs --auto-join"), ("--store-traces=a/b", "needs --request-founding"),
     ("--replicas=3 --auto-join=a{n}=127.0.0.1:1", "in both name and address"),
     ("--replicas=3 --auto-join=a{n}=127.0.0.1:1{n} --name=b1", "such as a0, not 'b1'"),
     ("--replicas=3 --auto-join=a{n}=127.0.0.1:1{n} --name=a3", "beyond --replicas 3"),

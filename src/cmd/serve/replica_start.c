@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "data_folder.h"
+#include "replica_marks.h"
 #include "replica_wait.h"
 #include "serve.h"
 #include "start.h"
@@ -68,6 +69,8 @@ int replica_flags_read(struct serve_options *options, const struct serve_flags *
     if (settings->auto_join == NULL && settings->requests_founding)
         return sentence_fail(sentence, DECREE_INVALID,
                              "--request-founding needs --auto-join and --replicas");
+    if (settings->store_traces != NULL && !settings->requests_founding)
+        return sentence_fail(sentence, DECREE_INVALID, "--store-traces needs --request-founding");
     if (settings->auto_join == NULL && settings->replicas == 0)
         return 0;
     if (settings->auto_join == NULL || settings->replicas == 0)
@@ -133,6 +136,7 @@ static bool replica_must_ask(struct replica_start *start, const char *folder)
         return false;
     start->round.folder = identity.incarnation;
     start->round.own = &start->standing.roster;
+    start->round.started_store = started_store_read(folder);
     return replica_round_is_due(&start->round);
 }
 
@@ -217,6 +221,8 @@ static int replica_serve_once(struct serve_options *options, enum replica_folder
         error = system_ports_check(&options->settings, true, error_text);
     if (error != 0 || step == REPLICA_WAIT)
         return error;
+    if (replica_round_has_new_store(&start->round))
+        started_store_write(options->data_dir, start->round.own->identity, options->logger);
     options->admission = roster;
     options->join = step == REPLICA_JOIN;
     if (step == REPLICA_FOUND) {
@@ -249,18 +255,37 @@ int replica_serve(const struct serve_options *options, char *error_text)
     return error;
 }
 
+static int replica_request(const struct serve_options *options, struct replica_round *round,
+                           char *error_text)
+{
+    const char *traces = options->settings.store_traces;
+    enum replica_step step = REPLICA_WAIT;
+    int error = traces != NULL ? store_trace_find(traces, &round->has_trace, error_text) : 0;
+
+    if (error == 0)
+        error = replica_await(options, round, &step, error_text);
+    if (error != 0)
+        return error;
+    if (step == REPLICA_WAIT)
+        return sentence_fail(error_text, DECREE_IO, "stopped before the replicas had a cluster");
+    if (step == REPLICA_REFUSE)
+        return sentence_fail(
+            error_text, DECREE_IDENTITY,
+            "no replica has data, but the files %.400s* show that a store has existed. Restore a backup. To begin "
+            "empty, give --store-traces another prefix, or set the value newStoreRevision of the Helm chart",
+            traces);
+    return traces != NULL && !round->has_trace ? store_trace_make(traces, error_text) : 0;
+}
+
 int replica_request_founding(const struct serve_options *options, char *error_text)
 {
     struct replica_round *round = malloc(sizeof(*round));
-    enum replica_step step = REPLICA_WAIT;
     int error;
 
     if (round == NULL)
         return sentence_explain(error_text, DECREE_NOMEM);
     replica_prepare_round(round, options);
-    error = replica_await(options, round, &step, error_text);
+    error = replica_request(options, round, error_text);
     free(round);
-    if (error == 0 && step == REPLICA_WAIT)
-        return sentence_fail(error_text, DECREE_IO, "stopped before the replicas had a cluster");
     return error;
 }

@@ -125,12 +125,13 @@ static void waiting_on_answer(void *context, uint32_t number, const char *failur
 
 static void waiting_ask(struct waiting *waiting)
 {
+    const struct replica_round *round = waiting->round;
     char path[32] = "/roster";
 
-    if (waiting->round->is_requester)
+    if (round->is_requester && !round->has_trace)
         (void)snprintf(path, sizeof(path), "/roster?" REPLICA_FOUND_QUERY);
-    else if (!waiting->round->is_restored && waiting->round->own == NULL)
-        (void)snprintf(path, sizeof(path), "/roster?" REPLICA_QUERY "%u", waiting->round->self);
+    else if (!round->is_requester && !round->is_restored && round->own == NULL)
+        (void)snprintf(path, sizeof(path), "/roster?" REPLICA_QUERY "%u", round->self);
     for (uint32_t set = replica_round_begin(waiting->round); set != 0; set &= set - 1) {
         uint32_t number = (uint32_t)__builtin_ctz(set);
 

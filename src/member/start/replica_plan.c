@@ -144,10 +144,18 @@ static uint32_t replicas_below(const struct replicas *replicas, uint32_t end)
     return (1u << (end < replicas->all.count ? end : replicas->all.count)) - 1;
 }
 
-/* Returns true unless the replica has data of a cluster that was never recovered. */
+/* A recovery leaves one member, which is not pinned. Only a running cluster adds or pins members. */
+bool replica_round_has_new_store(const struct replica_round *round)
+{
+    const struct roster *own = round->own;
+
+    return own != NULL && own->former != 0 && own->identity != round->started_store &&
+           roster_set(own, ROSTER_PINNED) == 0;
+}
+
 static bool round_may_begin_store(const struct replica_round *round)
 {
-    return round->own == NULL || round->own->former != 0;
+    return round->own == NULL || replica_round_has_new_store(round);
 }
 
 static uint32_t round_everyone(const struct replica_round *round)
@@ -337,7 +345,7 @@ static bool round_hears_quorum(const struct replica_round *round, char *reason)
 static enum replica_step round_with_data(const struct replica_round *round, char *reason)
 {
     uint32_t silent = round_needed(round) & ~(round->empty | round->members);
-    bool needs_all = round->awaited != 0 && round_may_begin_store(round);
+    bool needs_all = (round->awaited != 0 || round->needs_request) && round_may_begin_store(round);
     char names[NAMES_BYTES];
 
     if (round->foreign != 0) {
@@ -365,6 +373,8 @@ static enum replica_step round_of_requester(const struct replica_round *round, c
         return REPLICA_JOIN;
     if (silent != 0)
         return round_wait_for(round, silent, "the founding needs all replicas", reason);
+    if (round->has_trace && round->members == 0)
+        return REPLICA_REFUSE;
     (void)snprintf(reason, SENTENCE_BYTES, "%s is asked to found the cluster",
                    round->replicas->all.members[0].name);
     return REPLICA_WAIT;

@@ -17,11 +17,13 @@
  *
  * A recovery makes a new cluster too, so the same rule holds for it. A replica whose roster lacks a majority of the replicas
  * asks those that it lacks, and waits while one of them has another store. It answers with its roster meanwhile. Its own
- * cluster may just be growing, so it waits for silent replicas only briefly, unless it was recovered and `awaited` is set.
+ * cluster may just be growing, so it waits for silent replicas only briefly. With `awaited` or `needs_request`, a recovered
+ * store waits for them without a limit, but only until it has started once. Later it is a store like any other, and may shrink.
  *
  * NO EMPTY SUCCESSOR. Replicas that have all lost their data look like new ones. With `needs_request`, replica 0 founds an
  * empty cluster only while another program sends it GET /roster?found. That program ends when a cluster exists, and nothing
- * stores its request, so the request acts once.
+ * stores its request, so the request acts once. If the program itself may be started again, it leaves a trace in a folder that
+ * outlives the replicas' data, and requests nothing when it finds one.
  *
  * NO FORGOTTEN VOTE. A replica takes only the id of a learner that has never started. A learner gets its vote after the
  * log has its folder, and from then on every member that counts the vote refuses another folder (peers.h).
@@ -82,10 +84,13 @@ struct replica_round { /* in a set, bit i stands for replica i */
     /* This is the roster in the folder, or NULL if the replica has no data. */
     const struct roster *own;
     uint64_t folder; /* the random number of that folder */
+    /* This is the identity of the last recovered store that has started from that folder, or 0. */
+    uint64_t started_store;
     /* Before a new store begins, this many replicas must answer, even if the count is lower. 0 means the count. */
     uint32_t awaited;
     bool needs_request; /* an empty cluster is founded only on request */
     bool is_requester;  /* this program is no replica, and makes that request */
+    bool has_trace;     /* the requester has found a trace of an earlier store, so it only asks */
     uint64_t waited_ms; /* since the first round; the caller keeps it current */
 
     /* This is the set of replicas that any answer has listed as members, in this round or an
@@ -101,7 +106,11 @@ struct replica_round { /* in a set, bit i stands for replica i */
     char failures[DECREE_MEMBERS_MAX][REPLICA_FAILURE_BYTES];
 };
 
-enum replica_step { REPLICA_WAIT = 1, REPLICA_FOUND, REPLICA_JOIN };
+enum replica_step { REPLICA_WAIT = 1, REPLICA_FOUND, REPLICA_JOIN, REPLICA_REFUSE };
+
+/* Returns true if the replica has the data of a recovered store that has never started. When the
+ * replica starts, the caller stores own->identity durably, and passes it as started_store later. */
+bool replica_round_has_new_store(const struct replica_round *round);
 
 /* Returns false if a replica with data may start without a round. */
 bool replica_round_is_due(const struct replica_round *round);
@@ -117,7 +126,8 @@ void replica_round_hear(struct replica_round *round, uint32_t number, const uint
 void replica_round_miss(struct replica_round *round, uint32_t number, const char *failure);
 
 /* REPLICA_JOIN lets a replica with data start, and ends a requester. For any other replica, round->peers.latest then has
- * its place. After REPLICA_WAIT, reason says what the replica waits for. It has room for SENTENCE_BYTES. */
+ * its place. After REPLICA_WAIT, reason says what the replica waits for. It has room for SENTENCE_BYTES.
+ * REPLICA_REFUSE ends a requester that has a trace, when all replicas are empty. */
 enum replica_step replica_round_decide(const struct replica_round *round, char *reason);
 
 /* ---- the leader ---- */

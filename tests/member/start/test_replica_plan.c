@@ -219,6 +219,16 @@ static void a_requester_ends_when_a_cluster_exists(void **state)
     assert_int_equal(replica_round_decide(&asker, reason), REPLICA_WAIT);
 }
 
+static void a_requester_with_a_trace_refuses_empty_replicas(void **state)
+{
+    (void)state;
+    begin(3, 0, false);
+    asker.is_requester = asker.has_trace = true;
+    assert_int_equal(play("eee", "", ""), REPLICA_REFUSE);
+    assert_int_equal(play("ee.", "", ""), REPLICA_WAIT);
+    assert_int_equal(play("eem", "0v1v2v", ""), REPLICA_JOIN);
+}
+
 /* The asker is replica 0. The others answer with the identity 7. */
 static void a_replica_with_data_starts_beside_no_other_store(void **state)
 {
@@ -261,6 +271,48 @@ static void a_replica_with_data_starts_beside_no_other_store(void **state)
         if (cases[i].reason == NULL ? !starts : starts || strstr(reason, cases[i].reason) == NULL)
             fail_msg("case %zu: %s", i, reason);
     }
+}
+
+/* Five replicas were awaited, and only replica 0 is left. */
+static bool starts_alone(const struct roster *own, uint64_t started_store)
+{
+    begin(1, 0, false);
+    asker.own = own;
+    asker.started_store = started_store;
+    asker.awaited = 5;
+    asker.waited_ms = REPLICA_PATIENCE_MS;
+    return !replica_round_is_due(&asker) || play(".....", "", "") == REPLICA_JOIN;
+}
+
+static void a_recovered_store_waits_only_for_its_first_start(void **state)
+{
+    static struct roster own;
+
+    (void)state;
+    use_count(1);
+    own = *make_roster("0v", 9);
+    own.former = 5;
+    assert_false(starts_alone(&own, 0));
+    assert_true(replica_round_has_new_store(&asker));
+    assert_false(starts_alone(&own, own.former));
+    assert_true(starts_alone(&own, own.identity));
+    assert_false(replica_round_has_new_store(&asker));
+    own.members[0].flags |= ROSTER_PINNED; /* it has joined the recovered store */
+    assert_true(starts_alone(&own, 0));
+
+    own.members[0].flags = FLAGS['v'];
+    begin(3, 0, false);
+    asker.own = &own;
+    asker.needs_request = true;
+    asker.waited_ms = REPLICA_PATIENCE_MS;
+    assert_int_equal(play(".e.", "", ""), REPLICA_WAIT);
+    asker.started_store = own.identity;
+    assert_int_equal(play(".e.", "", ""), REPLICA_JOIN);
+    assert_int_equal(replica_round_begin(&asker), 0x6);
+    make_roster("1v2v", 9);
+    roster.identity = 11;
+    hear_roster(1);
+    assert_int_equal(replica_round_decide(&asker, reason), REPLICA_WAIT);
 }
 
 static void the_leader_plans(void **state)
@@ -354,6 +406,8 @@ int main(void)
         cmocka_unit_test(a_request_founds_only_while_it_lasts),
         cmocka_unit_test(a_requester_ends_when_a_cluster_exists),
         cmocka_unit_test(a_replica_with_data_starts_beside_no_other_store),
+        cmocka_unit_test(a_requester_with_a_trace_refuses_empty_replicas),
+        cmocka_unit_test(a_recovered_store_waits_only_for_its_first_start),
         cmocka_unit_test(the_leader_plans),
         cmocka_unit_test(a_late_change_spares_the_successor),
         cmocka_unit_test(patterns_and_queries),
