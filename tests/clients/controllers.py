@@ -112,6 +112,11 @@ class Pod:
         if (self.container and self.status() is None) or time.monotonic() < self.started + RESTART_SECONDS:
             return
         spec, variables = self.spec["containers"][0], {"POD_NAME": self.name}
+        for source in (it["configMapRef"] for it in spec.get("envFrom", [])):
+            found = self.town.api.call("GET", f"{MAPS}/{source['name']}")
+            if not found and not source.get("optional"):
+                return
+            variables.update((found or {}).get("data", {}))
         for variable in spec.get("env", []):
             if source := variable.get("valueFrom", {}).get("configMapKeyRef"):
                 value = (self.town.api.call("GET", f"{MAPS}/{source['name']}") or {}).get("data", {}).get(source["key"])

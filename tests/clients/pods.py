@@ -108,7 +108,7 @@ class Container:
         self.start()
 
     def expand(self, text):
-        return re.sub(r"\$\((\w+)\)", lambda match: self.variables[match[1]], text)
+        return re.sub(r"\$\((\w+)\)", lambda match: self.variables.get(match[1], match[0]), text)
 
     def start(self):
         with open(self.log, "ab") as log:

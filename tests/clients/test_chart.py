@@ -21,8 +21,8 @@ SERVICE = "db.town.svc.cluster.local"
 DOMAIN = "db-peers.town.svc.cluster.local"
 
 
-def helm_template(values, chart=CHART):
-    return subprocess.run([kubernetes_program("helm"), "template", "db", chart, "--namespace=town", f"--set={values}"],
+def helm_template(values, chart=CHART, *flags):
+    return subprocess.run([kubernetes_program("helm"), "template", "db", chart, "--namespace=town", f"--set={values}", *flags],
                           capture_output=True, text=True)
 
 
@@ -55,16 +55,22 @@ class Release:
         (self.network.folder / name).mkdir(exist_ok=True)
         return self.network.folder / name
 
+    def data_of(self, source):
+        assert source.get("optional") or ("ConfigMap", source["name"]) in self.objects
+        return self.objects.get(("ConfigMap", source["name"]), {}).get("data", {})
+
     def run(self, name, pod, spec, address):
         volumes = {it["name"]: self.store(it.get("secret", {}).get("secretName") or it["persistentVolumeClaim"]["claimName"])
                    for it in pod.get("volumes", [])}
         variables = {}
+        for source in (it["configMapRef"] for it in spec.get("envFrom", [])):
+            variables.update(self.data_of(source))
         for variable in spec.get("env", []):
             source = variable.get("valueFrom", {})
             if source.get("fieldRef") == {"fieldPath": "metadata.name"}:
                 variables[variable["name"]] = name
             elif entry := source.get("configMapKeyRef"):
-                variables[variable["name"]] = self.objects["ConfigMap", entry["name"]]["data"][entry["key"]]
+                assert entry["optional"] and not self.data_of(entry)  # `helm template` renders no hooks
             elif source:
                 secret = source["secretKeyRef"]
                 variables[variable["name"]] = (self.store(secret["name"]) / secret["key"]).read_text()
@@ -157,7 +163,8 @@ def back_up(release):
     release.job_of("bind")
     for name in ("by-hand", "db-backup-1-old", "db-backup-2-young", "db-backup-3-new"):
         release.job(name, release.objects["CronJob", "db-backup"]["spec"]["jobTemplate"]["spec"])
-    assert sorted(os.listdir(release.store("db-backups"))) == ["by-hand.db", "db-backup-2-young.db", "db-backup-3-new.db"]
+    assert set(os.listdir(release.store("db-backups"))) == {"by-hand.db", "db-backup-2-young.db", "db-backup-3-new.db",
+                                                            "db-backup-mark"}
     return "db-backup-3-new.db"
 
 
@@ -235,7 +242,7 @@ def test_a_lost_majority_without_tls(network):
     ("tls.certManager=true", "needs tls.enabled"), ("recoverPod=2x", "one of db-0, db-1, db-2."),
     ("recoverPod=db-3", "Keep the number"), ("recoverPod=db-02", "must be one of"), ("backup.keep=0", "keep"),
     ("recoverPod=db-1,restoreFile=x", "not both"), ("auth.enabled=true", "needs rootPasswordSecret"),
-    ("image.digest=1", "digest"), ("newStoreRevision=2", "left over"),
+    ("image.digest=1", "digest"),
     ("extraArgs={--force-new-cluster}", "Use recoverPod"), ("extraEnv[0].name=ETCD_FORCE_NEW_CLUSTER", "Use recoverPod")])
 def test_wrong_values(values, complaint):
     done = helm_template(values)
@@ -260,6 +267,17 @@ def test_a_job_binds_the_claim_of_the_backups_at_once():
     assert job["spec"]["template"]["spec"]["volumes"][0]["persistentVolumeClaim"] == {"claimName": "db-backups"}
     assert "annotations" not in job["metadata"]  # helm runs a hook before the claim exists, or after it has waited
     assert name not in jobs("backup.enabled=true,image.tag=next") and not jobs("backup.enabled=true,backup.claim=mine")
+
+
+def test_the_request_to_found_under_helm_template():
+    def founders(values):
+        done = helm_template(values, CHART, "--api-versions=apps/v1/StatefulSet")  # as Argo CD does
+        assert "helm.sh/hook" not in done.stdout
+        return [name for _, name in objects_of(done) if name.startswith("db-found-")]
+
+    assert founders("") == founders("historyRetention=2h,podLabels.a=b") != []
+    assert founders("") != founders("image.tag=next") and founders("") != founders("newStoreRevision=2")
+    assert founders("newStoreRevision=-1") == []
 
 
 @pytest.mark.parametrize("has_backups", [False, True])

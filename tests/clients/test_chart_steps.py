@@ -7,7 +7,8 @@ At every look of the controllers, Operator.check() demands:
 - A store begins only after the operator has asked for it, and each request acts once.
 - A store keeps its last acknowledged write, and the backups of an empty store never delete those of another.
 
-DECREE_TEST_SEEDS=7,8 chooses the random sequences. A seed repeats the choices, but with real timing.
+DECREE_TEST_SEEDS=7,8 chooses the random sequences. A seed repeats the choices, but with real timing. Its remainder
+by three chooses the way: with all hooks, with `--no-hooks` at many steps, or with `helm template` and `kubectl apply`.
 """
 import base64
 import itertools
@@ -20,15 +21,16 @@ import subprocess
 import time
 
 import pytest
+import yaml
 
 from controllers import CLAIMS, JOBS, MAPS, ApiServer, Town, fetch
 from pods import CHART, kubernetes_program
 
-SEEDS = [int(seed) for seed in os.environ.get("DECREE_TEST_SEEDS", "3,6").split(",")]
+SEEDS = [int(seed) for seed in os.environ.get("DECREE_TEST_SEEDS", "3,4,5").split(",")]
 STEPS = int(os.environ.get("DECREE_TEST_STEPS", "10"))
 VALUES = "backup.enabled=true,backup.keep=1,extraArgs={--heartbeat-ms=50,--election-ms=500,--spin-us=0}"
 WEIGHTS = {"resize": 3, "upgrade": 1, "rollback": 4, "uninstall": 2, "scale": 2, "lose": 4, "recover": 3, "restore": 2,
-           "empty": 1, "back up": 2, "mend": 1}
+           "empty": 1, "back up": 2, "mend": 1, "shrink back": 2}
 NO_REPAIR = "restoreFile=,recoverPod="
 RELEASES = "/api/v1/namespaces/town/secrets"  # helm keeps the last ten revisions there
 RELEASE_0_3 = "29becf36"
@@ -45,10 +47,15 @@ def api(tmp_path_factory):
 
 
 @pytest.fixture
-def operator(api, network):
-    town = Town(api, network)
-    yield Operator(town)
-    town.clear()
+def town(api, network):
+    it = Town(api, network)
+    yield it
+    it.clear()
+
+
+@pytest.fixture
+def operator(town):
+    return Operator(town)
 
 
 def identity_of(pod):
@@ -70,6 +77,7 @@ def call(pod, method, **texts):
 
 class Operator:
     """Each store has one key, with its name and the number of its last write. A restore and a recovery keep the name."""
+    weights = WEIGHTS
 
     def __init__(self, town):
         self.town, town.on_sync, town.on_job = town, self.check, self.check_job
@@ -78,7 +86,7 @@ class Operator:
         self.beginnings, self.founders = 0, set()  # the count of foundings, restores and recoveries; the containers that founded
         self.identities, self.name, self.writes, self.was_restored = [], None, 0, False
         self.backups, self.numbers = {}, itertools.count(1)  # the name of the store in each file
-        self.revision, self.chart = 0, CHART
+        self.revision, self.chart, self.flags = 0, CHART, []  # the flags are for installations and upgrades
 
     # ---- what must hold ----
 
@@ -138,7 +146,7 @@ class Operator:
         before = self.permitted, self.may_found
         self.permitted, self.may_found = request, self.may_found or request == "found"
         words = ["--reuse-values", "--set", values] if verb == "upgrade" else ["--set", f"{VALUES},{values}"]
-        has_succeeded = self.run("helm", verb, "db", self.chart, *words)
+        has_succeeded = self.run("helm", verb, "db", self.chart, *words, *self.flags)
         revision = max((int(it.rpartition(".v")[2]) for it in self.town.api.names(RELEASES)), default=0)
         if revision == self.revision:  # the chart has refused
             self.permitted, self.may_found = before
@@ -192,7 +200,7 @@ class Operator:
     def back_up(self):
         """Returns true if a file was saved."""
         pod = self.town.back_up(f"db-backup-{next(self.numbers)}")
-        files = set(os.listdir(self.town.volume("db-backups")))
+        files = {name for name in os.listdir(self.town.volume("db-backups")) if not name.endswith("-mark")}
         print("back up:", *sorted(files))
         for file in self.backups.keys() - files:
             assert self.backups.pop(file) == self.name or self.was_restored, f"the backup {file} of another store is deleted"
@@ -247,9 +255,27 @@ class Operator:
             assert self.repair("restore", max(self.backups)) and self.upgrade() if self.backups else self.begin_empty()
         self.wait_until_whole()
 
+    def shrink_back(self):
+        """Recovers a whole cluster, lets it grow, and shrinks it again by a rollback, all as the manual says."""
+        count = len(self.town.members)
+        assert self.repair("recover", f"db-{count - 1}")
+        self.lose(*set(self.claims()) - {count - 1})
+        assert self.upgrade()
+        self.wait_until_whole()
+        while not self.upgrade("replicas=1"):
+            assert self.take_back_scale()
+        small = self.revision
+        self.lose(*set(self.claims()) - {0})
+        assert self.upgrade("replicas=2")
+        self.wait_until_whole()
+        assert self.town.members[0].container.execute("decree", "member", "set", "db-0", "--wait-timeout=1m") is not None
+        assert self.rollback(small)
+        self.lose(1)
+        self.wait_until_whole()
+
     def take_random_step(self, choices):
         """All choices are drawn first, so that the timing changes none of the later ones."""
-        step, = choices.choices(*zip(*WEIGHTS.items()))
+        step, = choices.choices(*zip(*self.weights.items()))
         count, share, pause = choices.choice((1, 1, 2, 3, 3, 5)), choices.random(), choices.choice((0, 1, 2))
         lost = choices.choice(([0], [0], [1], [2], [0, 1], [1, 2], [3, 4], range(5), range(5)))
         file = sorted(self.backups)[int(share * len(self.backups))] if self.backups else "missing.db"
@@ -257,6 +283,9 @@ class Operator:
             self.lose(*lost)
         elif step == "mend":
             self.mend()
+        elif step == "shrink back":
+            self.mend()
+            self.shrink_back()
         elif self.revision == 0:
             self.install(count, file if step == "restore" else "")
         elif step in ("recover", "restore"):
@@ -272,9 +301,46 @@ class Operator:
         self.watch(pause)
 
 
+class HookSkipper(Operator):
+    """Never runs the hooks of an installation. An upgrade runs them if it repairs or shrinks, and otherwise every third time."""
+
+    def deploy(self, verb, values, request):
+        has_hooks = verb == "upgrade" and ("replicas=" in values or self.revision % 3 == 0)
+        self.flags = [] if has_hooks or request in ("restore", "recover") else ["--no-hooks"]
+        return super().deploy(verb, values, request)
+
+
+class Applier(Operator):
+    """Applies the output of `helm template`, and prunes jobs, as Argo CD does. Such a tool has no rollback, and checks no claims,
+    so it repairs only in mend(), where all claims have pods."""
+    weights = {step: WEIGHTS[step] for step in ("resize", "upgrade", "uninstall", "scale", "lose", "back up", "mend")}
+
+    def __init__(self, town):
+        super().__init__(town)
+        self.values, self.file, self.empty_stores = [VALUES], town.network.folder / "objects.yaml", 0
+
+    def deploy(self, verb, values, request):
+        self.values.append(values.rstrip(","))
+        self.permitted, self.may_found, self.revision = request, self.may_found or request == "found", self.revision + 1
+        assert self.run("helm", "template", "db", self.chart, "--api-versions=apps/v1/StatefulSet",
+                        "--set", ",".join(self.values))
+        self.file.write_text(self.output)
+        for job in set(self.town.api.names(JOBS)) - {it["metadata"]["name"] for it in yaml.safe_load_all(self.output) if it}:
+            self.town.api.call("DELETE", f"{JOBS}/{job}?propagationPolicy=Background")
+        return self.run("kubectl", "apply", "-f", self.file)
+
+    def begin_empty(self):
+        self.empty_stores += 1
+        return self.upgrade(f"newStoreRevision={self.empty_stores}", "found")
+
+    def uninstall(self):
+        assert self.run("kubectl", "delete", "statefulsets,jobs,cronjobs,configmaps", "--all")
+        self.revision, self.permitted = 0, None
+
+
 @pytest.mark.parametrize("seed", SEEDS)
-def test_random_steps(operator, seed):
-    choices = random.Random(seed)
+def test_random_steps(town, seed):
+    choices, operator = random.Random(seed), (Operator, HookSkipper, Applier)[seed % 3](town)
     assert operator.install(choices.choice((1, 3, 3)))
     operator.wait_until_whole()
     assert operator.back_up()
@@ -328,11 +394,61 @@ def test_story_of_lost_volumes(operator):
 
     operator.lose(0)
     assert operator.rollback(1) and operator.rollback(2)
-    operator.town.until(lambda: not operator.town.jobs, "the job ends without a permit")
+    operator.town.until(lambda: not operator.town.jobs, "the job ends, and does nothing")
     operator.wait_for_log(0, "nobody requests an empty cluster")
     assert operator.repair("restore", file) and operator.upgrade()
     operator.wait_until_whole()
     assert operator.name == "store1"
+
+
+@pytest.mark.parametrize("count", [1, 2])
+def test_story_of_a_recovered_cluster_that_shrinks_by_a_rollback(operator, count):
+    """The pod that stays is the recovered one, or one that has joined it."""
+    assert operator.install(count)
+    operator.wait_until_whole()
+    operator.shrink_back()
+
+
+def test_story_without_hooks(operator):
+    assert not operator.deploy("install", "newStoreRevision=2", None) and "left over" in operator.output
+    operator.flags = ["--no-hooks"]
+    assert operator.install(1)
+    operator.wait_until_whole()
+    assert operator.back_up() and list(operator.backups)[0].startswith("db-backup-")
+    assert operator.repair("recover", "db-0") and operator.upgrade()
+    operator.wait_until_whole()
+    operator.lose(0)
+    assert operator.run("helm", "rollback", "db", 1, "--no-hooks")
+    operator.town.until(lambda: any("a store has existed" in it.log() for it in operator.town.jobs.values()), "the job refuses")
+
+    # What hooks have left does not hinder a later installation without them.
+    operator.flags = []
+    assert operator.upgrade("replicas=2") and operator.rollback(1)
+    operator.uninstall()
+    operator.lose(0, 1)
+    operator.flags = ["--no-hooks"]
+    assert operator.install(1)
+    operator.wait_for_log(0, "nobody requests an empty cluster")
+    assert operator.begin_empty()
+    operator.wait_until_whole()
+    operator.uninstall()
+    assert operator.install(1)
+    operator.wait_until_whole()
+    assert operator.back_up() and operator.back_up()
+    assert sorted(name.startswith("db-") for name in operator.backups) == [False, True]
+
+
+def test_story_of_helm_template(town):
+    operator = Applier(town)
+    assert operator.install(1)
+    operator.wait_until_whole()
+    for stores in (1, 2):  # at first only the mark tells of the store
+        operator.lose(0)
+        assert operator.upgrade(f"image.tag=next{stores}")
+        town.until(lambda: any("a store has existed" in it.log() for it in town.jobs.values()), "the job refuses")
+        assert operator.begin_empty()
+        operator.wait_until_whole()
+        assert operator.back_up() and len(operator.backups) == stores
 
 
 def test_story_of_a_parent_chart_and_of_jobs_that_do_not_succeed(operator, api, tmp_path):

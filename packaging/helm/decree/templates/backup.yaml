@@ -1,6 +1,7 @@
 {{- /* SPDX-License-Identifier: MIT */}}
 {{- if .Values.backup.enabled }}
 {{- $name := include "decree.name" . }}
+{{- $state := include "decree.state" . | fromJson }}
 {{- $pods := list }}
 {{- range until (int .Values.replicas) }}
 {{- $pods = append $pods (printf "%s://%s-%d.%s:2379" (include "decree.scheme" $) $name . (include "decree.domain" $)) }}
@@ -28,15 +29,13 @@ spec:
             - name: save
               {{- include "decree.container" . | nindent 14 }}
               {{- include "decree.smallResources" . | nindent 14 }}
-              command: [decree, snapshot, save, /backups/$(SERIES)$(POD_NAME).db,
-                        "--rotate=$(SERIES){{ $name }}-backup-[0-9]*.db", --keep={{ int .Values.backup.keep }}]
+              command: [decree, snapshot, save, /backups/$({{ $state.seriesKey }})$(POD_NAME).db,
+                        "--rotate=$({{ $state.seriesKey }}){{ $name }}-backup-[0-9]*.db", --keep={{ int .Values.backup.keep }}]
+              {{- include "decree.requestEnv" . | nindent 14 }}
               env:
                 {{- include "decree.clientEnv" (list . (include "decree.service" .)) | nindent 16 }}
                 # The Service has no pods while there is no quorum.
                 - {name: DECREE_SNAPSHOT_FALLBACK, value: {{ join "," $pods | quote }}}
-                # Without hooks the ConfigMap is missing. The backups then still run, under names that begin with $(SERIES).
-                - name: SERIES
-                  valueFrom: {configMapKeyRef: {name: {{ $name }}-store, key: series, optional: true}}
               volumeMounts:
                 - {name: backups, mountPath: /backups}
                 {{- include "decree.tlsMounts" (list . "root") | indent 16 }}
@@ -50,7 +49,10 @@ apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
   {{- include "decree.metadata" (list . "backup" (include "decree.backupClaim" .)) | nindent 2 }}
-  annotations: {helm.sh/resource-policy: keep}
+  annotations:
+    helm.sh/resource-policy: keep
+    # Without hooks, only this remembers the series after an uninstallation.
+    decree/series: {{ $state.series | quote }}
 spec:
   {{- include "decree.claim" .Values.backup | nindent 2 }}
 ---

@@ -30,12 +30,12 @@
 {{- fail "--force-new-cluster would make a cluster of each replica. Use recoverPod instead" }}
 {{- end }}
 
-{{- if and .Release.IsInstall (gt (int .Values.newStoreRevision) 1) }}
+{{- if and $state.sees .Release.IsInstall (gt (int .Values.newStoreRevision) 1) }}
 {{- fail "newStoreRevision is left over from an earlier release, and would act again at a later upgrade. Remove it" }}
 {{- end }}
 
 {{- /* The hooks replace these without asking. */}}
-{{- range list (print $name "-store") (print $name "-permit") }}
+{{- range list (print $name "-store") (print $name "-rollback") }}
 {{- $map := lookup "v1" "ConfigMap" $space . }}
 {{- $labels := dig "metadata" "labels" dict $map }}
 {{- if and $map (ne (print (get $labels "app.kubernetes.io/name") "/" (get $labels "app.kubernetes.io/component")) "decree/store") }}
@@ -44,12 +44,9 @@
 {{- end }}
 
 {{- /* The job that a rollback has brought back has succeeded without doing anything, and would not run again. */}}
-{{- if $state.repairs }}
-{{- $task := ternary "recover" "restore" (empty .Values.restoreFile) }}
-{{- $act := lookup "v1" "ConfigMap" $space (print $name "-permit") | dig "data" $task "" }}
-{{- if and (eq $act "--version") (lookup "batch/v1" "Job" $space (print $name "-" $task)) }}
+{{- if $state.isSpent }}
+{{- $task := $state.task }}
 {{- fail (print "the job " $name "-" $task " is from a rollback, and does nothing. Delete it to " $task " again, or set restoreFile=,recoverPod= to start the members") }}
-{{- end }}
 {{- end }}
 
 {{- /* Pods with another name would find neither their claims nor their cluster. */}}
@@ -63,7 +60,7 @@
 
 {{- /* A store that begins can ask only the replicas that run, so no other volume may exist. */}}
 {{- $forgets := and (eq $ready 0) (not $state.shrinks) (lt $replicas (max $state.members $state.awaited)) }}
-{{- if or $state.repairs $state.founder (not $state.set) $forgets }}
+{{- if or $state.task (not $state.set) $forgets }}
 {{- $others := list }}
 {{- range untilStep $replicas 31 1 }}
 {{- $others = append $others (print "data-" $name "-" .) }}

@@ -1,7 +1,8 @@
 {{- /* SPDX-License-Identifier: MIT */}}
 {{- /* Prepares one volume while no member runs. The other replicas then join its cluster. */}}
-{{- if or .Values.restoreFile .Values.recoverPod }}
-{{- $task := ternary "recover" "restore" (empty .Values.restoreFile) }}
+{{- $state := include "decree.state" . | fromJson }}
+{{- if $state.repairs }}
+{{- $task := $state.task }}
 {{- $claim := print "data-" (.Values.recoverPod | default (print (include "decree.name" .) "-0")) }}
 apiVersion: batch/v1
 kind: Job
@@ -21,13 +22,12 @@ spec:
           {{- include "decree.container" . | nindent 10 }}
           resources: {{ toJson .Values.resources }}
           {{- if .Values.restoreFile }}
-          command: [decree, $(ACT), restore, {{ print "/backups/" .Values.restoreFile | quote }}, --data=/var/lib/decree/data,
-                    --bump-revision=1000000000, --mark-compacted]
+          command: [decree, $({{ $state.act }}), restore, {{ print "/backups/" .Values.restoreFile | quote }},
+                    --data=/var/lib/decree/data, --bump-revision=1000000000, --mark-compacted]
           {{- else }}
-          command: [decree, $(ACT), --data=/var/lib/decree/data]
+          command: [decree, $({{ $state.act }}), --data=/var/lib/decree/data]
           {{- end }}
-          env:
-            {{- include "decree.permit" (list . $task) | nindent 12 }}
+          {{- include "decree.requestEnv" . | nindent 10 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/decree}
             {{- if .Values.restoreFile }}

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 {{- $name := include "decree.name" . }}
 {{- $scheme := include "decree.scheme" . }}
+{{- $state := include "decree.state" . | fromJson }}
 {{- $domain := include "decree.domain" . }}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -78,7 +79,7 @@ spec:
             # These are variables and not flags, because an image of 0.3.0 would refuse the flags.
             - {name: DECREE_FOUND_ON_REQUEST, value: "true"}
             - name: DECREE_WAIT_FOR_REPLICAS
-              valueFrom: {configMapKeyRef: {name: {{ $name }}-store, key: replicas, optional: true}}
+              valueFrom: {configMapKeyRef: {name: {{ $name }}-store, key: {{ $state.awaitedKey }}, optional: true}}
             {{- range .Values.extraEnv }}
             - {{ toJson . }}
             {{- end }}
