@@ -3,7 +3,7 @@
  *
  * The file "started" in a data folder has the identity of the last recovered store that has started there, as 16 hexadecimal
  * digits and a line end. It needs no checksum: with any other content, the replica only asks the others again. Earlier
- * releases ignore it.
+ * releases ignore it. Commit 13f13093 is the first that writes it.
  *
  * A trace is any file whose path begins with the value of --store-traces. The trace that decree makes is empty, and its name
  * ends with "mark".
