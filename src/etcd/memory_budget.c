@@ -83,6 +83,20 @@ struct memory_budget memory_budget_divide(struct memory_supply supply)
     return budget;
 }
 
+bool memory_budget_change(struct memory_budget *budget, struct memory_supply supply)
+{
+    struct memory_budget fresh = memory_budget_divide(supply);
+    uint64_t kept = budget_of_buffers(budget), wanted = budget_of_buffers(&fresh);
+    uint64_t excess = kept > wanted ? kept - wanted : 0;
+
+    if (excess > fresh.state / 4)
+        return false;
+    budget->state = fresh.state - excess;
+    budget->heap = budget->state + budget->slabs;
+    budget->mapped = fresh.mapped;
+    return true;
+}
+
 uint64_t memory_budget_sum(const struct memory_budget *budget, struct memory_supply supply)
 {
     return PROGRAM_BYTES + supply.stack_bytes + budget_of_buffers(budget) + budget->state;

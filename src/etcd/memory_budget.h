@@ -54,6 +54,10 @@ struct memory_budget {
 
 struct memory_budget memory_budget_divide(struct memory_supply supply);
 
+/* Gives the state its share of a new limit, while the buffers keep their sizes. Returns false, and
+ * changes nothing, if these buffers would cost the state more than a quarter of its share. */
+bool memory_budget_change(struct memory_budget *budget, struct memory_supply supply);
+
 /* Returns the most memory that the parts take together, with the program itself and the stacks. */
 uint64_t memory_budget_sum(const struct memory_budget *budget, struct memory_supply supply);
 

@@ -8,6 +8,7 @@
 #include "memory_limit.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -37,22 +38,27 @@ static void limit_lower(struct memory_limit *limit, uint64_t bytes, enum memory_
     limit->source = source;
 }
 
-static FILE *limit_open(const char *folder, const char *name)
+static FILE *limit_open(struct memory_limit *limit, const char *folder, const char *name)
 {
     char path[PATH_MAX];
+    FILE *file;
 
     if (snprintf(path, sizeof(path), "%s/%s", folder, name) >= (int)sizeof(path))
         return NULL;
-    return fopen(path, "re");
+    file = fopen(path, "re");
+    if (file == NULL && (errno == EMFILE || errno == ENFILE || errno == ENOMEM))
+        limit->is_in_doubt = true;
+    return file;
 }
 
 /*
  * Returns the number on the first line that begins with the label. Returns 0 if there is none, or
  * if it is "max".
  */
-static uint64_t limit_read(const char *folder, const char *name, const char *label)
+static uint64_t limit_read(struct memory_limit *limit, const char *folder, const char *name,
+                           const char *label)
 {
-    FILE *file = limit_open(folder, name);
+    FILE *file = limit_open(limit, folder, name);
     uint64_t number = 0;
     char line[128];
 
@@ -68,13 +74,13 @@ static uint64_t limit_read(const char *folder, const char *name, const char *lab
 static void limit_of_folder(struct memory_limit *limit, const char *folder, bool is_version_1)
 {
     if (!is_version_1) {
-        limit_lower(limit, limit_read(folder, "memory.max", ""), MEMORY_CGROUP_V2_MAX);
-        limit_lower(limit, limit_read(folder, "memory.high", ""), MEMORY_CGROUP_V2_HIGH);
+        limit_lower(limit, limit_read(limit, folder, "memory.max", ""), MEMORY_CGROUP_V2_MAX);
+        limit_lower(limit, limit_read(limit, folder, "memory.high", ""), MEMORY_CGROUP_V2_HIGH);
         return;
     }
-    limit_lower(limit, limit_read(folder, "memory.limit_in_bytes", ""), MEMORY_CGROUP_V1);
+    limit_lower(limit, limit_read(limit, folder, "memory.limit_in_bytes", ""), MEMORY_CGROUP_V1);
     /* This limit includes those of parent groups that the mount does not show. */
-    limit_lower(limit, limit_read(folder, "memory.stat", "hierarchical_memory_limit "),
+    limit_lower(limit, limit_read(limit, folder, "memory.stat", "hierarchical_memory_limit "),
                 MEMORY_CGROUP_V1);
 }
 
@@ -169,7 +175,7 @@ static void limit_take_mount(struct limit_search *search, char *line)
 static void limit_each_line(struct limit_search *search, const char *name,
                             void (*take)(struct limit_search *search, char *line))
 {
-    FILE *file = limit_open(search->root, name);
+    FILE *file = limit_open(&search->limit, search->root, name);
     char *line = NULL;
     size_t capacity = 0;
 
@@ -199,6 +205,7 @@ struct memory_limit memory_limit_find(const char *root, uint64_t option_bytes)
                                   .groups = {"/", "/"},
                                   .limit = {.bytes = UINT64_MAX,
                                             .source = MEMORY_MACHINE,
+                                            .option_bytes = option_bytes,
                                             .data_bytes = limit_of_resource(false),
                                             .address_bytes = limit_of_resource(true)}};
 

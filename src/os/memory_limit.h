@@ -4,6 +4,7 @@
 #ifndef DECREE_OS_MEMORY_LIMIT_H
 #define DECREE_OS_MEMORY_LIMIT_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 enum memory_source {
@@ -23,6 +24,9 @@ struct memory_limit {
     /* RLIMIT_DATA also counts memory that is reserved and never used, such as most of a thread's stack.
      * RLIMIT_AS counts mapped files too. UINT64_MAX: there is no such limit. */
     uint64_t data_bytes, address_bytes;
+    uint64_t option_bytes; /* the argument of memory_limit_find() */
+    /* The process lacked a descriptor or memory to read a file, so the true limit may be lower. */
+    bool is_in_doubt;
 };
 
 /* Returns the lowest limit. `root` is "", or a folder that stands in for /, with a proc/ and a sys/

@@ -95,15 +95,22 @@ static void *memory_resize(void *heap, void *block, size_t size)
     return spill_heap_resize(heap, block, size);
 }
 
-int member_memory_init(struct member_memory *memory, const struct memory_limit *limit,
-                       size_t request_bytes_max, const char *data_dir, const struct logger *logger)
+static struct memory_supply memory_supply_of(const struct memory_limit *limit,
+                                             size_t request_bytes_max)
 {
     uint64_t message_bytes = request_bytes_max + MESSAGE_OVERHEAD_BYTES;
-    const struct memory_supply supply = {
+
+    return (struct memory_supply){
         .limit_bytes = limit->bytes,
         .address_bytes = min_u64(limit->address_bytes, ADDRESS_BYTES_MAX),
         .stack_bytes = memory_of_stacks(limit),
         .message_bytes = message_bytes > MESSAGE_BYTES_MIN ? message_bytes : MESSAGE_BYTES_MIN};
+}
+
+int member_memory_init(struct member_memory *memory, const struct memory_limit *limit,
+                       size_t request_bytes_max, const char *data_dir, const struct logger *logger)
+{
+    const struct memory_supply supply = memory_supply_of(limit, request_bytes_max);
 
     *memory = (struct member_memory){
         .limit = {limit->bytes, supply.address_bytes, memory_source_name(limit->source)},
@@ -148,6 +155,25 @@ void member_memory_log(const struct member_memory *memory)
                      : "RLIMIT_AS");
 }
 
+bool member_memory_change_limit(struct member_memory *memory, const struct memory_limit *limit,
+                                size_t request_bytes_max)
+{
+    struct memory_budget budget = memory->budget;
+
+    if (!memory_budget_change(&budget, memory_supply_of(limit, request_bytes_max)))
+        return false;
+    if (limit->bytes < memory->limit.bytes && spill_heap_memory_bytes(memory->stores) > budget.heap)
+        return false;
+    memory->budget.state = budget.state;
+    memory->budget.heap = budget.heap;
+    memory->budget.mapped = budget.mapped;
+    memory->limit.bytes = limit->bytes;
+    memory->limit.source = memory_source_name(limit->source);
+    spill_heap_set_bound(memory->stores, budget.heap);
+    member_memory_log(memory);
+    return true;
+}
+
 static void memory_log_change(const struct member_memory *memory, uint64_t mapped_bytes)
 {
     const char *effect =
@@ -160,14 +186,13 @@ static void memory_log_change(const struct member_memory *memory, uint64_t mappe
         member_event_tell(memory->logger, &(struct member_event){.kind = MEMBER_MEMORY_FREE});
         return;
     }
-    log_warn(
-        memory->logger, "memory_full",
-        "state_bytes=%" PRIu64 " state_bytes_max=%" PRIu64 " mapped_bytes=%" PRIu64
-        " limit=%" PRIu64 " source=%s effect=\"%s\""
-        " hint=\"%sdelete keys and compact with `decree compact --all`, or restart the member with a higher limit\"",
-        memory->state_bytes, memory->budget.state, mapped_bytes, memory->limit.bytes,
-        memory->limit.source, effect,
-        memory->is_in_danger ? "if the disk is full, free space on it; else " : "");
+    log_warn(memory->logger, "memory_full",
+             "state_bytes=%" PRIu64 " state_bytes_max=%" PRIu64 " mapped_bytes=%" PRIu64
+             " limit=%" PRIu64 " source=%s effect=\"%s\""
+             " hint=\"%sdelete keys and compact with `decree compact --all`, or raise the limit\"",
+             memory->state_bytes, memory->budget.state, mapped_bytes, memory->limit.bytes,
+             memory->limit.source, effect,
+             memory->is_in_danger ? "if the disk is full, free space on it; else " : "");
     member_event_tell(memory->logger, &(struct member_event){MEMBER_MEMORY_FULL, .text = effect});
 }
 

@@ -19,8 +19,8 @@
 #include "memory_limit.h"
 #include "spill_heap.h"
 
-/* Makes the C library and new threads take little memory if the limit is low. Call it before any thread
- * starts. */
+/* Makes the C library and new threads take little memory if the limit is low. Call it before the member
+ * is opened. */
 void member_memory_prepare_process(const struct memory_limit *limit);
 
 /* request_bytes_max limits a client's request, and 0 selects the default. logger is borrowed until
@@ -31,6 +31,11 @@ void member_memory_release(struct member_memory *memory); /* all zero is fine */
 
 /* Logs the limit, its source and the main parts. */
 void member_memory_log(const struct member_memory *memory);
+
+/* Adopts and logs a new limit. Returns false, and changes nothing, if the buffers or the stores are
+ * too large for it. Only a member that is opened anew can then keep within that limit. */
+bool member_memory_change_limit(struct member_memory *memory, const struct memory_limit *limit,
+                                size_t request_bytes_max);
 
 /* Compares the state with its share of the budget, and logs when the state outgrows it or fits
  * again. */

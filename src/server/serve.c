@@ -147,6 +147,7 @@ static void after_node_turn(void *context)
         member->options->founding->after_turn(member->options->founding->context, member->host);
     member_notice_auth(member);
     member_give_up_store(member);
+    serve_follow_limit(member);
 }
 
 static int init_loop(struct member *member, char *error_text)
@@ -592,10 +593,22 @@ static int open_store(struct member *member, char *error_text)
     return error == 0 ? init_machines(member, restored, error_text) : error;
 }
 
-/* Runs the member once. *is_outdated is set if it has stopped only because its next start will
- * repair it. The function may set options->has_tried_votes. */
+/* Returns why the stopped member must start again, or NULL if it must not. */
+static const char *restart_reason(const struct member *member, int error)
+{
+    if (member->has_signal)
+        return NULL;
+    if (repair_mends(member->fate) || (member->store.gives_up && error == 0))
+        return "the start repairs the data folder";
+    if (member->outgrows_limit && member->fate == ENGINE_FATE_NONE && error == 0)
+        return "the limit of memory is lower";
+    return NULL;
+}
+
+/* Runs the member once, and sets *reason if it must start again. The function may set
+ * options->has_tried_votes. */
 static int serve_once(struct serve_options *options, struct process_features *features,
-                      bool *is_outdated, char *error_text)
+                      const char **reason, char *error_text)
 {
     struct member *member = calloc(1, sizeof(*member));
     int error;
@@ -617,8 +630,7 @@ static int serve_once(struct serve_options *options, struct process_features *fe
         error = open_store(member, error_text);
     if (error == 0) {
         error = member_run(member, error_text);
-        *is_outdated = (repair_mends(member->fate) || (member->store.gives_up && error == 0)) &&
-                       !member->has_signal;
+        *reason = restart_reason(member, error);
         options->has_tried_votes = member->store.is_used_up;
     } else {
         (void)start_report_end(&member->start_report);
@@ -638,6 +650,17 @@ out:
     return error;
 }
 
+/* Reads the limit of memory again for the next start within this process. */
+static void renew_memory_limit(struct serve_options *options)
+{
+    struct memory_limit limit = memory_limit_find("", options->memory_limit.option_bytes);
+
+    if (limit.is_in_doubt || limit.bytes == options->memory_limit.bytes)
+        return;
+    options->memory_limit = limit;
+    member_memory_prepare_process(&limit);
+}
+
 static int serve_and_repair(const struct serve_options *options, struct process_features *features,
                             char *error_text)
 {
@@ -645,21 +668,22 @@ static int serve_and_repair(const struct serve_options *options, struct process_
     struct serve_options present = *options;
 
     for (;;) {
-        bool is_outdated = false, had_tried_votes = present.has_tried_votes;
-        int error = serve_once(&present, features, &is_outdated, error_text);
+        bool had_tried_votes = present.has_tried_votes;
+        const char *reason = NULL;
+        int error = serve_once(&present, features, &reason, error_text);
 
         if (present.has_tried_votes && !had_tried_votes)
             continue;
-        if (!is_outdated)
+        if (reason == NULL)
             return error;
         if (error != 0 && !repair_limit_allows(&limit))
             return sentence_fail(error_text, error, REPAIR_LIMIT_TEXT);
         present.settings.force_new_cluster =
             false; /* the new cluster may have other members by now */
         present.founding = NULL;
-        log_info(options->logger, "restarting",
-                 "node=%s reason=\"the start repairs the data folder\"",
-                 cluster_spec_name(&options->cluster, options->self));
+        renew_memory_limit(&present);
+        log_info(options->logger, "restarting", "node=%s reason=\"%s\"",
+                 cluster_spec_name(&options->cluster, options->self), reason);
     }
 }
 

@@ -3,6 +3,7 @@
  *
  *     serve.c          opens the parts in their order, and runs the loop
  *     serve_stop.c     closes them
+ *     serve_limit.c    follows the limit of memory
  *     serve_ready.c    prints the line that says where the member serves
  */
 #ifndef DECREE_SERVER_SERVE_PARTS_H
@@ -28,6 +29,8 @@ struct member {
     struct spinner spinner;
     uv_signal_t signals[2], hangup;
     struct member_memory memory;
+    uint64_t limit_read_at_ms;
+    bool outgrows_limit; /* The member stops, to start again within a lower limit. */
     struct host_store store;
     struct log_backend log_backend;
     struct annex_source annex;
@@ -73,6 +76,11 @@ void serve_on_fate(void *context, enum engine_fate fate, const char *text);
 
 /* Sends the state to systemd, if that has started this process and asked for notifications. */
 void serve_notify_manager(const struct member *member, const char *state);
+
+/* ---- serve_limit.c ---- */
+
+/* Call this after each turn. It may stop the member. */
+void serve_follow_limit(struct member *member);
 
 /* ---- serve_ready.c ---- */
 

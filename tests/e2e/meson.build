@@ -32,6 +32,7 @@ e2e_thorough = ['admin_tools', 'auto_join', 'backup_doubts', 'backup_faults',
   'etcd_members', 'etcdctl_habits', 'failpoints', 'folders', 'lease', 'log_security', 'members', 'memory', 'peer_tls', 'register',
   'relay', 'slow_links', 'start_scripts', 'synod_partition', 'takeover', 'tls_advice', 'transports', 'users_certificates']
 e2e_thorough += ['relay_restarts', 'restored_slabs']
+e2e_thorough += ['changing_limit']
 e2e_thorough += ['damaged_states', 'lone_damage', 'small_disks']
 e2e_thorough += ['freeing_room']
 
@@ -39,6 +40,7 @@ e2e_thorough += ['freeing_room']
 e2e_sandboxed = ['as_etcd', 'cert', 'demo', 'files', 'finding_servers', 'folders', 'full_disk', 'machines', 'partition', 'readme',
   'small_disks', 'start_scripts', 'synod_partition', 'users_certificates']
 e2e_sandboxed += ['freeing_room']
+e2e_sandboxed += ['changing_limit']
 # These take longest, so they begin first.
 e2e_first = ['backup', 'backup_faults', 'etcdctl_habits', 'kill', 'lease', 'lock', 'memory', 'readme', 'register', 'synod', 'takeover']
 

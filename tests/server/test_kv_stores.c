@@ -58,7 +58,10 @@ struct bytes {
 
 static void open_member(struct member *member, const char *directory)
 {
-    const struct memory_limit limit = {UINT64_C(8) << 30, MEMORY_OPTION, UINT64_MAX, UINT64_MAX};
+    const struct memory_limit limit = {.bytes = UINT64_C(8) << 30,
+                                       .source = MEMORY_OPTION,
+                                       .data_bytes = UINT64_MAX,
+                                       .address_bytes = UINT64_MAX};
 
     memset(member, 0, sizeof(*member));
     assert_int_equal(member_memory_init(&member->memory, &limit, 0, directory, NULL), 0);

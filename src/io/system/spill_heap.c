@@ -298,6 +298,11 @@ struct spill_heap *spill_heap_new(const char *directory, uint64_t memory_bytes_m
     return NULL;
 }
 
+void spill_heap_set_bound(struct spill_heap *heap, uint64_t memory_bytes_max)
+{
+    heap->memory_bytes_max = memory_bytes_max;
+}
+
 void spill_heap_set_mapper(struct spill_heap *heap, uint8_t *(*map)(int file, size_t size),
                            void (*unmap)(const uint8_t *mapped, size_t size))
 {

@@ -26,6 +26,9 @@ struct spill_heap *spill_heap_new(const char *directory, uint64_t memory_bytes_m
                                   enum spill_last_resort last_resort);
 void spill_heap_free(struct spill_heap *heap); /* all blocks must be freed; NULL is fine */
 
+/* The new bound holds for later allocations. No block moves. */
+void spill_heap_set_bound(struct spill_heap *heap, uint64_t memory_bytes_max);
+
 /* For a program that handles SIGBUS, which a library must not: on some file systems a full disk raises it in spite of the reserved
  * space. map returns a shared, writable mapping, or NULL. Call this before the first block; heap may be NULL. */
 void spill_heap_set_mapper(struct spill_heap *heap, uint8_t *(*map)(int file, size_t size),
