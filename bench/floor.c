@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* floor.c -- the hops and syncs of one operation, and nothing else: floor CASE SECONDS DIR.
+/* floor.c -- the hops and syncs of one operation, and nothing else: floor CASE SECONDS DIR [RATE].
  *
  *     echo      client -> leader -> client
  *     get       client -> leader -> two followers; the first answer -> client
@@ -9,7 +9,11 @@
  * Each is a process, and the messages are bytes over loopback TCP. The members run for half of the time
  * with each way of waiting, asleep and polling, and the faster half counts. The client always sleeps,
  * as bench/kube_load does.
+ *
+ * With RATE, the client begins so many operations in a second, at random times, but only one at a time.
+ * The members then always sleep, and only cpu_us is of interest.
  */
+#include <math.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdbool.h>
@@ -35,7 +39,7 @@ struct floor_message {
 
 struct floor_run {
     bool has_client, has_followers, has_disks, polls;
-    double seconds;
+    double seconds, rate; /* rate 0: each operation follows the last at once */
     const char *directory;
     int client[2], followers[2][2]; /* connections; [0] is the leader's end */
     int result[2];                  /* carries the number of operations */
@@ -198,11 +202,24 @@ static void floor_lead(const struct floor_run *run)
     }
 }
 
+/* Sleeps until a random time after due_seconds, and returns that time. */
+static double floor_await_due(double due_seconds, double rate)
+{
+    double next = due_seconds - log(1 - drand48()) / rate;
+    struct timespec until = {(time_t)next, (long)((next - floor(next)) * 1e9)};
+
+    (void)clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &until, NULL);
+    return next;
+}
+
 static void floor_ask(const struct floor_run *run)
 {
     struct floor_clock clock = {0};
+    double due_seconds = floor_seconds(CLOCK_MONOTONIC);
 
     for (;;) {
+        if (run->rate > 0)
+            due_seconds = floor_await_due(due_seconds, run->rate);
         floor_send(run->client[1], 0);
         (void)floor_receive(run->client[1]);
         floor_count(run, &clock);
@@ -279,23 +296,27 @@ int main(int argc, char **argv)
 {
     struct sigaction action = {.sa_sigaction = floor_on_child,
                                .sa_flags = SA_SIGINFO | SA_RESTART | SA_NOCLDSTOP};
-    const char *name = argc == 4 ? argv[1] : "";
+    const char *name = argc == 4 || argc == 5 ? argv[1] : "";
     struct floor_run run = {.has_client = strcmp(name, "library") != 0,
                             .has_followers = strcmp(name, "echo") != 0,
-                            .seconds = argc == 4 ? strtod(argv[2], NULL) / 2 : 0};
+                            .seconds = name[0] != '\0' ? strtod(argv[2], NULL) / 2 : 0,
+                            .rate = argc == 5 ? strtod(argv[4], NULL) : 0};
     double counts[2], cpu_seconds[2];
     int best;
 
     run.has_disks = !run.has_client || strcmp(name, "put") == 0;
     if (!(run.seconds > 0 && run.seconds < 3600) ||
+        (argc == 5 && !(run.rate >= 10 && run.has_client)) ||
         (run.has_followers && !run.has_disks && strcmp(name, "get") != 0)) {
-        (void)fputs("usage: floor echo|get|put|library SECONDS DIR\n", stderr);
+        (void)fputs(
+            "usage: floor echo|get|put|library SECONDS DIR\n       floor echo|get|put SECONDS DIR RATE, of at least 10\n",
+            stderr);
         return 64;
     }
     run.directory = argv[3];
     floor_check(sigaction(SIGCHLD, &action, NULL) == 0, "watch the processes");
     for (int i = 0; i < 2; i++) {
-        run.polls = i == 1;
+        run.polls = i == 1 && run.rate == 0;
         counts[i] = floor_measure(&run, &cpu_seconds[i]);
     }
     best = counts[1] > counts[0];

@@ -3,9 +3,11 @@
  * the options and the steps, kube_objects.h the keys and values, and kube_traffic.h the checks.
  *
  * At a fixed rate, the writes of each millisecond are due together, whether or not earlier ones are
- * answered. The latency of a write, and the lag of its event at each watch, count from that time.
+ * answered. With -r each write has a random time of its own instead, as those of independent clients
+ * have. The latency of a write, and the lag of its event at each watch, count from that time.
  */
 #include <inttypes.h>
+#include <math.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -24,11 +26,12 @@
 #define BULK_OPEN_MAX 12u
 
 static const char USAGE[] =
-    "usage: kube_load [-t] [-s SERVERS] [-w WATCHERS] -k KIND... HOST:PORT,... [STEP...]\n"
+    "usage: kube_load [-t] [-r] [-s SERVERS] [-w WATCHERS] -k KIND... HOST:PORT,... [STEP...]\n"
     "  -k NAME:KEYS:BYTES[-BYTES]:RATE  a kind of objects, and its writes a second\n"
     "  -s  API servers, each with one connection to the endpoints in turn (default 5)\n"
     "  -w  so many of them watch each kind, with prev_kv (default all)\n"
     "  -t  TLS\n"
+    "  -r  writes are due at random times, not at each millisecond\n"
     "Each step prints the figures since the step before. Without steps they are\n"
     "read from standard input, one in a line, and the load continues between them.\n"
     "  fill           creates the missing objects, as fast as possible\n"
@@ -52,7 +55,8 @@ struct pace {
     uint64_t began_ns, progress_ns;
     uint64_t compaction_interval_ns, compaction_ns;
     uint32_t next_server, clients;
-    bool has_given_up;
+    bool has_given_up, is_random;
+    uint64_t random_ns[KUBE_KINDS_MAX]; /* when each kind's next write is due, after began_ns */
 };
 
 struct tally {
@@ -69,7 +73,17 @@ static uint64_t due_ns_of(const struct kube_kind *kind)
 {
     double ticks = (double)kind->paced * 1000 / (kind->per_second * pace.factor);
 
-    return pace.began_ns + (uint64_t)ticks * TICK_NS;
+    return pace.began_ns +
+           (pace.is_random ? pace.random_ns[kind - traffic.kinds] : (uint64_t)ticks * TICK_NS);
+}
+
+/* Notes that the kind's due write has begun. The random gaps are those of a Poisson process. */
+static void note_paced(struct kube_kind *kind)
+{
+    double gap_seconds = -log(1 - drand48()) / (kind->per_second * pace.factor);
+
+    kind->paced++;
+    pace.random_ns[kind - traffic.kinds] += (uint64_t)(gap_seconds * 1e9);
 }
 
 /* Begins the writes that are due, the oldest first. Returns when the next one is due. */
@@ -86,7 +100,7 @@ static uint64_t begin_due(uint64_t now_ns)
         if (traffic.open >= PACED_OPEN_MAX ||
             !kube_begin(KUBE_UPDATE, kind, pace.next_server, due_ns_of(kind)))
             return UINT64_MAX; /* an answer ends the wait */
-        kind->paced++;
+        note_paced(kind);
         pace.next_server = (pace.next_server + 1) % traffic.server_count;
     }
 }
@@ -195,7 +209,7 @@ static void step_rate(double factor)
     while (!kube_watches_are_current())
         turn(UINT64_MAX);
     for (uint32_t i = 0; i < traffic.kind_count; i++)
-        traffic.kinds[i].paced = 0;
+        traffic.kinds[i].paced = pace.random_ns[i] = 0;
     pace.factor = factor;
     pace.began_ns = raw_now_ns();
     tally_reset(&total_tally);
@@ -388,9 +402,11 @@ static bool parse_options(int argc, char **argv)
 
     traffic.server_count = 5;
     traffic.watcher_count = KUBE_SERVERS_MAX;
-    for (int option; (option = getopt(argc, argv, "ts:w:k:")) != -1;) {
+    for (int option; (option = getopt(argc, argv, "trs:w:k:")) != -1;) {
         if (option == 't')
             has_tls = true;
+        else if (option == 'r')
+            pace.is_random = true;
         else if (option == 's')
             traffic.server_count = (uint32_t)strtoul(optarg, NULL, 10);
         else if (option == 'w')

@@ -1,5 +1,6 @@
 # Built by `make bench` only.
 raw_http2 = files('raw_fields.c', 'raw_http2.c', 'raw_tls.c')
+math_dep = cc.find_library('m', required: false)
 benchmarks = [
   executable('micro_core', 'micro_core.c', dependencies: paxos_dep, build_by_default: false),
   executable('load', 'load.c', dependencies: [uv_dep, nghttp2_dep], build_by_default: false),
@@ -8,12 +9,12 @@ benchmarks = [
   executable('image_load', 'image_load.c', dependencies: server_dep, build_by_default: false),
   executable('groups_bench', 'groups_bench.c', dependencies: node_dep, build_by_default: false),
   executable('etcd_file', 'etcd_file.c', dependencies: server_dep, build_by_default: false),
-  executable('floor', 'floor.c', 'floor_disk.c', build_by_default: false),
+  executable('floor', 'floor.c', 'floor_disk.c', dependencies: math_dep, build_by_default: false),
   executable('floor_bandwidth', 'floor_bandwidth.c', 'floor_disk.c', dependencies: dependency('threads'), build_by_default: false),
   executable('floor_rate', 'floor_rate.c', 'floor_disk.c', dependencies: dependency('threads'), build_by_default: false),
   executable('log_lines', 'log_lines.c', build_by_default: false),
   executable('watch_load', 'watch_load.c', raw_http2, dependencies: ssl_dep, build_by_default: false),
-  executable('kube_load', 'kube_load.c', 'kube_objects.c', 'kube_traffic.c', raw_http2, dependencies: [base_dep, ssl_dep],
+  executable('kube_load', 'kube_load.c', 'kube_objects.c', 'kube_traffic.c', raw_http2, dependencies: [base_dep, ssl_dep, math_dep],
     build_by_default: false),
   executable('lease_load', 'lease_load.c', raw_http2, dependencies: ssl_dep, build_by_default: false),
   executable('delay_line', 'delay_line.c', build_by_default: false),

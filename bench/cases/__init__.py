@@ -4,7 +4,7 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from cases import (calls, distance, failover, files, floods, groups, growth, keys, kubernetes, library, memory, migration,
-                   registers, size, watches)
+                   ordinary, registers, size, watches)
 from harness.bench import Bench, Options
 
 
@@ -35,6 +35,7 @@ CASES = {
     "pods": Case(kubernetes.pods, True, "the same with large pods; a member that was away, and a new one", 380, lastings=11),
     "size": Case(size.size, True, "one member with --store-gb: bytes written, memory, disk, restart", 10, per_gb_s=40),
     "idle": Case(size.idle, True, "writes, CPU time and memory of an idle member", 3, lastings=0.65),
+    "ordinary": Case(ordinary.ordinary, True, "CPU time at 100 to 10,000 guarded puts a second", 20, 24),
     "puts": Case(calls.puts, False, "puts of 1, 100 and 1000 clients", 4, 7),
     "gets": Case(calls.gets, False, "linearizable gets of 1, 100 and 1000 clients", 4, 7),
     "txns": Case(calls.txns, True, "compare and put, by 1, 100 and 1000 clients", 4, 7),

@@ -28,9 +28,9 @@ class Generator:
     """Its servers connect to these members in turn. It ends with its cluster at the latest."""
 
     def __init__(self, cluster: Cluster, kinds: Sequence[Kind], members: Sequence[int], servers: int = 5,
-                 prefix: Sequence[str] = ()) -> None:
+                 prefix: Sequence[str] = (), flags: Sequence[str] = ()) -> None:
         self.cluster, self.kinds, self.members = cluster, kinds, members
-        self.command = [*prefix, cluster.bench.built("bench/kube_load"), *(["-t"] if cluster.ca else []), "-s", servers,
+        self.command = [*prefix, cluster.bench.built("bench/kube_load"), *(["-t"] if cluster.ca else []), "-s", servers, *flags,
                         *(f"-k{name}:{keys}:{least}-{most}:{rate}" for name, keys, least, most, rate in kinds),
                         ",".join(map(cluster.endpoint, members))]
         self.process = cluster.bench.workspace.talk_to(*self.command)
