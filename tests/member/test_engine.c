@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "engine.h"
+#include "engine_calls.h"
 
 #define MS UINT64_C(1000000)
 #define RECORDS_MAX 4096u
@@ -304,6 +305,36 @@ static struct decree_message lead_three(struct bed *bed)
         .type = DECREE_P2B, .from = 2, .to = 1, .ballot = p1b.ballot, .slot = 1, .count = 1};
 }
 
+/* Runs a turn, and checks what has become of the calls since `calls` was taken. */
+static void check_calls(struct bed *bed, struct engine_calls *calls, bool has_begun, uint64_t open)
+{
+    uint64_t begun = calls->begun;
+
+    engine_turn(bed->engine);
+    *calls = engine_calls(bed->engine);
+    assert_int_equal(calls->begun != begun, has_begun);
+    assert_int_equal(calls->open, open);
+}
+
+static void each_call_counts_once_while_it_is_open(void **state)
+{
+    struct bed *bed = open_bed(3, 64);
+    struct decree_message p2b = lead_three(bed);
+    struct engine_calls calls = engine_calls(bed->engine);
+
+    (void)state;
+    assert_int_equal(propose(bed, 5, 1), 0);
+    check_calls(bed, &calls, true, 1);
+    assert_int_equal(propose(bed, 6, 2), 0);
+    check_calls(bed, &calls, true, 2);
+    p2b.count = 2;
+    engine_on_message(bed->engine, &p2b);
+    check_calls(bed, &calls, false, 0);
+    assert_int_equal(engine_read(bed->engine, done, NULL), 0);
+    check_calls(bed, &calls, true, 1);
+    close_bed(bed);
+}
+
 static void check_the_order_of_effects(bool peers_poll)
 {
     struct bed *bed = open_polling_bed(3, 64, peers_poll);
@@ -563,6 +594,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_proposal_is_journalled_then_applied_then_completed),
         cmocka_unit_test(a_journal_may_report_from_inside_append),
+        cmocka_unit_test(each_call_counts_once_while_it_is_open),
         cmocka_unit_test(records_go_before_messages_and_messages_before_completions),
         cmocka_unit_test(a_single_proposal_uses_its_wait_and_a_completion_waits_for_nothing),
         cmocka_unit_test(a_vote_stays_at_home_only_if_its_leader_has_decided),

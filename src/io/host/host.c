@@ -4,8 +4,10 @@
 #include <assert.h>
 #include <string.h>
 
+#include "engine_calls.h"
 #include "engine_machine.h"
 #include "host_inside.h"
+#include "spinner.h"
 #include "store_error.h"
 
 /* Completions that make new requests are served in the same turn, but only for this many
@@ -91,6 +93,17 @@ static void publish_status(struct host *host)
     uv_mutex_unlock(&host->status_lock);
 }
 
+/* Tells the spinner how calls come, so that it can find out whether polling pays. */
+static void report_calls(struct host *host, uint64_t now_ns)
+{
+    struct engine_calls calls;
+
+    if (host->spinner == NULL)
+        return;
+    calls = engine_calls(host->engine);
+    spinner_note_calls(host->spinner, calls.begun, calls.open, now_ns);
+}
+
 static void poll_journal(struct host *host)
 {
     const struct store_error *failure;
@@ -151,6 +164,7 @@ void host_turn(struct host *host)
     journal_port_flush(host->common.journal);
     if (turned) {
         publish_status(host);
+        report_calls(host, began_ns);
         if (host->after_turn != NULL)
             host->after_turn(host->after_turn_context);
     }

@@ -4,9 +4,12 @@
 
 /* A short wait earns one credit, and a long one costs LONG_WAIT_COST. The loop polls while it has
  * at least CREDIT_TO_SPIN. */
-#define CREDIT_TO_SPIN 16u
-#define CREDIT_MAX 32u
+#define CREDIT_TO_SPIN 32u
+#define CREDIT_MAX 64u
 #define LONG_WAIT_COST 3u
+/* A call that does not follow the one before costs this much. That is more than the short waits of
+ * three calls earn, but a single such call does not end the polling. */
+#define STRAY_CALL_COST 20u
 #define IDLE_NS UINT64_C(10000000) /* a wait of this length removes all credit */
 /* The core counts as contended if a yield lasts this long. That is more than other members need
  * for a request, and less than a time slice. */
@@ -15,12 +18,18 @@
  * PAUSE_MAX_NS. */
 #define PAUSE_MIN_NS UINT64_C(1000000)
 #define PAUSE_MAX_NS UINT64_C(1000000000)
-/* The core counts as free if there is no contention for this long after a pause. */
-#define FREE_NS UINT64_C(10000000)
+/* The core counts as free when the loop has polled for this long without contention. Time in which
+ * it has slept proves nothing, because a loop on a busy host sleeps most of the time. */
+#define FREE_NS UINT64_C(3000000)
 
 bool spin_policy_spins(const struct spin_policy *policy, uint64_t now_ns)
 {
     return policy->credit >= CREDIT_TO_SPIN && now_ns >= policy->paused_until_ns;
+}
+
+static void spin_policy_charge(struct spin_policy *policy, uint32_t cost)
+{
+    policy->credit = policy->credit > cost ? policy->credit - cost : 0;
 }
 
 void spin_policy_note_wait(struct spin_policy *policy, uint64_t waited_ns, uint64_t limit_ns)
@@ -28,19 +37,37 @@ void spin_policy_note_wait(struct spin_policy *policy, uint64_t waited_ns, uint6
     if (waited_ns >= IDLE_NS)
         policy->credit = 0;
     else if (waited_ns >= limit_ns)
-        policy->credit = policy->credit > LONG_WAIT_COST ? policy->credit - LONG_WAIT_COST : 0;
+        spin_policy_charge(policy, LONG_WAIT_COST);
     else if (policy->credit < CREDIT_MAX)
         policy->credit++;
 }
 
+/* A turn without an open call, such as one for a late vote, does not shorten the time between two
+ * calls. */
+void spin_policy_note_calls(struct spin_policy *policy, uint64_t begun, uint64_t open,
+                            uint64_t now_ns, uint64_t limit_ns)
+{
+    bool has_begun = begun != policy->begun;
+
+    if (has_begun && (open > 1 || now_ns - policy->worked_ns >= limit_ns))
+        spin_policy_charge(policy, STRAY_CALL_COST);
+    if (has_begun || policy->open > 0)
+        policy->worked_ns = now_ns;
+    policy->begun = begun;
+    policy->open = open;
+}
+
 void spin_policy_note_yield(struct spin_policy *policy, uint64_t away_ns, uint64_t now_ns)
 {
-    if (away_ns < CONTENDED_NS)
+    if (away_ns < CONTENDED_NS) {
+        policy->free_ns += away_ns;
         return;
-    if (policy->pause_ns == 0 || now_ns - away_ns > policy->paused_until_ns + FREE_NS)
+    }
+    if (policy->pause_ns == 0 || policy->free_ns >= FREE_NS)
         policy->pause_ns = PAUSE_MIN_NS;
     else
         policy->pause_ns = 2 * policy->pause_ns < PAUSE_MAX_NS ? 2 * policy->pause_ns
                                                                : PAUSE_MAX_NS;
     policy->paused_until_ns = now_ns + policy->pause_ns;
+    policy->free_ns = 0;
 }

@@ -1,10 +1,17 @@
 /* SPDX-License-Identifier: MIT */
 /* spin_policy.h -- decides whether a loop polls before it sleeps. The caller supplies the time.
  *
- * A loop polls only while most of its waits end within the limit, so an idle member, or one with far
- * peers and slow disks, always sleeps. It stops polling for a while when other threads have kept its
- * core for long, because a sleeping loop would have got the core back as soon as its event came. Each
- * pause is twice as long as the one before, unless the core was free in between.
+ * Polling saves the time of a wake-up. That pays for a client that calls again as soon as it has its
+ * answer, because all the savings add up for it. So a loop polls only while all of this holds:
+ *
+ * 1. Most of its waits end within the limit. An idle member, or one with far peers and slow disks,
+ *    always sleeps.
+ * 2. Nearly every call follows the one before: it begins after that one has ended, and within the
+ *    limit. Of calls that come at random, most are either too early or too late for that, at any
+ *    rate. Rule 1 does not find them, because each call causes several short waits.
+ * 3. Its core is free. It stops polling for a while when other threads have kept the core for long,
+ *    because a sleeping loop would have got the core back as soon as its event came. Each pause is
+ *    twice as long as the one before, unless the core was free in between.
  */
 #ifndef DECREE_LOOP_SPIN_POLICY_H
 #define DECREE_LOOP_SPIN_POLICY_H
@@ -13,14 +20,22 @@
 #include <stdint.h>
 
 struct spin_policy { /* begins as all zero */
-    uint32_t credit; /* grows with short waits, and shrinks with long ones */
+    uint32_t credit; /* grows with short waits, and shrinks with long ones and with stray calls */
     uint64_t pause_ns, paused_until_ns;
+    uint64_t free_ns;     /* how long the loop has polled since its core was last contended */
+    uint64_t begun, open; /* as in the last report of calls */
+    uint64_t worked_ns;   /* when the loop last worked for a call */
 };
 
 bool spin_policy_spins(const struct spin_policy *policy, uint64_t now_ns);
 
 /* Reports that a wait has ended, with or without polling. limit_ns is the longest spin. */
 void spin_policy_note_wait(struct spin_policy *policy, uint64_t waited_ns, uint64_t limit_ns);
+
+/* Reports the calls after a turn that began at now_ns. `begun` is any number that changes when a
+ * call begins, and `open` counts the calls that are under way. */
+void spin_policy_note_calls(struct spin_policy *policy, uint64_t begun, uint64_t open,
+                            uint64_t now_ns, uint64_t limit_ns);
 
 /* Reports that the loop has yielded its core, and got it back after away_ns. */
 void spin_policy_note_yield(struct spin_policy *policy, uint64_t away_ns, uint64_t now_ns);

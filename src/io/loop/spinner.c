@@ -88,6 +88,11 @@ void spinner_set_look(struct spinner *spinner, bool (*look)(void *context), void
     spinner->look_context = context;
 }
 
+void spinner_note_calls(struct spinner *spinner, uint64_t begun, uint64_t open, uint64_t now_ns)
+{
+    spin_policy_note_calls(&spinner->policy, begun, open, now_ns, spinner_limit_ns(spinner));
+}
+
 bool spinner_offer(struct spinner *spinner)
 {
     uint64_t now_ns;

@@ -38,6 +38,9 @@ void spinner_set_limit(struct spinner *spinner, uint64_t limit_ns);
  * the loop may be asleep. look may be NULL. */
 void spinner_set_look(struct spinner *spinner, bool (*look)(void *context), void *context);
 
+/* Passes the owner's calls to spin_policy_note_calls(). now_ns is a time of uv_hrtime(). */
+void spinner_note_calls(struct spinner *spinner, uint64_t begun, uint64_t open, uint64_t now_ns);
+
 /* Offers the core to other threads, unless the loop would sleep without polling now. Returns true if it has. */
 bool spinner_offer(struct spinner *spinner);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* engine_open.c -- opens, restores, starts and closes an engine; and the functions that return its state. */
+#include "engine_calls.h"
 #include "engine_inside.h"
 
 #include <stdlib.h>
@@ -391,6 +392,24 @@ void engine_counters(const struct engine *engine, struct engine_counters *ret_co
     *ret_counters = engine->counters;
     ret_counters->proposals = engine->log.proposals_made;
     ret_counters->reads = engine->log.reads_made;
+}
+
+/* ---- engine_calls.h ---- */
+
+/* An own proposal gets a slot too. And a follower may hear of a decision only with the next write,
+ * when that client has long gone on to a read. So the kinds of open calls are not added. */
+struct engine_calls engine_calls(const struct engine *engine)
+{
+    const struct log_core *log = &engine->log;
+    const uint64_t *received = engine->counters.received;
+    struct decree_status status;
+
+    decree_paxos_status(log->paxos, &status);
+    return (struct engine_calls){
+        .begun = status.accepted + log->proposals_made + log->reads_made + received[DECREE_READ] +
+                 received[DECREE_HEARTBEAT],
+        .open = max_u64(max_u64(status.accepted, status.decided) - status.decided,
+                        (uint64_t)log->proposals_open + log->reads_open)};
 }
 
 /* ---- engine_members.h ---- */

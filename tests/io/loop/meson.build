@@ -5,5 +5,5 @@ fake_host_dep = declare_dependency(include_directories: include_directories('.')
 
 foreach name : ['dial', 'loop_part', 'spinner']
   test('loop-' + name, executable('test_loop_' + name, 'test_' + name + '.c',
-    dependencies: [loop_dep, name == 'dial' ? fake_host_dep : [], cmocka_dep]), suite: 'loop', timeout: 60)
+    dependencies: [base_dep, loop_dep, name == 'dial' ? fake_host_dep : [], cmocka_dep]), suite: 'loop', timeout: 60)
 endforeach

@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "prng.h"
 #include "spinner.h"
 
 #define US UINT64_C(1000)
@@ -43,7 +44,7 @@ static void test_a_busy_loop_polls_until_several_waits_were_long(void **state)
     (void)state;
     spin_policy_note_wait(&policy, MS, LIMIT);
     assert_true(spin_policy_spins(&policy, 0));
-    for (int i = 0; i < 5; i++)
+    for (int i = 0; i < 10; i++)
         spin_policy_note_wait(&policy, MS, LIMIT);
     assert_false(spin_policy_spins(&policy, 0));
 }
@@ -66,9 +67,110 @@ static void test_a_loop_that_shares_its_core_hardly_ever_polls(void **state)
 
     now_ns += 2000 * MS; /* the core has been free for a while: one disturbance costs little */
     assert_true(spin_policy_spins(&policy, now_ns));
+    for (int i = 0; i < 1000; i++)
+        spin_policy_note_yield(&policy, 5 * US, now_ns += 5 * US);
     spin_policy_note_yield(&policy, 3 * MS, now_ns);
     assert_true(spin_policy_spins(&policy, now_ns + MS));
 }
+
+/* On a busy host, long waits keep a loop from polling for some time after each pause. */
+static void test_sleeping_does_not_show_that_the_core_is_free(void **state)
+{
+    struct spin_policy policy = busy_policy();
+    uint64_t now_ns = 0;
+
+    (void)state;
+    for (int i = 0; i < 12; i++) {
+        now_ns = policy.paused_until_ns + 50 * MS;
+        spin_policy_note_yield(&policy, 3 * MS, now_ns);
+    }
+    assert_false(spin_policy_spins(&policy, now_ns + 900 * MS));
+}
+
+/* ---- a leader and its clients, in steps of made-up time ---- */
+
+#define STEP (10 * US)
+#define STEPS 200000u
+#define CALL_STEPS 20u /* A call is answered after this many steps. */
+
+struct clients {
+    /* One client calls again after this many steps. With 0 there is no such client. */
+    uint32_t think_steps;
+    uint32_t random_per_second; /* So many further calls come at random times. */
+};
+
+/* Returns the percentage of the time in which the leader would poll. Each call wakes it five times:
+ * at its beginning, for two writes to disks, for the answer, and for a vote that comes late. */
+static uint32_t polling_percent(struct clients clients)
+{
+    static bool begins[STEPS];
+    struct spin_policy policy = {0};
+    uint64_t begun = 0, open = 0, woken_ns = 0;
+    uint32_t polled_steps = 0, next_step = 100;
+    struct prng prng;
+
+    prng_init(&prng, 1);
+    for (uint32_t step = 100; step < STEPS; step++) {
+        const bool *begin = &begins[step], *answered = begin - CALL_STEPS;
+        uint64_t now_ns = step * STEP;
+
+        begins[step] = prng_below(&prng, 1000 * MS / STEP) < clients.random_per_second;
+        if (clients.think_steps != 0 && step == next_step) {
+            begins[step] = true;
+            next_step += CALL_STEPS + clients.think_steps;
+        }
+        polled_steps += spin_policy_spins(&policy, now_ns) && now_ns - woken_ns <= LIMIT;
+        if (!*begin && !answered[8] && !answered[4] && !*answered && !answered[-8])
+            continue;
+        begun += *begin;
+        open = open + *begin - *answered;
+        spin_policy_note_wait(&policy, now_ns - woken_ns, LIMIT);
+        spin_policy_note_calls(&policy, begun, open, now_ns, LIMIT);
+        woken_ns = now_ns;
+    }
+    return polled_steps * 100 / STEPS;
+}
+
+static void test_a_loop_polls_for_a_client_that_calls_again_at_once(void **state)
+{
+    (void)state;
+    assert_in_range(polling_percent((struct clients){.think_steps = 3}), 99, 100);
+    assert_in_range(polling_percent((struct clients){.think_steps = 24}), 99, 100);
+    assert_in_range(polling_percent((struct clients){3, .random_per_second = 100}), 95, 100);
+}
+
+/* Only the late vote makes the wait before each call shorter than the limit. */
+static void test_a_loop_sleeps_for_a_client_that_pauses_between_its_calls(void **state)
+{
+    (void)state;
+    assert_int_equal(polling_percent((struct clients){.think_steps = 26}), 0);
+}
+
+static void test_a_loop_sleeps_for_calls_that_come_at_random_at_any_rate(void **state)
+{
+    (void)state;
+    for (uint32_t rate = 100; rate < 60000; rate *= 2)
+        assert_in_range(polling_percent((struct clients){.random_per_second = rate}), 0, 2);
+}
+
+/* A follower hears of each decision only with the next write, so one call is always open there. */
+static void test_a_follower_counts_the_time_between_calls_from_its_own_write(void **state)
+{
+    struct spin_policy policy = busy_policy();
+    uint64_t now_ns = 0, slot = 0;
+
+    (void)state;
+    while (slot < 100) {
+        spin_policy_note_calls(&policy, ++slot, 1, now_ns += LIMIT - US, LIMIT);
+        spin_policy_note_calls(&policy, slot, 1, now_ns += LIMIT - US, LIMIT);
+    }
+    assert_true(spin_policy_spins(&policy, now_ns));
+    while (slot < 102)
+        spin_policy_note_calls(&policy, ++slot, 1, now_ns += LIMIT, LIMIT);
+    assert_false(spin_policy_spins(&policy, now_ns));
+}
+
+/* ---- a real loop ---- */
 
 static void on_tick(uv_timer_t *timer)
 {
@@ -162,6 +264,11 @@ int main(void)
         cmocka_unit_test(test_an_idle_leader_sleeps_although_heartbeats_are_answered_at_once),
         cmocka_unit_test(test_a_busy_loop_polls_until_several_waits_were_long),
         cmocka_unit_test(test_a_loop_that_shares_its_core_hardly_ever_polls),
+        cmocka_unit_test(test_sleeping_does_not_show_that_the_core_is_free),
+        cmocka_unit_test(test_a_loop_polls_for_a_client_that_calls_again_at_once),
+        cmocka_unit_test(test_a_loop_sleeps_for_a_client_that_pauses_between_its_calls),
+        cmocka_unit_test(test_a_loop_sleeps_for_calls_that_come_at_random_at_any_rate),
+        cmocka_unit_test(test_a_follower_counts_the_time_between_calls_from_its_own_write),
         cmocka_unit_test(test_a_spin_ends_when_a_timer_is_due_and_the_spinner_lets_the_loop_end),
         cmocka_unit_test(test_news_that_a_look_finds_end_the_spin),
         cmocka_unit_test(test_only_a_loop_that_polls_offers_its_core),

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: MIT */
+/* engine_calls.h -- counts the calls that pass through a member's log, whichever member has their client. */
+#ifndef DECREE_MEMBER_ENGINE_CALLS_H
+#define DECREE_MEMBER_ENGINE_CALLS_H
+
+#include <stdint.h>
+
+struct engine;
+
+struct engine_calls {
+    /* This number changes whenever a write or a linearizable read reaches the member. A follower
+     * sees the reads of others only as heartbeats, so those change it too. */
+    uint64_t begun;
+    uint64_t open; /* As far as the member knows, at least so many calls are under way. */
+};
+
+struct engine_calls engine_calls(const struct engine *engine);
+
+#endif
