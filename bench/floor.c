@@ -28,6 +28,7 @@
 #include <unistd.h>
 
 #include "floor_disk.h"
+#include "prng.h"
 
 #define MEMBERS 3
 #define WARM_UP_OPERATIONS 100u
@@ -203,9 +204,10 @@ static void floor_lead(const struct floor_run *run)
 }
 
 /* Sleeps until a random time after due_seconds, and returns that time. */
-static double floor_await_due(double due_seconds, double rate)
+static double floor_await_due(double due_seconds, double rate, struct prng *prng)
 {
-    double next = due_seconds - log(1 - drand48()) / rate;
+    double share = (double)(1 + prng_below(prng, UINT32_MAX)) / UINT32_MAX;
+    double next = due_seconds - log(share) / rate;
     struct timespec until = {(time_t)next, (long)((next - floor(next)) * 1e9)};
 
     (void)clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &until, NULL);
@@ -216,10 +218,12 @@ static void floor_ask(const struct floor_run *run)
 {
     struct floor_clock clock = {0};
     double due_seconds = floor_seconds(CLOCK_MONOTONIC);
+    struct prng prng;
 
+    prng_init(&prng, 1);
     for (;;) {
         if (run->rate > 0)
-            due_seconds = floor_await_due(due_seconds, run->rate);
+            due_seconds = floor_await_due(due_seconds, run->rate, &prng);
         floor_send(run->client[1], 0);
         (void)floor_receive(run->client[1]);
         floor_count(run, &clock);

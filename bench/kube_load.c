@@ -57,6 +57,7 @@ struct pace {
     uint32_t next_server, clients;
     bool has_given_up, is_random;
     uint64_t random_ns[KUBE_KINDS_MAX]; /* when each kind's next write is due, after began_ns */
+    struct prng prng;
 };
 
 struct tally {
@@ -80,7 +81,8 @@ static uint64_t due_ns_of(const struct kube_kind *kind)
 /* Notes that the kind's due write has begun. The random gaps are those of a Poisson process. */
 static void note_paced(struct kube_kind *kind)
 {
-    double gap_seconds = -log(1 - drand48()) / (kind->per_second * pace.factor);
+    double share = (double)(1 + prng_below(&pace.prng, UINT32_MAX)) / UINT32_MAX;
+    double gap_seconds = -log(share) / (kind->per_second * pace.factor);
 
     kind->paced++;
     pace.random_ns[kind - traffic.kinds] += (uint64_t)(gap_seconds * 1e9);
@@ -437,6 +439,7 @@ int main(int argc, char **argv)
     char line[64];
 
     kube_connect(parse_options(argc, argv));
+    prng_init(&pace.prng, raw_now_ns());
     (void)prctl(PR_SET_TIMERSLACK, 1000L);
     traffic.heard_ns = raw_now_ns();
     if (!only_reads(argc - optind, argv + optind)) {

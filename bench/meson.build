@@ -9,7 +9,7 @@ benchmarks = [
   executable('image_load', 'image_load.c', dependencies: server_dep, build_by_default: false),
   executable('groups_bench', 'groups_bench.c', dependencies: node_dep, build_by_default: false),
   executable('etcd_file', 'etcd_file.c', dependencies: server_dep, build_by_default: false),
-  executable('floor', 'floor.c', 'floor_disk.c', dependencies: math_dep, build_by_default: false),
+  executable('floor', 'floor.c', 'floor_disk.c', dependencies: [base_dep, math_dep], build_by_default: false),
   executable('floor_bandwidth', 'floor_bandwidth.c', 'floor_disk.c', dependencies: dependency('threads'), build_by_default: false),
   executable('floor_rate', 'floor_rate.c', 'floor_disk.c', dependencies: dependency('threads'), build_by_default: false),
   executable('log_lines', 'log_lines.c', build_by_default: false),
