@@ -11,7 +11,6 @@ import threading
 import pytest
 
 import test_migrate
-from etcd_files import program
 from nodes import DECREE
 from rpc import locks, messages
 from test_migrate import call, run
