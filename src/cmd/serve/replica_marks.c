@@ -83,7 +83,7 @@ static int trace_place_visit(void *context, const char *name)
 
 int store_trace_find(const char *traces, bool *ret_exists, char *error_text)
 {
-    struct trace_place place;
+    struct trace_place place = {.prefix = ""};
     int error = trace_place_init(&place, traces, error_text);
 
     if (error != 0)
@@ -98,7 +98,7 @@ int store_trace_find(const char *traces, bool *ret_exists, char *error_text)
 int store_trace_make(const char *traces, char *error_text)
 {
     char name[PREFIX_BYTES_MAX + sizeof(TRACE_ENDING)];
-    struct trace_place place;
+    struct trace_place place = {.prefix = ""};
     int error = trace_place_init(&place, traces, error_text);
 
     if (error != 0)
