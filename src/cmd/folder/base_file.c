@@ -16,6 +16,8 @@
 #include "directory.h"
 #include "exit_status.h"
 #include "fs_util.h"
+#include "kv_build.h"
+#include "kv_mend.h"
 #include "progress.h"
 #include "sudden_end.h"
 #include "thread_util.h"
@@ -241,6 +243,11 @@ const struct kv_options *base_file_options(const struct base_file *file)
     return &file->store.options;
 }
 
+uint64_t base_file_index_bytes(const struct base_file *file)
+{
+    return file->store.memory.budget.state;
+}
+
 void base_file_take_store(struct base_file *file, struct kv *kv)
 {
     assert(file->kv == NULL && file->loader == NULL);
@@ -368,10 +375,10 @@ int base_file_sum(struct base_file *file, uint8_t ret_sum[static SHA256_BYTES], 
 /* ---- the list ---- */
 
 /* Runs a pending compaction to its end. Otherwise the member would have to finish it, and keep the
- * compacted files until then. */
+ * compacted files until then. A store that has skipped its index has no compacted records. */
 static void finish_compaction(struct kv *kv)
 {
-    while (!kv_is_tidy(kv)) {
+    while (kv_is_complete(kv) && !kv_is_tidy(kv)) {
         if (kv_tidy(kv))
             continue;
         if (!kv_waits(kv))
@@ -430,6 +437,8 @@ int base_file_write(struct base_file *file, const uint8_t sum[static SHA256_BYTE
 
     assert(file->kv != NULL);
     remove_slab_files((struct removal){file->folder, slabs->first_number, slabs->next_number});
+    if (!image_should_be_list(file->kv) && !kv_build_skipped_index(file->kv))
+        return fail_in_store(file);
     finish_compaction(file->kv);
     error = make_image(file, &bytes);
     base_image_write_tail(sum, tail);

@@ -32,6 +32,10 @@ int base_file_open(struct base_file **ret_file, const char *folder,
 const struct kv_options *base_file_options(const struct base_file *file);
 void base_file_take_store(struct base_file *file, struct kv *kv);
 
+/* Returns the memory that is reserved for that store's index. The store may skip its index
+ * (kv_build.h), and use this memory otherwise. */
+uint64_t base_file_index_bytes(const struct base_file *file);
+
 /*
  * These build the store from the bytes of a snapshot, without its SHA-256. The first function
  * announces how many bytes will come, for the progress report. The second can also return CORRUPT.

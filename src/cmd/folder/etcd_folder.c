@@ -14,6 +14,7 @@
 #include "array.h"
 #include "checksum.h"
 #include "folder_layout.h"
+#include "kv_build.h"
 #include "sentence.h"
 
 #define DIGITS 16u
@@ -246,8 +247,7 @@ struct etcd_payloads etcd_folder_payloads(struct etcd_folder *folder)
     return (struct etcd_payloads){folder, read_payload};
 }
 
-int etcd_folder_count_missing(struct etcd_folder *folder, const struct kv *kv,
-                              struct etcd_tail *ret_tail)
+int etcd_folder_count_missing(struct etcd_folder *folder, struct kv *kv, struct etcd_tail *ret_tail)
 {
     const struct etcd_tail_options options = {
         .wal = &folder->wal,
@@ -255,8 +255,12 @@ int etcd_folder_count_missing(struct etcd_folder *folder, const struct kv *kv,
         .seems_closed = !folder_has_ending(folder->log, ".tmp"),
         .position = folder->position,
         .kv = kv};
-    int error = etcd_tail_count(&options, ret_tail);
+    int error;
 
+    if (etcd_tail_needs_keys(&options) && !kv_build_skipped_index(kv))
+        return sentence_fail(folder->sentence, DECREE_IO,
+                             "cannot read a new slab file; check the disk, and try again");
+    error = etcd_tail_count(&options, ret_tail);
     if (error == DECREE_NOMEM)
         return sentence_explain(folder->sentence, error);
     return error;

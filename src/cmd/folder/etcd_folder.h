@@ -47,9 +47,9 @@ struct etcd_payloads etcd_folder_payloads(struct etcd_folder *folder);
 
 /*
  * Counts the writes in etcd's log that its database lacks. `kv` must have been filled from that
- * database. Errors: IO, NOMEM.
+ * database. If it has skipped its index, it gets one when that is needed. Errors: IO, NOMEM.
  */
-int etcd_folder_count_missing(struct etcd_folder *folder, const struct kv *kv,
+int etcd_folder_count_missing(struct etcd_folder *folder, struct kv *kv,
                               struct etcd_tail *ret_tail);
 
 /* Finds the names NUMBER-NUMBER with this ending. The caller frees the items, after an error too. Errors: IO, NOMEM. */

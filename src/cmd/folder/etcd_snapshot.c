@@ -14,6 +14,7 @@
 #include "bytes.h"
 #include "folder_layout.h"
 #include "memory_limit.h"
+#include "os.h"
 #include "safe_map.h"
 #include "sentence.h"
 #include "sha256.h"
@@ -21,6 +22,7 @@
 #include "thread_util.h"
 
 #define PORTION_BYTES ((size_t)256 << 10)
+#define HUGE_PAGE_BYTES ((size_t)2 << 20)
 #define SECTOR_BYTES 512u
 #define POLL_MS 2u
 
@@ -203,9 +205,15 @@ static int explain(const struct etcd_snapshot *snapshot, int error)
     return error == DECREE_NOMEM ? sentence_explain(file->sentence, error) : error;
 }
 
+/* The tables of keys are used at random places, which is much faster in huge pages. */
 static void *resize_in_heap(void *heap, void *block, size_t size)
 {
-    return spill_heap_resize(heap, block, size);
+    uint8_t *resized = spill_heap_resize(heap, block, size);
+    size_t before = -(uintptr_t)resized % HUGE_PAGE_BYTES;
+
+    if (heap == NULL && resized != NULL && size >= before + HUGE_PAGE_BYTES)
+        os_want_huge_pages(resized + before, (size - before) / HUGE_PAGE_BYTES * HUGE_PAGE_BYTES);
+    return resized;
 }
 
 /* Reads the database into kv, or only checks it if kv is NULL. A check needs memory only to count
@@ -215,7 +223,8 @@ static int read_database(struct etcd_snapshot *snapshot, struct bolt_file port, 
     const char *temporary = getenv("TMPDIR");
     struct etcd_database_options options = {.leaves_values = snapshot->leaves_values,
                                             .expect = etcd_file_expect,
-                                            .resize = resize_in_heap};
+                                            .resize = resize_in_heap,
+                                            .skipping_bytes = snapshot->skipping_bytes};
     int error;
 
     if (kv == NULL)

@@ -13,8 +13,9 @@
 struct etcd_snapshot {
     const char *path;
     bool skips_sum; /* a wrong SHA-256 is no error */
-    /* This is passed on as the field of the same name in struct etcd_database_options. */
+    /* These two are passed on as the fields of the same names in struct etcd_database_options. */
     bool leaves_values;
+    uint64_t skipping_bytes;
     /* A member that takes over the database sets this logger. It is NULL when a command reads the
      * file. */
     const struct logger *logger;

@@ -328,7 +328,7 @@ static void warn_of(const struct etcd_snapshot *snapshot, const struct kv *kv, b
 }
 
 static int count_missing_writes(struct restoring *restoring, struct etcd_folder *folder,
-                                const struct kv *kv)
+                                struct kv *kv)
 {
     struct etcd_tail tail;
     int error = etcd_folder_open(folder);
@@ -351,7 +351,7 @@ static int count_missing_writes(struct restoring *restoring, struct etcd_folder 
 
 /* If the file is etcd's member/snap/db, checks that the log in member/wal has no writes that the
  * database lacks. */
-static int check_log(struct restoring *restoring, const struct kv *kv, bool *ret_has_log)
+static int check_log(struct restoring *restoring, struct kv *kv, bool *ret_has_log)
 {
     static const char ending[] = "/snap/db";
     char snap[FS_PATH_MAX], log[FS_PATH_MAX], taken[FS_PATH_MAX + FS_NAME_MAX];
@@ -462,6 +462,9 @@ static int restore(struct restoring *restoring, int64_t *ret_revision)
     member_memory_prepare_process(limit);
     base_file_mind_signals(true);
     error = base_file_open(&restoring->base, data_dir(restoring), limit, NULL, restoring->sentence);
+    /* A bumped revision compacts the store, which needs the index. */
+    if (error == 0 && restoring->bump == 0)
+        restoring->etcd.skipping_bytes = base_file_index_bytes(restoring->base);
     if (error == 0)
         error = restore_with(restoring, base_file_options(restoring->base), ret_revision);
     if (error != 0)

@@ -2,7 +2,8 @@
 /* etcd_database.c -- see etcd_database.h.
  *
  * A first walk reads the buckets `auth` and `meta`. Loading the users needs the revision in `auth`, and loading the
- * changes needs the compacted revision in `meta`. The second walk reads everything.
+ * changes needs the compacted revision in `meta`. The second walk reads everything. A load that
+ * tries to skip the index reads the leases between the two, because it needs them before the changes.
  */
 #include "etcd_database.h"
 
@@ -44,6 +45,8 @@ struct reading {
     uint64_t auth_revision;
     /* Until the store has its index, it gets the changes in bulk. */
     bool has_index;
+    bool has_leases;           /* The leases were read before the second walk. */
+    struct key_states *states; /* This is NULL unless the index may still be skipped. */
     /* The revision of a change that kv_build_end_bulk() has refused, or 0. */
     int64_t contradicted;
     int64_t first_leased; /* This is the revision of the first change with a lease; 0: none. */
@@ -147,11 +150,14 @@ static struct kv_bytes place_of(const struct bolt *bolt, struct kv_bytes value,
 
 static int end_bulk(struct reading *reading)
 {
-    const char *reason = reading->has_index
-                             ? NULL
-                             : kv_build_end_bulk(reading->kv, &reading->contradicted);
+    const char *reason;
 
+    if (reading->has_index)
+        return 0;
+    key_states_free(reading->states);
+    reading->states = NULL;
     reading->has_index = true;
+    reason = kv_build_end_bulk(reading->kv, &reading->contradicted);
     return reason == NULL ? 0 : malformed(reading, reason);
 }
 
@@ -162,8 +168,10 @@ static int build_change(struct reading *reading, const struct kv_change *change)
 
     if (reading->first_leased == 0 && change->pair.lease != 0)
         reading->first_leased = change->pair.mod_revision;
-    if (!reading->has_index && kv_build_bulk_change(reading->kv, change))
+    if (!reading->has_index && kv_build_bulk_change(reading->kv, change)) {
+        kv_build_note_change(reading->kv, reading->states, change);
         return 0;
+    }
     error = end_bulk(reading);
     if (error != 0)
         return error;
@@ -418,6 +426,27 @@ static int visit_setting(void *context, struct kv_bytes key, struct kv_bytes val
     return reading->take(reading, key, value);
 }
 
+/* ---- the leases in advance ---- */
+
+static bool enters_leases(void *context, struct kv_bytes bucket)
+{
+    struct reading *reading = context;
+
+    reading->take = take_lease;
+    return is_text(bucket, "lease");
+}
+
+static int prepare_skipping(struct reading *reading)
+{
+    const struct etcd_database_options *options = reading->options;
+
+    reading->states = kv_build_new_states(
+        reading->kv,
+        (struct key_states_memory){options->resize, options->heap, options->skipping_bytes});
+    reading->has_leases = true;
+    return bolt_walk(&reading->bolt, &(struct bolt_visitor){reading, enters_leases, visit_setting});
+}
+
 /* ---- the second walk ---- */
 
 static bool enters_contents(void *context, struct kv_bytes bucket)
@@ -430,6 +459,8 @@ static bool enters_contents(void *context, struct kv_bytes bucket)
                     : is_text(bucket, "key")       ? take_change
                     : is_text(bucket, "lease")     ? take_lease
                                                    : NULL;
+    if (reading->take == take_lease && reading->has_leases)
+        reading->take = NULL;
     crc32c_add(&reading->crc, bucket.data, bucket.size);
     return reading->take != take_change || !reading->options->skips_changes;
 }
@@ -480,9 +511,13 @@ static int read_buckets(struct reading *reading)
     database->revision = database->compacted > 1 ? database->compacted : 1;
     if (reading->kv != NULL)
         kv_build_begin(reading->kv, NUMBER_MAX, database->compacted);
-    error = bolt_walk(&reading->bolt,
-                      &(struct bolt_visitor){reading, enters_contents, visit_contents});
-    if (error == 0 && reading->kv != NULL)
+    if (reading->kv != NULL && reading->options->skipping_bytes > 0)
+        error = prepare_skipping(reading);
+    if (error == 0)
+        error = bolt_walk(&reading->bolt,
+                          &(struct bolt_visitor){reading, enters_contents, visit_contents});
+    if (error == 0 && reading->kv != NULL &&
+        (reading->states == NULL || !kv_build_skip_index(reading->kv, reading->states)))
         error = end_bulk(reading);
     if (reading->contradicted != 0)
         (void)bolt_walk(&reading->bolt,
@@ -511,6 +546,7 @@ int etcd_database_read(struct bolt_file file, const struct etcd_database_options
     if (error == 0)
         error = read_buckets(&reading);
     (void)key_set_resize(&reading.keys, reading.keys.places, 0);
+    key_states_free(reading.states);
     if (reading.bolt.reason != NULL)
         (void)snprintf(database->reason, ETCD_DATABASE_REASON_BYTES, "%s", reading.bolt.reason);
     database->reason_at = reading.bolt.at;
@@ -518,7 +554,7 @@ int etcd_database_read(struct bolt_file file, const struct etcd_database_options
         return error;
     if (kv != NULL) {
         kv_build_set_revisions(kv, database->revision, reading.auth_revision);
-        if (reading.first_leased != 0)
+        if (reading.first_leased != 0 && reading.has_index)
             database->missing_leases = kv_build_attach_leases_from(kv, reading.first_leased,
                                                                    KV_LEASE_SECONDS_MAX);
     } else {

@@ -67,9 +67,13 @@ struct etcd_database_options { /* all may be zero */
      * of its size, both little-endian. */
     bool leaves_values;
     void (*expect)(void *context, uint64_t at); /* see struct bolt */
-    /* Acts as realloc(), or as free() if size is 0; for the table that counts the keys of a check. */
+    /* This acts as realloc(), or as free() if size is 0. It provides the table that counts the keys
+     * of a check, and the one for skipping the index. */
     void *(*resize)(void *heap, void *block, size_t size);
     void *heap;
+    /* If this is not 0, the load tries kv_build_skip_index() with a table of at most this many
+     * bytes. That needs `resize`. */
+    uint64_t skipping_bytes;
     /* If skips_changes or take is set, the store gets everything but the changes of keys. These are
      * skipped, or passed to take() in their order until it returns an error. */
     bool skips_changes;

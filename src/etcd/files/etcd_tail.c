@@ -509,6 +509,15 @@ static int collect_events(struct trial *trial)
     return error;
 }
 
+bool etcd_tail_needs_keys(const struct etcd_tail_options *options)
+{
+    for (size_t i = 0; i < options->wal->entry_count; i++)
+        if (options->wal->entries[i].kind == ETCD_ENTRY_REQUEST &&
+            options->wal->entries[i].index > options->position.index)
+            return true;
+    return false;
+}
+
 /* A committed change of members does not count as missing, because the members are read from the
  * log. */
 int etcd_tail_count(const struct etcd_tail_options *options, struct etcd_tail *ret_tail)

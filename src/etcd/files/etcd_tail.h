@@ -35,6 +35,9 @@ struct etcd_tail {
     uint64_t committed; /* how many of them the member knew to be decided */
 };
 
+/* Returns true if counting may look for keys in the store. */
+bool etcd_tail_needs_keys(const struct etcd_tail_options *options);
+
 /* Counts the missing writes. Errors: NOMEM, and those of payloads.read(). */
 int etcd_tail_count(const struct etcd_tail_options *options, struct etcd_tail *ret_tail);
 

@@ -91,6 +91,7 @@ struct kv {
     bool is_being_freed;
     enum damage_use damage_use; /* during kv_doubts_apply_despite_damage(); otherwise 0 */
     bool is_incomplete;         /* see kv_mend.h */
+    bool skips_index;           /* kv_build_skip_index() is the only reason for is_incomplete. */
     /* The work on the index of an incomplete store. It is NULL while the index is still empty. */
     struct reindex *reindex;
     /* Deletions that are not written yet, oldest first. */

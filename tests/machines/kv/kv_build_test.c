@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_build_test.c -- changes that are added in bulk make the same store as single ones, and the same ones are refused. */
+/* kv_build_test.c -- changes that are added in bulk make the same store as single ones, and the same ones are refused.
+ * The index is skipped only if it would change nothing. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -126,14 +128,20 @@ static size_t write_snapshot(const struct kv *kv, uint8_t *data)
     return size;
 }
 
-static void assert_same_store(const struct kv *wanted, const struct kv *got)
+static void assert_same_snapshot(const struct kv *wanted, const struct kv *got)
 {
     static uint8_t wanted_bytes[SNAPSHOT_BYTES_MAX], got_bytes[SNAPSHOT_BYTES_MAX];
     size_t size = write_snapshot(wanted, wanted_bytes);
-    struct kv_stats wanted_stats, got_stats;
 
     assert_int_equal(write_snapshot(got, got_bytes), size);
     assert_true(memcmp(got_bytes, wanted_bytes, size) == 0);
+}
+
+static void assert_same_store(const struct kv *wanted, const struct kv *got)
+{
+    struct kv_stats wanted_stats, got_stats;
+
+    assert_same_snapshot(wanted, got);
     assert_true(hash_of(got) == hash_of(wanted));
     kv_stats(wanted, &wanted_stats);
     kv_stats(got, &got_stats);
@@ -186,9 +194,125 @@ static void the_bulk_acts_as_single_changes_do(void **state)
                 continued > SEEDS / 20);
 }
 
+/* ---- skipping the index ---- */
+
+struct meter {
+    size_t bytes, peak_bytes;
+};
+
+static void *resize_metered(void *context, void *block, size_t size)
+{
+    struct meter *meter = context;
+    max_align_t *head = block != NULL ? (max_align_t *)block - 1 : malloc(sizeof(*head) + size);
+
+    assert_true(head != NULL && (block == NULL) == (size > 0));
+    if (block != NULL) {
+        memcpy(&size, head, sizeof(size));
+        meter->bytes -= size;
+        free(head);
+        return NULL;
+    }
+    memcpy(head, &size, sizeof(size));
+    meter->bytes += size;
+    meter->peak_bytes = meter->bytes > meter->peak_bytes ? meter->bytes : meter->peak_bytes;
+    return head + 1;
+}
+
+static struct kv *begun_with_leases(const struct story *story, int64_t leases)
+{
+    struct kv *kv = begun(story);
+
+    for (int64_t id = 1; id <= leases; id++)
+        assert_true(kv_build_lease(kv, id, 100));
+    return kv;
+}
+
+/* Returns true if the store has skipped its index. *ret_count gets the number of changes that the
+ * bulk has taken. */
+static bool try_skipping(struct kv *kv, const struct story *story, size_t bytes_max,
+                         size_t *ret_count)
+{
+    struct meter meter = {0};
+    struct key_states *states = kv_build_new_states(
+        kv, (struct key_states_memory){resize_metered, &meter, bytes_max});
+    size_t own_bytes = meter.bytes, count = 0;
+    bool is_skipped;
+
+    for (; count < story->count && kv_build_bulk_change(kv, &story->changes[count]); count++)
+        kv_build_note_change(kv, states, &story->changes[count]);
+    is_skipped = count == story->count && kv_build_skip_index(kv, states);
+    key_states_free(states);
+    assert_true(meter.bytes == 0 && meter.peak_bytes - own_bytes <= bytes_max);
+    *ret_count = count;
+    return is_skipped;
+}
+
+enum outcome { SKIPPED, REFUSED, LACKS_LEASE, HAS_OBSOLETE, LACKS_MEMORY, LEFT_BULK, OUTCOMES };
+
+/* A compacted change makes the earlier ones of its key obsolete. */
+static bool has_obsolete_change(const struct story *story)
+{
+    const struct kv_change *changes = story->changes;
+
+    for (size_t i = 0; i < story->count && changes[i].pair.mod_revision <= story->compacted; i++)
+        for (size_t j = 0; j < i; j++)
+            if (changes[j].pair.key.data == changes[i].pair.key.data)
+                return true;
+    return false;
+}
+
+/* Adds the changes singly, and returns the reason why such a store needs its index. */
+static enum outcome outcome_with_index(struct kv *kv, const struct story *story)
+{
+    if (add_singly(kv, story, 0) != 0)
+        return REFUSED;
+    if (kv_build_attach_leases(kv, 60) > 0)
+        return LACKS_LEASE;
+    return has_obsolete_change(story) ? HAS_OBSOLETE : SKIPPED;
+}
+
+static void the_index_is_skipped_only_if_it_would_change_nothing(void **state)
+{
+    static struct story story;
+    unsigned counts[OUTCOMES] = {0};
+
+    (void)state;
+    for (uint64_t seed = 1; seed <= 2 * SEEDS; seed++) {
+        int64_t leases = LEASES - (seed % 3 == 0);
+        size_t bytes_max = seed % 4 == 0 ? (size_t)seed : 1u << 20, count;
+        struct kv *single, *bulk;
+        enum outcome outcome;
+        struct prng prng;
+
+        prng_init(&prng, seed);
+        make_story(&story, &prng);
+        single = begun_with_leases(&story, leases);
+        bulk = begun_with_leases(&story, leases);
+        outcome = outcome_with_index(single, &story);
+        if (try_skipping(bulk, &story, bytes_max, &count)) {
+            assert_int_equal(outcome, SKIPPED);
+            assert_same_snapshot(single, bulk);
+            assert_true(kv_build_skipped_index(bulk));
+            assert_same_store(single, bulk);
+        } else if (count < story.count) {
+            outcome = LEFT_BULK;
+        } else if (outcome == SKIPPED) {
+            assert_int_equal(bytes_max, seed);
+            outcome = LACKS_MEMORY;
+        }
+        counts[outcome]++;
+        kv_free(single);
+        kv_free(bulk);
+    }
+    for (size_t i = 0; i < OUTCOMES; i++)
+        assert_true(counts[i] > SEEDS / 50);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(the_bulk_acts_as_single_changes_do)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_bulk_acts_as_single_changes_do),
+        cmocka_unit_test(the_index_is_skipped_only_if_it_would_change_nothing)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -132,7 +132,7 @@ void takeover_remove_annex(const struct takeover *takeover)
 }
 
 /* Writes the base from this member's own database. A member that decides alone learns of a refusal here. */
-static int write_own_base(struct takeover *takeover, struct base_file *file, const struct kv *kv,
+static int write_own_base(struct takeover *takeover, struct base_file *file, struct kv *kv,
                           const struct etcd_snapshot *snapshot)
 {
     const struct takeover_claim *claims[] = {&takeover->record.claim};
@@ -182,6 +182,7 @@ static int convert(struct takeover *takeover)
         error = sentence_explain(takeover->sentence, DECREE_NOMEM);
     if (error == 0) {
         base_file_take_store(file, kv);
+        snapshot.skipping_bytes = base_file_index_bytes(file);
         error = etcd_snapshot_read(&snapshot, kv, takeover->sentence);
     }
     if (error == 0)

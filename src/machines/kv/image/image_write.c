@@ -47,7 +47,8 @@ static bool copy_section(struct image_writer *writer)
 
 static struct image_writer *writer_new(const struct kv *kv, uint32_t version)
 {
-    struct image_writer *writer = kv->is_incomplete ? NULL : calloc(1, sizeof(*writer));
+    bool is_possible = !kv->is_incomplete || (kv->skips_index && version == IMAGE_VERSION_LIST);
+    struct image_writer *writer = is_possible ? calloc(1, sizeof(*writer)) : NULL;
 
     if (writer == NULL)
         return NULL;

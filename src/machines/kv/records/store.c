@@ -473,11 +473,10 @@ uint64_t store_seek(const struct store *store, int64_t revision)
     return position;
 }
 
-bool store_next_head(const struct store *store, uint64_t *position, struct record *ret_record,
+bool store_next_item(const struct store *store, uint64_t *position, struct slab_item *ret_item,
                      uint64_t *ret_place)
 {
     uint32_t offset = (uint32_t)*position;
-    struct slab_item item;
 
     for (uint64_t number = *position >> 32; number < store->slab_count; number++, offset = 0) {
         const struct slab *slab = &store->slabs[number];
@@ -485,19 +484,37 @@ bool store_next_head(const struct store *store, uint64_t *position, struct recor
         if (offset >= slab->used)
             continue;
         if (slab->filed == NULL) {
+            const uint8_t *end = kv_record_read(slab->bytes + offset, &ret_item->record);
+
             *ret_place = number << 32 | offset;
-            *position = number << 32 |
-                        (uint64_t)(kv_record_read(slab->bytes + offset, ret_record) - slab->bytes);
+            *position = number << 32 | (uint64_t)(end - slab->bytes);
             return true;
         }
-        if (store_filed_next(store, slab, offset, &item)) {
-            *ret_record = head_of(&item);
-            *ret_place = number << 32 | item.name;
-            *position = *ret_place + item.size;
+        if (store_filed_next(store, slab, offset, ret_item)) {
+            *ret_place = number << 32 | ret_item->name;
+            *position = *ret_place + ret_item->size;
             return true;
         }
     }
     return false;
+}
+
+bool store_check_item(const struct store *store, uint64_t place, const struct slab_item *item)
+{
+    const struct slab *slab = slab_at(store, place);
+
+    return slab->filed == NULL || store_check_value(store, slab, item);
+}
+
+bool store_next_head(const struct store *store, uint64_t *position, struct record *ret_record,
+                     uint64_t *ret_place)
+{
+    struct slab_item item;
+
+    if (!store_next_item(store, position, &item, ret_place))
+        return false;
+    *ret_record = store->slabs[*ret_place >> 32].filed != NULL ? head_of(&item) : item.record;
+    return true;
 }
 
 /* Joins a record's head and its separate value in store->raw. A reader may change that buffer of a

@@ -234,6 +234,13 @@ bool store_next(const struct store *store, uint64_t *position, struct record *re
 bool store_next_head(const struct store *store, uint64_t *position, struct record *ret_record,
                      uint64_t *ret_place);
 
+/* These two read the next record in two steps, but parse it only once. The first works like
+ * store_next_head(), and fills ret_item->record. Nobody may read its value before the second has
+ * checked it, as store_read_on() does. */
+bool store_next_item(const struct store *store, uint64_t *position, struct slab_item *ret_item,
+                     uint64_t *ret_place);
+bool store_check_item(const struct store *store, uint64_t place, const struct slab_item *item);
+
 /* Returns the last slab that begins before the revision, or the first one. Reads no record. */
 uint32_t store_slab_before(const struct store *store, int64_t revision);
 

@@ -178,7 +178,7 @@ void kv_reindex_end(struct kv *kv)
         end_leaf(kv);
     }
     kv_reindex_release(kv);
-    kv->is_incomplete = false;
+    kv->is_incomplete = kv->skips_index = false;
 }
 
 static void build_some(struct kv *kv, uint64_t records)

@@ -180,8 +180,9 @@ bool kv_build_bulk_change(struct kv *kv, const struct kv_change *change)
         return false;
     if (record.revision.main <= kv->compacted)
         kv->note_count = 0;
-    kv_move_slab(kv);
-    (void)store_append(&kv->store, &record);
+    /* The memory grows only with a new slab, whose first record has the offset 0. */
+    if ((uint32_t)store_append(&kv->store, &record) == 0)
+        kv_move_slab(kv);
     return true;
 }
 
@@ -231,6 +232,45 @@ const char *kv_build_end_bulk(struct kv *kv, int64_t *ret_revision)
     }
     kv_reindex_end(kv);
     return NULL;
+}
+
+/* ---- records without an index ---- */
+
+struct key_states *kv_build_new_states(const struct kv *kv, struct key_states_memory memory)
+{
+    return key_states_new(memory, kv->leases.seed);
+}
+
+/* A key's state is numbers_of() its last record, and the steps are those that may_follow() allows.
+ * A compacted record must be the first of its key, because the earlier ones would be obsolete. */
+void kv_build_note_change(const struct kv *kv, struct key_states *states,
+                          const struct kv_change *change)
+{
+    struct record record = record_of(change);
+    struct key_step step = {.before = KEY_STATE_ANY, .after = (uint64_t)numbers_of(&record)};
+
+    if (!record.tombstone) {
+        bool is_first = record.version == 1 || record.revision.main <= kv->compacted;
+
+        step.before = is_first ? 0 : step.after - 1;
+        step.is_last_forbidden = record.lease != 0 &&
+                                 leases_find(&kv->leases, record.lease) == NULL;
+    }
+    key_states_add(states, record.key, step);
+}
+
+bool kv_build_skip_index(struct kv *kv, struct key_states *states)
+{
+    assert(kv->index.root == NULL);
+    kv->is_incomplete = kv->skips_index = key_states_confirm(states);
+    return kv->skips_index;
+}
+
+bool kv_build_skipped_index(struct kv *kv)
+{
+    while (kv->skips_index && kv_reindex_some(kv)) {}
+    kv->skips_index = false;
+    return !kv->is_incomplete;
 }
 
 /* ---- after the records ---- */

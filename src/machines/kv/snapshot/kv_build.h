@@ -9,6 +9,7 @@
 #ifndef DECREE_KV_KV_BUILD_H
 #define DECREE_KV_KV_BUILD_H
 
+#include "key_states.h"
 #include "kv.h"
 
 /* Sets the revisions of the new store. compacted is -1 if there was no compaction. */
@@ -45,6 +46,22 @@ bool kv_build_bulk_change(struct kv *kv, const struct kv_change *change);
 /* Builds the index for the changes that were added in bulk, and checks them. Returns NULL, or the
  * reason why one cannot follow the earlier ones. *ret_revision is then that change's revision. */
 const char *kv_build_end_bulk(struct kv *kv, int64_t *ret_revision);
+
+/* A store that is only written to a snapshot, or to a list of slab files, needs no index. To skip
+ * it, add the leases first, and note each change that kv_build_bulk_change() has taken in a table
+ * from kv_build_new_states(). The caller frees that table, which may be NULL. */
+struct key_states *kv_build_new_states(const struct kv *kv, struct key_states_memory memory);
+void kv_build_note_change(const struct kv *kv, struct key_states *states,
+                          const struct kv_change *change);
+
+/* Takes the place of kv_build_end_bulk() and kv_build_attach_leases(), if the table confirms that
+ * these would refuse no change, and would find neither a compacted change nor a missing lease.
+ * Otherwise it does nothing, and returns false. Nobody may look for keys, or compact the store,
+ * until kv_build_skipped_index() is called. */
+bool kv_build_skip_index(struct kv *kv, struct key_states *states);
+
+/* Builds the index if it was skipped. Returns false if a slab file has become damaged. */
+bool kv_build_skipped_index(struct kv *kv);
 
 /* Sets the revision that kv_keyless() returns. The highest one counts, and one that is not
  * compacted is ignored. */

@@ -279,26 +279,26 @@ static void add_record(struct snapshot_writer *writer, const struct record *reco
 }
 
 /* Reads the next record that existed when the snapshot began. Returns false at the end. */
-static bool next_record(struct snapshot_writer *writer, struct record *ret_record,
+static bool next_record(struct snapshot_writer *writer, struct slab_item *ret_item,
                         uint64_t *ret_position)
 {
-    return store_next_head(&writer->kv->store, &writer->position, ret_record, ret_position) &&
-           ret_record->revision.main <= writer->header.revision;
+    return store_next_item(&writer->kv->store, &writer->position, ret_item, ret_position) &&
+           ret_item->record.revision.main <= writer->header.revision;
 }
 
 static bool add_records(struct snapshot_writer *writer, uint32_t *visits)
 {
     for (; *visits > 0 && !chunk_is_full(writer) && !writer->failed; --*visits) {
-        struct record record;
+        struct slab_item item;
         uint64_t position;
 
-        if (!next_record(writer, &record, &position))
+        if (!next_record(writer, &item, &position))
             return false;
-        if (!is_needed(writer, &record, position))
+        if (!is_needed(writer, &item.record, position))
             continue;
         if (writer->measured)
-            (void)store_read_value_on(&writer->kv->store, position, &record);
-        add_record(writer, &record);
+            (void)store_check_item(&writer->kv->store, position, &item);
+        add_record(writer, &item.record);
     }
     return true;
 }
