@@ -64,7 +64,7 @@ def migrate(bench: Bench, decree: Cluster, *words: str) -> Outcome:
 def estimate_figures(lines: list[tuple[float, str]]) -> list[Figure]:
     """Compares the first estimate with the time that the command has still taken."""
     for at_s, line in lines:
-        if found := re.search(r"about (\d+) (s|min) left", line):
+        if found := re.search(r"catches up in about (\d+) (s|min)", line):
             return [Figure("first estimate", int(found[1]) * (1e6 if found[2] == "s" else 60e6), "us"),
                     Figure("time after it", (lines[-1][0] - at_s) * 1e6, "us")]
     return []

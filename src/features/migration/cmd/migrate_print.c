@@ -70,7 +70,7 @@ static void describe_pace(const Decree__V1__MigrationReport *report, const char 
     char left[64] = "", limit[64] = "";
 
     if (progress->left_ms > 0)
-        (void)snprintf(left, sizeof(left), ", about %" PRIu64 " %s left",
+        (void)snprintf(left, sizeof(left), ", etcd catches up in about %" PRIu64 " %s",
                        seconds < 120 ? seconds : seconds / 60, seconds < 120 ? "s" : "min");
     if (progress->limit_per_second > 0)
         (void)snprintf(limit, sizeof(limit), ", writers limited to %" PRIu64 " a second",

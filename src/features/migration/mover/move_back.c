@@ -262,15 +262,22 @@ static bool run_round(struct mover *mover)
     return is_done;
 }
 
+/* No changes go to etcd during a comparison, so the estimate of when it catches up no longer holds. */
+static bool note_comparing(struct mover *mover)
+{
+    mover->progress.left_ms = 0;
+    return mover_note(mover, COMPARING);
+}
+
 /* Compares the hashes. etcd's comes from a snapshot, although it has no writers now. While etcd hashes by itself, it may
  * answer no renewal, and so it would end the leases that are shorter than that. */
 static bool prove(struct mover *mover)
 {
     struct store_hash here, there;
 
-    if (!mover_note(mover, COMPARING) || !mover_hash_here(mover, 0, &here) ||
+    if (!note_comparing(mover) || !mover_hash_here(mover, 0, &here) ||
         !mover_note(mover, REPLAYING) || !replay_up_to(mover, here.revision) ||
-        !compact_etcd(mover, here.compacted) || !mover_note(mover, COMPARING) ||
+        !compact_etcd(mover, here.compacted) || !note_comparing(mover) ||
         !snapshot_hash(mover, &there))
         return false;
     if (there.compacted > here.compacted && there.compacted > 0)
