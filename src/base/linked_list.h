@@ -12,7 +12,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-struct list_link {
+/* Without may_alias, gcc 12.2 at -O2 can keep a head's link in a register while a loop moves items. That loop then never ends. */
+struct __attribute__((may_alias)) list_link {
     struct list_link *next, *previous;
 };
 
