@@ -238,7 +238,8 @@ static void bed_on_outcome(void *argument, int error, decree_node_id added, cons
     bed_notify();
 }
 
-/* On an overloaded machine, running members may seem silent for a while. */
+/* Asks for the change again while it is refused for too few running members. On an overloaded
+ * machine, running members may seem silent for a while. */
 int bed_change(int at, struct decree_change change)
 {
     static _Atomic int result;
@@ -284,7 +285,8 @@ void bed_wait_stable(int at, uint32_t count)
 static void bed_on_delivered(void *argument, int error)
 {
     (void)argument,
-        (void)error; /* LOST after a loaded state; bed_expect_all() checks the effects */
+        /* The error may be LOST after a state was loaded. bed_expect_all() checks the effects. */
+        (void)error;
     bed.completed++;
     bed_notify();
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* member_bed.h -- public nodes, logs or broadcasts whose members change, on any network. */
+/* member_bed.h -- a test fixture: a cluster of the library's nodes, logs or broadcasts, on any
+ * network, whose members can change. */
 #ifndef DECREE_TESTS_MEMBER_BED_H
 #define DECREE_TESTS_MEMBER_BED_H
 
@@ -35,15 +36,17 @@ struct bed_kind {
     enum bed_program program;
 };
 
-struct place { /* where a member runs */
+struct place { /* A place holds one member of the cluster. */
     char name[8], entry[40], data_dir[64];
     struct decree_transport *transport;
     struct decree_node *node;
     struct decree_log *log;
     struct decree_broadcast *broadcast;
-    _Atomic uint64_t count, sum;           /* of the numbers that were applied or delivered */
-    _Atomic uint32_t origin;               /* of the last message */
-    _Atomic uint32_t saves, loads, listed; /* listed: members in the last call of changed */
+    /* How many numbers the member has applied or delivered, and their sum. */
+    _Atomic uint64_t count, sum;
+    _Atomic uint32_t origin; /* the sender of the last delivered message */
+    /* `listed` is the number of members that the callback `changed` has last reported. */
+    _Atomic uint32_t saves, loads, listed;
     _Atomic int fate;
     char fate_text[1024];
 };
@@ -53,34 +56,36 @@ struct bed {
     char directory[40], founders[128];
     bool is_volatile; /* members open without data_dir */
     struct decree_hub *hub;
-    struct tls_fixture *certificates; /* of BED_TLS */
+    struct tls_fixture *certificates; /* used if the network is BED_TLS */
     struct decree_tls_options tls;
     struct place places[PLACES];
-    _Atomic uint64_t proposed; /* the numbers from 1 to this one */
+    _Atomic uint64_t proposed; /* the numbers 1 to `proposed` have been proposed */
     _Atomic uint64_t completed;
-    char text[256]; /* of the last change */
+    char text[256]; /* the text that came with the outcome of the last change */
 };
 
 extern struct bed bed;
 
-/* For cmocka; the state is a struct bed_kind. The founders run and know each other's folders. */
+/* The fixture for cmocka; *state is a struct bed_kind. After the setup, the founders run and
+ * know each other's data directories. */
 int bed_setup(void **state);
 int bed_teardown(void **state);
 
 /* Replaces the files of bed.tls by those of a new CA. */
 void bed_certify(void);
 
-/* The options of a founder. */
+/* Returns the options with which the founder at this place opens. */
 struct decree_node_options bed_options(int at);
 void bed_open(int at);
 void bed_join(int at, decree_node_id id);
 void bed_close(int at);
 void bed_erase(int at);
 
-/* Returns the error, or the id of the added member, or 0. */
+/* Changes the cluster's members, and waits. Returns the error, or the id of the added member, or
+ * 0. */
 int bed_change(int at, struct decree_change change);
 
-/* The newest member with this name; its id is 0 if there is none. */
+/* Returns the newest member with this name. Its id is 0 if no member has the name. */
 struct decree_member bed_member(int at, const char *name);
 void bed_wait_stable(int at, uint32_t count);
 

@@ -5,7 +5,7 @@ foreach name : ['log', 'machines', 'node', 'node_registers']
 endforeach
 test('node_members', executable('test_node_members', 'test_node_members.c', 'member_bed.c', include_directories: '..',
   dependencies: [node_dep, tls_fixture_dep, cmocka_dep]), suite: ['api', 'threads'], timeout: 180, priority: 1)
-# The real log and broadcast, but a node of the test's own.
+# This test links the real log and broadcast with a fake node.
 test('machine_states', executable('test_machine_states', 'test_machine_states.c', '../../src/api/broadcast.c',
     '../../src/api/log.c', '../../src/api/log_board.c', '../../src/api/log_subscription.c',
     '../../src/api/machines.c', include_directories: '../../src/api',

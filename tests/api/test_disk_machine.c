@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_disk_machine.c -- nodes with a machine on disk: slow, failing, and with files that are not the right ones. */
+/* test_disk_machine.c -- tests nodes whose state machine keeps its state on disk. The machine is
+ * slow, fails, or has the wrong files. */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -25,18 +26,19 @@
 
 #define PLACES 3
 #define TIMEOUT_MS 40000
-#define FLOOD 40000u /* commands; more than the queue holds */
+/* This many commands are more than the queue before the machine holds. */
+#define FLOOD 40000u
 
 #define WAIT_UNTIL(condition)                                                   \
     for (uint64_t began_ns = uv_hrtime(); !(condition); (void)poll(NULL, 0, 2)) \
     assert_true(uv_hrtime() - began_ns < TIMEOUT_MS * UINT64_C(1000000))
 
 static struct place {
-    struct ledger ledger; /* first */
+    struct ledger ledger; /* must be the first field */
     char name[4], folder[64], data_dir[80], file[80];
     struct decree_node *node;
-    pthread_mutex_t gate; /* apply waits for it */
-    pthread_t thread;     /* of the last apply */
+    pthread_mutex_t gate; /* a test locks it to block apply */
+    pthread_t thread;     /* the thread that has last called apply */
     atomic_uint applied, loads, waiting;
     atomic_bool fails, errs;
 } places[PLACES];
@@ -75,7 +77,7 @@ static const char *explain(void *context)
     return "the disk is\non fire";
 }
 
-/* ---- the bed ---- */
+/* ---- the fixture ---- */
 
 static int open_with(int at, bool has_loop_thread)
 {
@@ -165,7 +167,7 @@ static void open_gate(void)
 static int tear_down(void **state)
 {
     (void)state;
-    open_gate(); /* a failed test may have left it shut */
+    open_gate(); /* a failed test may have left apply blocked */
     for (int at = 0; at < PLACES; at++)
         close_node(at);
     decree_hub_free(hub);
@@ -196,7 +198,7 @@ static void count_done(void *argument, int error, decree_slot slot, void *result
     completed += error == 0;
 }
 
-/* Returns the number of commands so far. */
+/* Proposes a command of this size, and returns how many commands the machine has applied. */
 static uint64_t propose(int at, size_t size)
 {
     static const uint8_t zeros[300000];
@@ -315,7 +317,7 @@ static void files_of_another_history_are_refused(void **state)
     assert_int_equal(places[0].applied, 0);
 }
 
-/* It takes any bytes for a state. */
+/* This machine ignores its commands, and accepts any bytes as a saved state. */
 static void *apply_nothing(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
 {
     (void)slot, (void)data, (void)size;
@@ -367,7 +369,8 @@ static void the_checkpoint_of_another_kind_of_machine_is_refused(void **state)
     assert_int_equal(open_in_memory(0), 0);
 }
 
-/* The node's lock had one of these descriptors, and the same inode. */
+/* The library closes its lock in a forked child. It must not close the program's own files, even
+ * if they have the former lock's descriptor and inode. */
 static void a_child_keeps_the_programs_own_files(void **state)
 {
     int files[32], status;

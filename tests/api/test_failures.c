@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* test_failures.c -- a failed sync and a lack of memory end a node, a log or a broadcast, but not the process.
+/* test_failures.c -- a failed sync or allocation ends a node, a log or a broadcast, but not the process.
  *
  * The linker sends the library's calls to the functions below. All file systems seem to be FUSE, so each batch has
  * a call of fdatasync().
@@ -86,7 +86,7 @@ static struct {
     char folder[32];
     struct decree_node_options options;
     uv_sem_t done, ended;
-    int error; /* of the last completion */
+    int error; /* the error that the last completion got */
     enum decree_fate fate;
     char text[1400];
     atomic_uint applied, errors_logged;
@@ -143,7 +143,8 @@ static void on_entered(void *argument, int error, uint64_t index)
     on_delivered(argument, error);
 }
 
-/* A completion, so it runs on the node's thread. */
+/* Makes large allocations fail from now on. This is a completion, so it acts on the node's
+ * thread. */
 static void take_large_blocks(void *argument, int error, decree_slot slot, void *result)
 {
     failing_bytes = *(size_t *)argument;
@@ -268,7 +269,8 @@ static void test_a_broadcast_loses_its_message(void **state)
 
 /* ---- no memory ---- */
 
-/* The journal's queue must grow for so many commands in one turn. */
+/* Makes realloc() fail, and proposes so many commands in one turn that the journal's queue must
+ * grow. */
 static void flood_without_memory(void *argument, int error, decree_slot slot, void *result)
 {
     (void)error, (void)slot, (void)result;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_groups.c -- decree/groups.h with real threads, sockets and files. tests/features/groups/ has the crashes. */
+/* test_groups.c -- tests decree/groups.h with real threads, sockets and files. Crashes are
+ * tested in tests/features/groups/. */
 #include <errno.h>
 #include <ftw.h>
 #include <setjmp.h>
@@ -31,8 +32,9 @@
 struct shard {
     struct decree_node *node;
     _Atomic uint64_t count;
-    struct decree_position position; /* of a machine on disk; this struct stands for its files */
-    uv_sem_t *gate;                  /* apply waits for it */
+    /* The position of a machine on disk. This struct plays the part of that machine's files. */
+    struct decree_position position;
+    uv_sem_t *gate; /* if it is set, apply waits for this semaphore */
     const char *token;
     bool is_copied; /* see copy_unfinished_group() */
 };
@@ -62,7 +64,7 @@ int __wrap_node_watch_order(void *watch, uint32_t version, uint64_t timeout_ms,
     return __real_node_watch_order(watch, version, timeout_ms, done, argument);
 }
 
-/* No test here loses power. */
+/* Syncs are skipped, because no test here loses power. They fail while syncs_fail is set. */
 int __wrap_fdatasync(int file)
 {
     (void)file;
@@ -76,7 +78,8 @@ int __wrap_fsync(int file)
 }
 /* NOLINTEND(clang-diagnostic-reserved-identifier) */
 
-/* Sleep and progress have no callback. */
+/* Waits for a callback, but at most 20 ms, since no callback reports a group's sleep or
+ * progress. */
 static void wait_for_news(uint64_t began_ns)
 {
     assert_true(uv_hrtime() - began_ns < PATIENCE_MS * UINT64_C(1000000));
@@ -237,7 +240,8 @@ static void make_again(int at, const char *token)
     assert_int_equal(try_open(at, &as[at], "a", NULL, false), 0);
 }
 
-/* n3 misses the second group of this name, and n2 the third. So n2 and n3 have both removed one. */
+/* Three groups get the name "a" in turn. n3 misses the second one, and n2 the third. So n2 and
+ * n3 have both removed one group, and only the token shows that their groups differ. */
 static void test_a_token_tells_groups_of_one_name_apart(void **state)
 {
     (void)state;
@@ -260,7 +264,8 @@ static void test_a_token_tells_groups_of_one_name_apart(void **state)
     assert_int_equal(read_count(&as[1]), 0);
 }
 
-/* A machine opens in the middle of the first start. The group "half" gets the identity that "a" has then. */
+/* Copies the files of the group "a" to a group "half". This is called when the machine opens in
+ * the middle of a's first start, so the copy looks as after a crash at that time. */
 static void copy_unfinished_group(void)
 {
     char from[96], to[96];
@@ -356,7 +361,8 @@ static void open_stored(int at, struct shard *shard, const char *name)
                      0);
 }
 
-/* It does not know its members yet, so a program that opens all listed groups could not open it. */
+/* A half-created group does not know its members yet. If it were listed, a program that opens
+ * all listed groups would fail. */
 static void test_a_crash_in_the_first_open_leaves_no_group(void **state)
 {
     struct shard first = {.is_copied = true};
@@ -484,7 +490,8 @@ static void test_a_group_has_its_own_members(void **state)
     WAIT_UNTIL(atomic_load(&outcome) != 0);
     assert_int_equal(outcome, 1);
     WAIT_UNTIL(decree_node_fate(as[1].node, NULL, &text) == DECREE_FATE_REMOVED);
-    assert_null(strstr(text, "data directory")); /* that has the other groups too */
+    /* The text must not advise deleting the data directory, which has the other groups too. */
+    assert_null(strstr(text, "data directory"));
     assert_non_null(strstr(text, "decree_group_remove()"));
     decree_node_close(as[0].node);
     as[0].token = "of a later group";
@@ -511,7 +518,8 @@ static void test_a_failed_sync_ends_all_groups(void **state)
     assert_int_equal(read_count(&bs[0]), 1);
 }
 
-/* The group's thread takes the metrics in a turn of its own, so the turn of the failure is over then. */
+/* Makes group "a" fail by a failed sync, and waits until its thread has finished that turn.
+ * Asking for the metrics does this, because the thread collects them in a later turn. */
 static void fail_group_a(void)
 {
     struct decree_metrics metrics = {.struct_size = sizeof(metrics)};

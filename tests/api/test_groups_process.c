@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_groups_process.c -- what a process does for all its groups: after the loss of its disk, on a full disk, for moves,
- * for its leaders, and in its log. */
+/* test_groups_process.c -- tests what a process does for all its groups together: it copes with
+ * a lost or full disk, follows groups that move, spreads its leaders, and logs. */
 #include <errno.h>
 #include <ftw.h>
 #include <setjmp.h>
@@ -40,7 +40,7 @@ static struct process {
     struct decree_groups *groups;
     struct shard shards[GROUPS];
     char folder[64];
-    char log[1 << 16]; /* under the lock */
+    char log[1 << 16]; /* protected by `lock` */
 } processes[PROCESSES];
 
 static char root[40], cluster[160];
@@ -58,7 +58,7 @@ ssize_t __real_os_write_at(int file, const struct iovec *pieces, int count, uint
 int __wrap_os_reserve(int file, uint64_t bytes);
 int __real_os_reserve(int file, uint64_t bytes);
 
-/* No test here loses power. */
+/* Syncs are skipped, because no test here loses power. */
 int __wrap_fdatasync(int file)
 {
     (void)file;
@@ -94,7 +94,7 @@ int __wrap_os_reserve(int file, uint64_t bytes)
 
 /* ---- processes and groups ---- */
 
-/* Sleep and leaders have no common callback. */
+/* Waits for at most 20 ms. The tests poll, since no one callback reports both sleep and leaders. */
 static void wait_a_little(uint64_t began_ns)
 {
     assert_true(uv_hrtime() - began_ns < PATIENCE_MS * UINT64_C(1000000));
@@ -437,7 +437,8 @@ static void test_a_process_starts_on_a_full_disk_and_removes_a_group(void **stat
     (void)state;
     for (int group = 0; group < 2; group++)
         assert_int_equal(try_open(0, group, "n1", false), 0);
-    decree_node_close(node(0, 1)); /* the removal of a second life must be noted with its number */
+    /* Remove g1 and create it again. Its next removal must then be recorded with a number. */
+    decree_node_close(node(0, 1));
     assert_int_equal(decree_group_remove(processes[0].groups, "g1", NULL), 0);
     assert_int_equal(try_open(0, 1, "n1", false), 0);
     propose(0, 0);
@@ -459,7 +460,8 @@ static void test_a_process_starts_on_a_full_disk_and_removes_a_group(void **stat
     assert_int_equal(read_count(0, 1), 0);
 }
 
-/* No peer runs, so no message makes the process try again. */
+/* The process must retry a failed first write of the file groups/process. No peer runs, so no
+ * message prompts it. */
 static void test_the_first_write_of_the_notes_is_repeated(void **state)
 {
     char path[96];
@@ -550,7 +552,7 @@ static void test_waits_can_be_ended_and_a_refused_change_says_why(void **state)
     free(why);
     close_process(1);
     close_process(2);
-    before = count_proposals(); /* a leader has also proposed rosters */
+    before = count_proposals(); /* not 0, because a leader also proposes its list of members */
     assert_int_equal(uv_thread_create(&thread, propose_for_ever, &outcome), 0);
     WAIT_UNTIL(count_proposals() > before);
     decree_node_end_waits(node(0, 0));
@@ -565,7 +567,8 @@ static void test_waits_can_be_ended_and_a_refused_change_says_why(void **state)
 static int setup(void **state);
 static int teardown(void **state);
 
-/* Chooses the first process as the leader of six groups out of twelve. Returns true if it still leads them after the spreading. */
+/* Chooses the first process as the leader of six groups out of twelve. Returns true if it still
+ * leads them after the leaders have been spread over the processes. */
 static bool chosen_leaders_stay(void)
 {
     make_groups(12);
@@ -585,7 +588,8 @@ static bool chosen_leaders_stay(void)
     return count_leads(0, 6) == 6;
 }
 
-/* If the machine stalls for an election timeout, even a chosen leader is deposed. The story then begins anew. */
+/* If the computer stalls for an election timeout, even a chosen leader is deposed. The test then
+ * starts again. */
 static void test_leaders_spread_but_chosen_ones_stay(void **state)
 {
     for (int tries = 1; !chosen_leaders_stay(); tries++) {

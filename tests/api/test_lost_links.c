@@ -21,7 +21,7 @@
 
 #define PATIENCE_MS 60000u /* only catches a hang */
 #define NETWORKS 3u
-#define MEMBERS 2u /* so each command needs the link */
+#define MEMBERS 2u /* with two members, each command needs the link between them */
 #define CLUSTERS (2 * NETWORKS)
 #define PLACES (CLUSTERS * MEMBERS)
 #define SOCKETS_MAX 800u

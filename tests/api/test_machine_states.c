@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_machine_states.c -- the ordered log and broadcast save and load their states: over a node of
- * this test, which is nothing but a list of commands. */
+/* test_machine_states.c -- the ordered log and the broadcast save and load their states. They
+ * run on a fake node, which is only a list of commands. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -261,7 +261,7 @@ static void test_broadcast_goes_on_from_a_state(void **state)
     turn(node, 26);
     assert_memory_equal(program.text, "abcdefghijklmnopqrstuvwxyz", 26);
     second = open_broadcast(&other, true);
-    send_letters(second, &other, 'a', 'l'); /* ten of them are in the state */
+    send_letters(second, &other, 'a', 'l'); /* the saved state already has ten of these messages */
     data[size / 2] ^= 1;
     assert_true(load(newest, data, size) != 0);
     data[size / 2] ^= 1;
@@ -345,7 +345,7 @@ static void test_the_log_goes_on_from_a_state(void **state)
     assert_int_equal(decree_log_last(second), 200);
     assert_int_equal(batch->items[0].request_id, 1);
     decree_log_batch_free(batch);
-    enter(second, 50, 201); /* all but the last one exist */
+    enter(second, 50, 201); /* only request 201 is new */
     turn(newest, COMMANDS_MAX);
     assert_int_equal(decree_log_first(second), 102);
     assert_int_equal(decree_log_last(second), 201);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_machines.c -- a command goes to the machine of its first byte, or nowhere. */
+/* test_machines.c -- a command reaches the state machine that its first byte names, or no
+ * machine. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -96,7 +97,7 @@ static void *text_save_begin(void *context)
     return save;
 }
 
-/* One byte at a time, and now and then none. */
+/* Saves one byte at a time, and now and then nothing. */
 static int text_save_next(void *context, void *argument, uint8_t *data, size_t size,
                           size_t *ret_size)
 {
@@ -169,7 +170,8 @@ static size_t save_all(const struct decree_machine *all, uint8_t *data, size_t s
     int more = 1;
 
     assert_non_null(save);
-    all->apply(all->context, 9, (const uint8_t *)"B later", 7); /* must not appear */
+    all->apply(all->context, 9, (const uint8_t *)"B later",
+               7); /* the saved state must not have this */
     while (more == 1) {
         more = all->save_next(all->context, save, data + size, slice, &count);
         size += count;
@@ -211,7 +213,8 @@ static void test_states_are_saved_as_one(void **state)
         all.apply(all.context, 2, (const uint8_t *)"Bb", 2);
         all.apply(all.context, 3, (const uint8_t *)"Ac", 2);
         size = save_all(&all, data, slice);
-        for (size_t i = 0; i < size; i++) { /* damaged, and cut short */
+        for (size_t i = 0; i < size;
+             i++) { /* damage the state at each byte, and cut it short there */
             data[i] ^= 8;
             assert_true(load_all(&other, data, size, slice) != 0);
             data[i] ^= 8;
@@ -238,7 +241,7 @@ static void test_when_no_state_can_be_saved(void **state)
     (void)state;
     init_two(&machines, &a, &b);
     all = machines_all(&machines);
-    all.apply(all.context, 1, (const uint8_t *)"C", 1); /* lost to the state of A and B */
+    all.apply(all.context, 1, (const uint8_t *)"C", 1); /* no machine has the letter C yet */
     assert_null(all.save_begin(all.context));
     c.save_begin = NULL;
     machines_add(&machines, 'C', &c);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_member.c -- members without threads on storages whose power fails; blocking calls, hand-over, metrics. */
+/* test_member.c -- tests members without threads, on storages whose power fails. It also covers
+ * blocking calls, the hand-over of leadership, and metrics. */
 #include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -18,7 +19,7 @@
 #include "power_disk.h"
 
 #define PLACES 4
-#define STATE_BYTES 400000u /* several pieces */
+#define STATE_BYTES 400000u /* so large that a state is sent in several pieces */
 #define RUN_UNTIL(condition)                             \
     for (uint64_t began_ns = uv_hrtime(); !(condition);) \
     run_all(began_ns)
@@ -235,7 +236,8 @@ static void a_cluster_lives_on_one_thread(void **state)
         open_member(i, "a,b,c", 0);
     assert_true(count_at(0) == acknowledged && places[0].loads > 0);
 
-    cut_power(2); /* it loses its journal, and is repaired */
+    /* Damage the journal of the third member, so that it has to be repaired. */
+    cut_power(2);
     assert_int_equal(power_disk_storage(&places[2].disk)
                          .write(&places[2].disk, "0000000001.journal", 0, "rot", 3),
                      0);
@@ -286,7 +288,7 @@ static void members_wait_for_their_names(void **state)
     await(propose(0, 1));
     assert_true(count_at(1) == 1 && metrics_of(0).bytes_sent > 0);
 
-    assert_false(has_warned); /* until a peer may be on another machine */
+    assert_false(has_warned); /* the warning comes only if a peer may be on another machine */
     cut_power(0);
     (void)snprintf(cluster, sizeof(cluster), "a=pod:%u,b=elsewhere:%u", first, second);
     open_member(0, cluster, 0);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_node_members.c -- changes of members, lost and damaged folders, through the public headers. */
+/* test_node_members.c -- tests changes of members, and lost or damaged data directories, through
+ * the public headers. */
 #include <glob.h>
 #include <spawn.h>
 #include <stdio.h>
@@ -20,7 +21,7 @@ static void on_appended(void *argument, const struct decree_register_answer *ans
     bed_notify();
 }
 
-/* Returns the new version of a register. */
+/* Sets a register, and returns its new version. */
 static int64_t append_version(int at)
 {
     static _Atomic int64_t version;
@@ -36,7 +37,7 @@ static int64_t append_version(int at)
     return version;
 }
 
-/* Returns true when the founders have left. */
+/* Proposes commands and sets a register. Returns true when the founders have left the cluster. */
 static bool work_at(int at, int64_t *versions)
 {
     bed_propose(at, 20, 8);
@@ -76,7 +77,7 @@ static void replaces_all_members(void **state)
     }
 }
 
-/* n4 takes the seat of n3. Returns its id. */
+/* Replaces n3 by n4, whose id has the same seat (id % 32). Returns that id. */
 static decree_node_id reuse_seat(void)
 {
     int id;
@@ -94,7 +95,8 @@ static void a_reused_seat_loses_no_command(void **state)
 
     (void)state;
     bed_close(2);
-    bed_open(2); /* its incarnation is higher than that of its successor */
+    /* The restart gives n3 a higher incarnation than the member that will replace it. */
+    bed_open(2);
     bed_propose(2, 1000, 8);
     id = reuse_seat();
     bed_propose(3, 1000, 8);
@@ -208,7 +210,8 @@ static void a_member_without_a_directory_cannot_return(void **state)
     bed_expect_all(2);
 }
 
-/* The only running peer has never met the first run, whose message has the name of the new one. */
+/* A member returns without its data. The only running peer has never met it before, so only the
+ * log exposes it: an old message there has the same id as its new message. */
 static void its_own_commands_expose_a_returned_member(void **state)
 {
     static _Atomic int error;
@@ -258,7 +261,6 @@ static void damage_command(int at, uint64_t number)
     assert_int_equal(damaged, 1);
 }
 
-/* The machine has applied the beginning of the journal when the damage is found. */
 static void copy_folder(const char *from, const char *to)
 {
     char *arguments[] = {"cp", "-a", (char *)from, (char *)to, NULL};
@@ -311,6 +313,7 @@ static void an_old_copy_is_exposed_after_all_have_restarted(void **state)
     bed_expect_all(2);
 }
 
+/* The machine has applied the beginning of the journal when the damage is found. */
 static void a_damaged_member_applies_each_command_once(void **state)
 {
     (void)state;

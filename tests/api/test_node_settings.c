@@ -27,7 +27,7 @@ struct member {
     struct decree_node *node;
     struct decree_transport *transport;
     char folder[64];
-    char log[1 << 16]; /* under the lock */
+    char log[1 << 16]; /* protected by `lock` */
 };
 
 static struct {
@@ -35,7 +35,7 @@ static struct {
     uv_cond_t logged;
     char cluster[128], folder[32];
     struct decree_hub *hub;
-    struct member members[NODES + 1]; /* by id */
+    struct member members[NODES + 1]; /* indexed by id */
 } bed;
 
 static uint8_t zeros[SENT_BYTES_MAX + 1];
@@ -81,7 +81,8 @@ static void send_frame(void *context, decree_node_id to, const uint8_t *frame, s
     decree_transport_deliver(bed.members[to].transport, frame, size);
 }
 
-/* network: "hub", "own", or that of the options. Own transports get frames of three sizes. */
+/* `network` is "hub", "own", or the name of a network of the node's options. With "own", the
+ * test supplies transports with three different frame sizes. */
 static void prepare(const char *network)
 {
     static const char *const names[] = {NULL, "n1", "n2", "n3"};
@@ -192,7 +193,8 @@ static int propose(uint32_t id, size_t size)
                         decree_node_propose(bed.members[id].node, zeros, size, on_done, &answer));
 }
 
-/* size 0: a get. Returns an error, or the size of the value that a get has found. */
+/* Sets a register to a value of this size, or gets it if size is 0. Returns an error, or the
+ * size of the value that a get has found. */
 static int use_register(uint32_t id, uint32_t size)
 {
     struct decree_register_request request = {
@@ -229,7 +231,8 @@ static void test_each_member_has_its_own_limit(void **state)
     finish();
 }
 
-/* Without disks and with a long timeout, since the command takes a while. That timeout protects only a leader who is known. */
+/* The command takes a while, so the members have no disks and a long election timeout. That
+ * timeout only protects a leader that the members already know. */
 static void test_no_command_is_too_large_for_the_network(void **state)
 {
     prepare(*state);
@@ -394,7 +397,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         OVER_ALL(test_each_member_has_its_own_limit),
         OVER("own", test_no_command_is_too_large_for_the_network),
-        OVER("http", test_no_command_is_too_large_for_the_network), /* has the longest messages */
+        OVER(
+            "http",
+            test_no_command_is_too_large_for_the_network), /* this network has the longest messages */
         OVER("own", test_other_quorums_are_refused_by_name),
         OVER("hub", test_other_quorums_are_refused_by_name),
         cmocka_unit_test(test_a_cut_frame_is_logged),

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_node_tls.c -- struct decree_tls_options, and programs that were compiled without it. */
+/* test_node_tls.c -- tests struct decree_tls_options, and programs that were compiled before it
+ * existed. */
 #include <stdlib.h>
 #include <string.h>
 

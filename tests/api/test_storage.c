@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_storage.c -- decree_storage_check() passes right storages and catches wrong ones; the journal's view of a storage. */
+/* test_storage.c -- decree_storage_check() accepts correct storages and catches faulty ones. It
+ * also tests how the journal uses a storage. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_versions.c -- decree/machine.h, with machines in memory and on disk, in nodes and in groups. */
+/* test_versions.c -- tests the versions of state machines (decree/machine.h): in memory and on
+ * disk, in nodes and in groups. */
 #include <ftw.h>
 #include <poll.h>
 #include <setjmp.h>
@@ -45,11 +46,11 @@ static struct bed {
     struct decree_hub *hub;
     bool switches_by_itself;
     enum purse_flaw flaw;
-    uint64_t sum; /* as all members must have it */
+    uint64_t sum; /* the sum that every member's machine must reach */
     uint32_t version;
 } bed;
 
-/* ---- the bed ---- */
+/* ---- the fixture ---- */
 
 static void on_log(void *context, enum decree_log_level level, const char *line)
 {
@@ -63,7 +64,8 @@ static void on_log(void *context, enum decree_log_level level, const char *line)
         fprintf(stderr, "%s\n", line);
 }
 
-/* With newest 0, the program names no versions. */
+/* Opens a node whose program runs the versions `oldest` to `newest`. If newest is 0, it names no
+ * versions. */
 static int try_open(int at, uint32_t oldest, uint32_t newest)
 {
     struct place *place = &places[at];
@@ -379,7 +381,8 @@ static void a_new_cluster_begins_with_a_version_that_a_quorum_can_run(void **sta
     expect_all();
 }
 
-/* The purse is the first field of its place. */
+/* Returns a digest that depends on the version. The context points to the purse, and so also to
+ * its place, whose first field that is. */
 static uint64_t digest_with_version(void *context)
 {
     struct place *place = context;
