@@ -41,7 +41,8 @@ static void test_overflow_changes_nothing(void **state)
     (void)state;
     assert_true(ARRAY_RESERVE(items, room, 1, 4));
     before = items;
-    assert_false(ARRAY_RESERVE(items, room, SIZE_MAX / 8 + 2, 4)); /* the product would be 8 */
+    assert_false(ARRAY_RESERVE(items, room, SIZE_MAX / 8 + 2,
+                               4)); /* the size in bytes would overflow to 8 */
     assert_ptr_equal(items, before);
     assert_int_equal(room, 4);
     assert_false(ARRAY_RESERVE(bytes, half, half + 1, 4));

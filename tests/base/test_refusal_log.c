@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* test_refusal_log.c -- which refusals of a flood make a line. */
+/* test_refusal_log.c -- tests which refusals are logged when very many come. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -19,7 +19,8 @@ static void count_line(void *context, enum decree_log_level level, const char *e
     (*(unsigned *)context)++;
 }
 
-/* Returns the lines of 1,000 refusals, whose hosts and reasons are numbered from first on. */
+/* Reports 1,000 refusals, and returns how many lines were logged. Their hosts and reasons are
+ * numbered from `first` on. */
 static unsigned flood(struct refusal_log *log, uint64_t now_ms, unsigned first, unsigned hosts,
                       unsigned reasons)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_sized.c -- public structs of an earlier and of a later release. */
+/* test_sized.c -- the library accepts public structs with the size that an earlier or a later
+ * release gives them. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

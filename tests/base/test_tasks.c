@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_tasks.c -- the order of tasks, the budget of a turn, the time of the next turn, and the stop. */
+/* test_tasks.c -- tests the scheduler of tasks: their order, the time budget of a turn, when the
+ * next turn is due, and stopping. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -240,7 +241,7 @@ static void test_bulk_work_is_brief_beside_few_writes_and_keeps_up_with_many(voi
     assert_int_equal(slices_after(0), 3);
 }
 
-/* Of 300 slices of 0.1 ms. */
+/* Runs 300 turns with 0.1 ms of work each, and returns the sum of the pauses that they ask for. */
 static uint64_t rests_ms(uint64_t writes, uint64_t other_work_ns)
 {
     uint64_t sum_ms = 0;
@@ -264,7 +265,7 @@ static void test_patient_work_has_a_third_of_the_time_while_clients_write(void *
     tasks_add(&world.tasks, task_of('a'));
     assert_int_equal(rests_ms(0, 0), 0);
     assert_in_range(rests_ms(1, 0), 59, 60);
-    assert_in_range(rests_ms(1, MS_NS / 10), 30, 33); /* rest is not saved up */
+    assert_in_range(rests_ms(1, MS_NS / 10), 30, 33); /* other work shortens the pauses */
     assert_int_equal(rests_ms(1, MS_NS / 5), 0);
     world.workers[0].cost_ns = 1000 * MS_NS;
     (void)turn();

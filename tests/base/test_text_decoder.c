@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_text_decoder.c -- every way to save a text gives the same text, or a problem. */
+/* test_text_decoder.c -- a text file gives the same text in each encoding that it may be saved
+ * in, or an error. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
