@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The course of the cases with Kubernetes' load, with stand-ins for the clusters and the generator."""
+"""Tests the steps of the benchmarks with Kubernetes' load. Stand-ins replace the clusters and the load generator."""
 import contextlib
 import sys
 import unittest

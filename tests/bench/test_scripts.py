@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""bench/run and bench/report, with shell scripts in place of the programs that are measured."""
+"""Tests bench/run and bench/report. Shell scripts replace the programs that are measured."""
 import csv
 import os
 import select
@@ -107,7 +107,8 @@ class Scripts(unittest.TestCase):
         self.assertEqual(os.listdir(self.data), [])
 
     def stop_with(self, number, status):
-        """A program and its child hold a pipe open and ignore polite signals. The end of the pipe shows that both have ended."""
+        """Checks that this signal to bench/run ends the measured program and its child, although they ignore INT, TERM and
+        HUP. Both hold a pipe open, so its end shows that they have ended."""
         os.mkfifo(self.folder / "alive")
         alive = os.open(self.folder / "alive", os.O_RDONLY | os.O_NONBLOCK)
         self.addCleanup(os.close, alive)
