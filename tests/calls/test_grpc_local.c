@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_grpc_local.c -- calls from inside the process, by a clock of the test's: deadlines, cancelling, and
- * streams that are held back in both directions. */
+/* test_grpc_local.c -- tests gRPC calls from inside the process, with a fake clock: deadlines,
+ * cancelling, and flow control in both directions. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -92,7 +92,7 @@ static int close_world(void **state)
     return 0;
 }
 
-/* Gives turns only when the tasks ask for them. */
+/* Advances the clock by `ms`, and runs the tasks whenever they are due. */
 static void pass(uint64_t ms)
 {
     uint64_t end_ms = world.now_ms + ms;
