@@ -40,7 +40,7 @@ def bundle(path, *pairs):
 
 
 def client_context(ca, pair=None):
-    """A context of Python's ssl module that trusts ca, checks strictly, and shows pair."""
+    """Returns a context of Python's ssl module that trusts `ca`, checks strictly, and presents the certificate `pair`."""
     context = ssl.create_default_context(cafile=ca.cert)
     context.verify_flags |= ssl.VERIFY_X509_STRICT
     if pair:
@@ -96,7 +96,7 @@ class Pair:
         if usage:
             builder = builder.add_extension(x509.ExtendedKeyUsage([USAGES[word] for word in usage]), False)
         self.certificate = builder.sign(signer.private_key, hashes.SHA256())
-        self.chain = [self, *issuer.chain] if issuer else []  # without the root
+        self.chain = [self, *issuer.chain] if issuer else []  # The chain leaves out the root certificate.
         self.key = replace(os.path.join(folder, f"{name}-key.pem"),
                            self.private_key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()))
         self.cert = bundle(os.path.join(folder, f"{name}.pem"), *(self.chain or [self]))
