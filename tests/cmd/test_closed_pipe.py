@@ -26,7 +26,7 @@ LOG = '{"selfid": 1, "groups": [{"id": 1, "ip": "127.0.0.1", "port": PORT}], "pa
 
 
 def wait_for_leader(test, process):
-    """A member that leads runs its loop, whoever reads its output."""
+    """Waits until the member leads. That shows that its loop runs, whether or not its output is read."""
     test.assertTrue(any("leader_changed" in line for line in process.stderr))
 
 
@@ -78,7 +78,8 @@ class ClosedPipeTest(unittest.TestCase):
         cls.temporary.cleanup()
 
     def start(self, line, reader=None):
-        """The command, with a reader of its output that has left already, unless there is one."""
+        """Starts a command. Its output goes to the descriptor `reader`, or by default to a pipe whose reader has closed
+        it."""
         if reader is None:
             left, output = os.pipe()
             os.close(left)

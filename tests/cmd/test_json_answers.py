@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""test_json_answers.py DECREE ANSWERS -- every answer in JSON, to the byte: of the commands with -w json, and of the gateway.
+"""test_json_answers.py DECREE ANSWERS -- checks each byte of the JSON from the commands with -w json, and from the gateway.
 
 ANSWERS has questions, each followed by its answer: `$ COMMAND`, `$ COMMAND <<< INPUT`, `$ COMMAND &` for a command that is
 stopped after its first line, `POST PATH BODY` and `GET PATH`. One new server of one member answers all of them in turn. Names
@@ -38,7 +38,7 @@ class Server:
         self.process.stdout.close()
 
     def plain(self, answer):
-        """The answer with names in the place of what changes."""
+        """Returns the answer with placeholders for the parts that differ from run to run."""
         if self.lease != "0":
             answer = answer.replace(str(int(self.lease, 16)), "LEASE")
         answer = answer.replace(str(self.clients), "CLIENTS").replace(str(self.peers), "PEERS")
@@ -46,11 +46,11 @@ class Server:
         return re.sub(rf'"({"|".join(CHANGING)})":("?)[\w.-]+', r'"\1":\2_', answer)
 
     def run(self, line, data):
-        """What a command prints; it may fail, and then the answer is its exit status."""
+        """Returns the output of a command, or its exit status if it fails."""
         words = [DECREE, *(word.replace("LEASE", self.lease) for word in shlex.split(line) if word != "&")]
         with subprocess.Popen(words, cwd=self.folder, env=dict(os.environ, DECREE_ENDPOINTS=f"127.0.0.1:{self.clients}"),
                               stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as process:
-            if line.endswith(" &"):  # it stays after its first line
+            if line.endswith(" &"):  # such a command keeps running after its first line
                 answer = process.stdout.readline()
                 process.terminate()
                 return answer

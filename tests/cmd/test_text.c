@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_text.c -- variables, numbers and lines as people write them. */
+/* test_text.c -- tests the parsing of variables, numbers and lines, in the forms in which people
+ * write them. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
