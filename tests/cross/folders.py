@@ -42,7 +42,8 @@ def serving(program, folder, peer):
 
 def contents(ask, **how):
     keys = json.loads(ask("get", "", "--prefix", "-w", "json", **how))
-    leases = sorted(ask("lease", "list", **how).splitlines())  # they are listed by their ends, which a start sets anew
+    # The server lists leases by their expiry, which a restart changes, so they are sorted here.
+    leases = sorted(ask("lease", "list", **how).splitlines())
     return keys.get("kvs"), keys["header"]["revision"], leases, ask("user", "list", **how)
 
 
@@ -54,7 +55,7 @@ def pass_folder(here, there):
                 assert before is None or contents(ask) == before, "the other machine's folder has other contents here"
                 assert turn == 0 or ask("register", "get", f"r{turn - 1}").split()[-1] == "value", "a register is lost"
                 lease = ask("lease", "grant", "100000").split()[1]
-                for name in "abcdefghijkl":  # a checkpoint is due after these
+                for name in "abcdefghijkl":  # these writes make a checkpoint due
                     ask("put", f"large/{turn}/{name}", name * 100000, asker=here)
                 ask("put", f"small/{turn}", "value", "--lease", lease)
                 ask("register", "set", f"r{turn}", "value")

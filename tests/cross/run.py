@@ -33,7 +33,8 @@ from toolchains import CCACHE, JOBS, ROOT, Toolchain, quietly
 WHOLE = ["aarch64", "armhf", "s390x", "musl", "posix"]
 DIGESTS = "tests/cross/digests"
 SYSTEMS = {"arm64-apple-macos12": ["any-macos-any"], "x86_64-unknown-freebsd14": ["x86_64-freebsd-none", "generic-freebsd"]}
-# A file that includes only these asks nothing of the system that differs. tests/tidy/ keeps other names out of it.
+# These headers are the same on all systems, so a file that includes only them is portable. tests/tidy/ checks that it uses
+# no other names of the system.
 ISO_C = re.compile(r"(assert|ctype|errno|inttypes|limits|math|std\w+|strings?|uv|jansson"
                    r"|(decree|protobuf-c|openssl|nghttp2)/.*)\.h")
 
@@ -43,7 +44,7 @@ class Failure(Exception):
 
 
 class Native:
-    """This machine's build: what the others are compared with, and the source of each file's flags."""
+    """The build for this machine. The other builds are compared with it, and take each file's compiler flags from it."""
 
     def __init__(self, folder: Path, *targets: str) -> None:
         self.folder = folder
@@ -67,11 +68,11 @@ class Native:
             raise Failure(f"{len(errors)} files do not compile")
 
     def objects_of(self, target: str) -> list[str]:
-        """All objects in the libraries of a target, and its own."""
+        """Returns the object files of a target, with all those in its libraries."""
         return [name for name in output("ninja", "-C", self.folder, "-t", "inputs", target).split() if name in self.commands]
 
     def linked_objects(self, program: str) -> list[str]:
-        """Those of them that the linker takes."""
+        """Returns the object files that the linker takes for a program: those that main() needs, directly or not."""
         owners: dict[str, str] = {}
         needs: dict[str, list[str]] = {name: [] for name in self.objects_of(program)}
         symbols = output("nm", "-Ag", *needs, cwd=self.folder)
@@ -81,7 +82,7 @@ class Native:
             else:
                 owners[symbol] = name
         taken = [owners["main"]]
-        for name in taken:  # grows meanwhile
+        for name in taken:  # the loop appends to this list
             taken += sorted({owners[symbol] for symbol in needs[name] if symbol in owners} - set(taken))
         return taken
 

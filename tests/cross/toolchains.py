@@ -18,12 +18,12 @@ CCACHE = ["ccache"] if shutil.which("ccache") else []
 @dataclass
 class Machine:
     triple: str
-    cpu_family: str  # as Meson names it
+    cpu_family: str  # in Meson's spelling
     endian: str
     qemu: str
 
 
-MACHINES = {  # by Debian's names
+MACHINES = {  # The keys are Debian's names of architectures.
     "arm64": Machine("aarch64-linux-gnu", "aarch64", "little", "qemu-aarch64"),
     "armhf": Machine("arm-linux-gnueabihf", "arm", "little", "qemu-arm"),
     "s390x": Machine("s390x-linux-gnu", "s390x", "big", "qemu-s390x"),
@@ -36,8 +36,8 @@ LIBRARIES = ["libc6-dev", "libatomic1", "libuv1-dev", "libnghttp2-dev", "libprot
 @dataclass
 class Toolchain:
     cc: list[str]
-    runner: list[str] = field(default_factory=list)  # goes before each of its programs
-    options: list[str] = field(default_factory=list)  # of `meson setup`
+    runner: list[str] = field(default_factory=list)  # the command, such as an emulator, that runs the built programs
+    options: list[str] = field(default_factory=list)  # further options for `meson setup`
 
 
 def quietly(*command: object, cwd: Path | None = None) -> None:
@@ -66,7 +66,7 @@ def cross_file(root: Path, machine: Machine, binaries: dict[str, list[str]], pro
 
 
 def foreign(cache: Path, architecture: str) -> Toolchain:
-    """Debian's cross compiler with the libraries of that architecture. Debian has only the C library for powerpc."""
+    """Returns Debian's cross compiler with the libraries of that architecture. Debian has only the C library for powerpc."""
     machine, root = MACHINES[architecture], cache / architecture / "root"
     native = output("dpkg", "--print-architecture").strip() if shutil.which("dpkg") else ""
     if shutil.which(machine.qemu) is None:
@@ -106,7 +106,7 @@ CMAKE_LIBRARIES = {
     "jansson": ["-DJANSSON_BUILD_DOCS=OFF", "-DJANSSON_WITHOUT_TESTS=ON", "-DJANSSON_EXAMPLES=OFF"],
     "nghttp2": ["-DENABLE_LIB_ONLY=ON", "-DENABLE_DOC=OFF", "-DBUILD_TESTING=OFF"],
 }
-# Source package: its name for pkg-config, its sources, its headers and their folder, and flags.
+# Each Debian source package maps to: its name for pkg-config, its sources, its headers, their folder, and compiler flags.
 PLAIN_LIBRARIES = {
     "protobuf-c": ("libprotobuf-c", "protobuf-c/protobuf-c.c", "protobuf-c/protobuf-c.h", "protobuf-c", []),
     "http-parser": ("http_parser", "http_parser.c", "http_parser.h", "", ["-DHTTP_PARSER_STRICT=0"]),
@@ -118,7 +118,7 @@ PLAIN_LIBRARIES = {
     "libyaml": ("yaml-0.1", "src/*.c", "include/yaml.h", "", ['-DYAML_VERSION_STRING="0"', "-DYAML_VERSION_MAJOR=0",
                                                               "-DYAML_VERSION_MINOR=0", "-DYAML_VERSION_PATCH=0"]),
 }
-# What gnulib's argp expects of gnulib's configure.
+# gnulib's argp expects these definitions, which its configure script would make.
 ARGP_HEAD = """
 #define _GL_CONFIG_H_INCLUDED 1
 #define _GL_INLINE_HEADER_BEGIN
@@ -190,7 +190,7 @@ def build_argp(cc: list[str], prefix: Path, gnulib: Path) -> None:
 
 
 def musl(cache: Path) -> Toolchain:
-    """For this machine's processor, so its programs need no emulator."""
+    """Returns a toolchain with musl for this machine's processor, so its programs need no emulator."""
     root, cpu = cache / "musl/root", platform.machine()
     prefix, sources = root / "local", Archive(cache, "source")
     if not (root / "whole").exists():
