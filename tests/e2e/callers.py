@@ -33,12 +33,12 @@ METHODS = {f"{service.name}/{method.name}": (f"/{service.full_name}/{method.name
 
 
 def bare(error):
-    """The error as locks and elections return it."""
+    """Returns an error as the services for locks and elections report it: with the same text, but the code UNKNOWN."""
     return "UNKNOWN", error[1]
 
 
 def outcome(call):
-    """OK if the call gives another response, or else its code and text."""
+    """Returns OK if the call gives another response, or else the code and text of its error."""
     try:
         next(call)
         return OK

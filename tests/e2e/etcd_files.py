@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""etcd_files.py -- a real etcd, and a writer of databases that a real one leaves only by bad luck.
+"""etcd_files.py -- runs a real etcd, and writes databases in states that a real one rarely leaves.
 
 DECREE_TEST_ETCD names a folder with other programs etcd, etcdctl and etcdutl than those in PATH.
 """
@@ -50,7 +50,7 @@ def varint(number):
 
 
 def message(*fields):
-    """Of pairs (number of the field, number or bytes)."""
+    """Encodes a protobuf message. Each field is a pair of its number and its value, an integer or bytes."""
     return b"".join(varint(field << 3) + varint(value) if isinstance(value, int)
                     else varint(field << 3 | 2) + varint(len(value)) + value for field, value in fields)
 
@@ -84,7 +84,8 @@ def meta(number, pages, transaction):
 
 
 def database(**buckets):
-    """Each bucket is a list of keys with values, and lies inside of the one leaf."""
+    """Returns the bytes of an etcd database. Each bucket is a list of (key, value). All buckets are stored inline in one
+    leaf page."""
     buckets = {"key": [], "meta": [], **buckets}
     top = leaf(2, [(name.encode(), bytes(16) + leaf(0, sorted(buckets[name]))) for name in sorted(buckets)], flags=1)
     pages = 2 + (len(top) + PAGE - 1) // PAGE

@@ -13,7 +13,8 @@ TRY_AGAIN = ("unhealthy cluster", "in sync with leader", "not supported for lear
 
 
 def change(via, *words):
-    """The output of `etcdctl member`. A busy machine may make a member look unhealthy for a while."""
+    """Runs `etcdctl member`, and returns its output. It retries, because a busy machine may make a member look unhealthy
+    for a while."""
     def attempt():
         try:
             return etcdctl(via.endpoint, "member", *words)
@@ -41,7 +42,7 @@ def names(via):
 
 
 def add(via, node, *options):
-    """The variables that etcdctl prints for the new member."""
+    """Adds a member, and returns the variables that etcdctl prints for it."""
     return dict(re.findall(r'(ETCD_\w+)="(.*)"', change(via, "add", node.name, "--peer-urls", "http://" + node.peer, *options)))
 
 
@@ -62,19 +63,19 @@ def assert_leaves(node):
 
 
 def restore(cluster, source, file):
-    """Gives all members of a new cluster the store of the node source."""
+    """Saves a snapshot of the node `source`, restores it on all members of a new cluster, and starts them."""
     etcdctl(source.endpoint, "snapshot", "save", str(file))
     for node in cluster.nodes:
         subprocess.run([DECREE, "snapshot", "restore", file, "--name", node.name, "--cluster", cluster.spec, "--data", node.data],
                        check=True, capture_output=True, timeout=60)
     for node in cluster.nodes:
-        node.start(cluster.spec, ["--initial-cluster-state", "existing"])  # no effect: the folder has data
+        node.start(cluster.spec, ["--initial-cluster-state", "existing"])  # the flag is ignored, since the folder has data
     cluster.wait_for_leader()
     return cluster
 
 
 def metric(node, name):
-    """None if the node does not answer."""
+    """Returns the value of a metric, or None if the node does not answer."""
     try:
         with urllib.request.urlopen(f"http://{node.endpoint}/metrics", timeout=20) as response:
             return float(re.search(rf"^{name} (.*)", response.read().decode(), re.MULTILINE)[1])

@@ -47,7 +47,7 @@ static bool has_ending(int file, const char *ending)
     return length >= (ssize_t)size && memcmp(target + length - size, ending, size) == 0;
 }
 
-/* Sets errno if it returns true. */
+/* Returns true, and sets errno, if DISK_TRIGGER makes this operation on the file fail. */
 static bool fails(int file)
 {
     const char *path = getenv("DISK_TRIGGER"), *files = getenv("DISK_FILES");
@@ -75,7 +75,7 @@ static void count_sync(int file)
     (void)fclose(syncs);
 }
 
-/* Returns false if there is no file with a delay. */
+/* Sleeps for the time in the file DISK_DELAY. Returns false if that file does not exist. */
 static bool delays(void)
 {
     const char *path = getenv("DISK_DELAY");
@@ -120,7 +120,7 @@ ssize_t pwritev(int file, const struct iovec *pieces, int count, off_t offset)
                : next(file, pieces, count, offset);
 }
 
-/* Returns 0 or an errno. */
+/* Returns the errno with which DISK_READS makes a read of this file fail, or 0. */
 static int read_error(int file)
 {
     const char *path = getenv("DISK_READS");

@@ -28,13 +28,15 @@
 #define NAME_BYTES 128
 #define LOST_BYTE 100
 
-/* With 64-bit offsets, the headers give some functions the names that end with 64. So the symbol is named too. */
+/* Calls libc's own function. The symbol is named separately, because with 64-bit offsets the
+ * headers give some functions names that end with 64. */
 #define CALL_NEXT(function, symbol, ...)        \
     __typeof__(&function) next;                 \
     *(void **)&next = dlsym(RTLD_NEXT, symbol); \
     return next(__VA_ARGS__)
 
-/* Numbered files are of one kind for each ending. Returns NULL for a file outside of the folder. */
+/* Returns the kind of a file, or NULL if it is outside FILES_FOLDER. Numbered files with the
+ * same ending are of one kind. */
 static const char *kind_of(const char *path)
 {
     const char *folder = getenv("FILES_FOLDER"), *name;
@@ -68,7 +70,7 @@ static void list_operation(const char *name)
     close(list);
 }
 
-/* Returns 0 or an errno. */
+/* Returns the errno with which FILES_FAULT makes the named operation fail, or 0. */
 static int error_of(const char *name)
 {
     int fault = open_named_by("FILES_FAULT", O_RDONLY), number;
@@ -83,7 +85,7 @@ static int error_of(const char *name)
     return *rest == ' ' && strcmp(rest + 1, name) == 0 ? number : 0;
 }
 
-/* This function and the next two set errno if they return true. */
+/* Returns true, and sets errno, if this call on the path has to fail. */
 static bool path_fails(const char *call, const char *path)
 {
     const char *kind = kind_of(path);

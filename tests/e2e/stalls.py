@@ -38,7 +38,8 @@ def case(function):
 # ---- the client that waits ----
 
 def probe(endpoint):
-    """Until standard input ends: a put and a get every 5 ms. For each line that comes, prints the longest waits since."""
+    """Sends a put and a get every 5 ms until standard input ends. For each line of input, it prints the longest waits
+    since the line before."""
     longest = [0, 0]
 
     def repeat(which, request):
@@ -84,7 +85,7 @@ class Client:
             ("grpc.max_receive_message_length", -1), ("grpc.max_send_message_length", -1)])
 
     def call(self, method, request, timeout=300):
-        """The answer as bytes: to decode it would take longer than anything else."""
+        """Makes a call, and returns the answer as bytes, because decoding it would take longer than anything else."""
         send = self.channel.unary_unary(method, request_serializer=lambda message: message)
         return send(request if isinstance(request, bytes) else request.SerializeToString(), timeout=timeout)
 
@@ -176,7 +177,7 @@ def hash_kv(client, count):
 
 @case
 def compact(client, count):
-    fill(client, count)  # so all of them are overwritten
+    fill(client, count)  # overwrites every key, so that the compaction has work
     client.probe.longest()
     revision = client.node.client.range(b"k").header.revision
     begun = time.monotonic()

@@ -25,7 +25,7 @@ HEADER = {"cluster_id": 0xdf818194e3a8c32, "member_id": SELF, "revision": 7, "ra
 
 
 class FixedAnswers(grpc.GenericRpcHandler):
-    """A server that is well, has alarms, or refuses all calls."""
+    """A fake server with fixed answers. It is healthy, has alarms, or refuses all calls."""
 
     def __init__(self, state):
         self.server = grpc.server(concurrent.futures.ThreadPoolExecutor(2), [self])
@@ -60,7 +60,8 @@ class FixedAnswers(grpc.GenericRpcHandler):
 
 @pytest.fixture(scope="module")
 def ports():
-    """Their names are as wide as their numbers, so tables keep their form."""
+    """Starts three fake servers, and yields their ports by placeholder. A placeholder is as wide as a port, so tables keep
+    their form."""
     servers = {name: FixedAnswers(state) for name, state in [("_WELL", "WELL"), ("_FULL", "ALARM"), ("_DENY", "DENIES")]}
     yield {name: str(server.port) for name, server in servers.items()}
     for server in servers.values():

@@ -15,7 +15,7 @@ from wait import wait_until
 
 @pytest.fixture(scope="module")
 def clusters(tmp_path_factory):
-    """A plain one, and one with TLS and a user who may only write under to/."""
+    """Yields two clusters: a plain one, and one with TLS and a user who may only write under to/."""
     plain = Cluster(tmp_path_factory.mktemp("plain"), 1)
     secure = Cluster(tmp_path_factory.mktemp("secure"), 1, ["--bcrypt-cost", "4"]).with_tls()
     try:
@@ -66,7 +66,7 @@ def test_a_mirror_copies_pages_and_then_revisions(clusters, decree):
         mirror.expect("141 keys are copied")
         catch_up()
         before = secure.nodes[0].client.status().header.revision
-        source.delete(b"from/", b"from0")  # more than one txn takes
+        source.delete(b"from/", b"from0")  # deletes more keys than fit into one txn
         transact(decree, ["put from/a 1", "put from/b 2"])
         catch_up()
         assert [pair.mod_revision - before for pair in pairs(secure, b"to")] == [3, 3]
@@ -96,7 +96,7 @@ def test_the_destination_does_not_get_the_certificate_of_the_source(clusters):
 
 @pytest.fixture
 def saved(decree, tmp_path, monkeypatch):
-    """The bytes of the file "saved" in the working directory."""
+    """Saves a snapshot as the file "saved" in the working directory, and returns its bytes."""
     monkeypatch.chdir(tmp_path)
     decree("put", "city", "Paris")
     assert decree("snapshot", "save", "saved", "-w", "json") == "Snapshot saved at saved\n"
@@ -206,7 +206,8 @@ def test_check_deletes_only_its_own_keys(clusters, decree):
     assert pairs(clusters[0], b"mine") and not pairs(clusters[0], b"load")
 
 
-@pytest.mark.parametrize("limit", range(40, 46))  # each descriptor of a client is the missing one once
+# With these limits, the descriptors run out at each step of opening a client.
+@pytest.mark.parametrize("limit", range(40, 46))
 def test_check_with_too_few_descriptors(decree, limit):
     done = subprocess.run(["sh", "-c", f'ulimit -n {limit} && exec "$@"', "sh", *decree.line, "check", "perf"],
                           capture_output=True, text=True, timeout=120)

@@ -30,7 +30,8 @@ class Follower:
     def start(self, endpoints, *options, **variables):
         words = ["backup", "--follow", self.folder, "--endpoints", endpoints, *options]
         self.process = subprocess.Popen([*WITH_PARENT, DECREE, *words], stderr=subprocess.PIPE, env=dict(os.environ, **variables))
-        with open(self.log, "ab") as log:  # through a pipe, which a limit on the size of files does not end
+        # The log passes through a pipe, so that a limit on the follower's file sizes does not cut it off.
+        with open(self.log, "ab") as log:
             self.copier = subprocess.Popen(["cat"], stdin=self.process.stderr, stdout=log)
 
     def kill(self):
@@ -45,7 +46,7 @@ class Follower:
         return [json.loads(line) for line in done.stdout.splitlines()]
 
     def reach(self, revision):
-        """Waits for a copy that is made from now on. Returns its time."""
+        """Waits until the backup has this revision, with a time later than this call. Returns that time."""
         since = now()
 
         def has_it():
@@ -79,7 +80,7 @@ def put(node, key, value=b"v", **options):
 
 
 def begin_anew(cluster):
-    """The new cluster has the id of the old one, as after a second restore of one snapshot."""
+    """Replaces the cluster by an empty one with the same id, as a second restore of one snapshot would."""
     cluster.nodes[0].kill()
     shutil.rmtree(cluster.nodes[0].data)
     cluster.started()
@@ -210,7 +211,7 @@ def test_a_refusal_and_a_damaged_value_are_named_as_such(make_cluster, follower)
     follower.kill()
     decree("auth", "disable", "--user", "root:secret", *at)
 
-    # The follower lacks the value that rots.
+    # Damage a value in the member's slab file that the follower has not copied yet.
     write(node, range(8, 200), keys=200)
     wait_until(lambda: "info checkpoint " in node.text_of_log(), SECONDS, "the checkpoint is complete")
     node.kill()
@@ -227,7 +228,8 @@ def histories(follower):
     return len(follower.ask("list")[0]["histories"])
 
 
-# Both histories have the same length, and the same last change. None deletes the key, and a number compacts.
+# Each case has two histories with the same number of revisions. A step (key, value) is a put, (key, None) is a deletion, and
+# a number compacts at that revision.
 @pytest.mark.parametrize("first, second, is_same", [
     ([(b"a", b"1"), (b"ready", b"")], [(b"a", b"2"), (b"ready", b"")], False),
     ([(b"a", b"1"), (b"a", None), (b"ready", b"")], [(b"b", b"1"), (b"b", None), (b"ready", b"")], False),
@@ -265,7 +267,8 @@ def test_a_chain_continues_only_its_own_history(make_cluster, follower, first, s
 
 
 def test_verify_finds_the_histories_that_0_3_0_has_joined(tmp_path):
-    """Its follower saw a=first and ready=1, and continued with a cluster that had a=second and ready=1."""
+    """Release 0.3.0 made this backup. Its follower saw a=first and ready=1, and continued with a cluster that had a=second
+    and ready=1."""
     shutil.unpack_archive(os.path.join(os.path.dirname(__file__), "joined_backup.tar.xz"), tmp_path)
     assert "mix two histories" in decree("backup", "verify", tmp_path / "joined", status=78)
 
@@ -400,7 +403,7 @@ def test_undo_refuses_a_stale_or_foreign_backup(make_cluster, follower):
     node = cluster.nodes[0]
 
     def undo(*words, status=0):
-        """A refusal must change nothing."""
+        """Runs `decree backup undo`, and checks that a refusal changes nothing."""
         revision = node.client.range(b"x").header.revision
         text = decree("backup", "undo", follower.folder, "app/", "--endpoints", node.endpoint, *words, status=status)
         assert status == 0 or node.client.range(b"x").header.revision == revision

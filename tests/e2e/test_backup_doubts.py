@@ -27,7 +27,7 @@ def delete(node, key):
 
 
 def follow_a_deletion(backup, node, value=b"v"):
-    """Returns the revision of the deletion."""
+    """Puts two keys and deletes one of them, while the backup follows. Returns the revision of the deletion."""
     put(node, b"app/innocent", value)
     backup.start(node.endpoint)
     backup.reach(put(node, b"app/wanted"))
@@ -106,7 +106,7 @@ def test_a_dry_run_needs_the_rights_of_the_real_one(make_cluster, follower):  # 
 
 @contextlib.contextmanager
 def unreadable(file):
-    """A link to itself stops root too."""
+    """Makes a file unreadable for a while. It becomes a symbolic link to itself, which even root cannot open."""
     kept, link = file.with_name("kept"), file.with_name("link")
     os.link(file, kept)
     link.symlink_to(file.name)
@@ -183,7 +183,7 @@ def test_status_names_a_clock_that_is_ahead(two_snapshots, follower, tmp_path): 
 
 @contextlib.contextmanager
 def balancer(choose):
-    """Gives an address and the list of its connections. The one with the index i leads to the node choose(i)."""
+    """Runs a TCP proxy, and yields its address and the list of its connections. Connection i leads to the node choose(i)."""
     connections = []
 
     def copy(source, target):
@@ -209,7 +209,8 @@ def balancer(choose):
 
 @pytest.mark.parametrize("ahead, is_cut", [(0, False), (3, False), (3, True)])
 def test_a_snapshot_of_a_fork_never_counts(make_cluster, follower, ahead, is_cut):  # noqa: F811
-    """The first snapshot comes from a fork. If that is ahead, it waits for the changes, but only within their stream."""
+    """The follower's first snapshot comes from another cluster with the same id. If that snapshot is ahead of the changes,
+    the follower waits for them, but only while their stream lasts."""
     own, fork = (make_cluster(1).started().nodes[0] for _ in range(2))
     assert own.client.range(b"x").header.cluster_id == fork.client.range(b"x").header.cluster_id
     last = put(own, b"own")

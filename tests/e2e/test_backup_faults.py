@@ -56,7 +56,8 @@ def test_the_digest_holds_after_compactions_restarts_and_changes_of_member(make_
     first, _, third = cluster.nodes
 
     def write_and_restart_first():
-        """The second checkpoint from now on has begun after this call."""
+        """Restarts the first member after two more checkpoints, because only the second one has surely begun after this
+        call."""
         count = first.text_of_log().count("info checkpoint ")
         wait_until(lambda: write(first, range(30)) and first.text_of_log().count("info checkpoint ") >= count + 2, 2 * SECONDS,
                    "two checkpoints are complete")
@@ -112,9 +113,11 @@ class World:
         self.choice = random.Random(seed)
         self.folder = follower.folder.parent
         self.copy = Follower(self.folder / "copy")
-        self.truth = collections.defaultdict(set)  # for each hash, the places that had it: (number of the fork, revision)
+        # This maps each hash to the states that had it. A state is (number of the fork, revision).
+        self.truth = collections.defaultdict(set)
         self.fork_count = self.write_count = self.compacted = 0
-        self.confirmed = (0, 0)  # the latest moment is at this place or after it
+        # The backup's latest moment must be this state or a later one.
+        self.confirmed = (0, 0)
         self.has_sound_chain = False
         self.verdicts = collections.Counter()
         self.set_clock(0)
@@ -137,7 +140,7 @@ class World:
             self.note(put(self.node, key, b"%d" % self.write_count))
 
     def restore_seed(self):
-        """Each restore of one snapshot has the same cluster id."""
+        """Restores the member from the same snapshot each time, which gives it the same cluster id."""
         self.node.kill()
         shutil.rmtree(self.node.data)
         decree("snapshot", "restore", self.folder / "seed", "--name", self.node.name, "--cluster", self.cluster.spec,
@@ -176,7 +179,8 @@ class World:
                 self.note(each)
 
     def fork(self):
-        """The fork reaches the revision of the old history before the follower sees it, and has the same last change."""
+        """Replaces the cluster by one with another history. That reaches the old revision, with the same last change,
+        before the follower sees it."""
         revision = self.revision()
         self.freeze()
         self.restore_seed()
@@ -201,7 +205,7 @@ class World:
                                 WRONG_CLOCK_FILE=str(self.folder / "clock"))
 
     def wrong_clock(self):
-        """Waits until the follower has acted on that time."""
+        """Sets the follower's clock wrong, and waits until the backup shows the wrong time."""
         self.start_follower()
         self.set_clock(self.choice.choice([-YEAR, -3600, 3600, YEAR]))
         wait_until(lambda: abs((self.follower.ask("status") or [{}])[0].get("ageSeconds", 0)) > 3000, SECONDS,
@@ -229,7 +233,8 @@ class World:
         self.has_sound_chain = True
 
     def catch_up(self):
-        """After any faults, a follower must come to a backup that restores. Copies of it then lose some of their last changes."""
+        """Checks that the follower reaches a backup that restores, whatever faults came before. Copies of it then lose
+        some of their last changes."""
         self.set_clock(0)
         self.start_follower()
         self.write_and_wait()
@@ -243,7 +248,7 @@ class World:
         mark = self.copy.folder / "00000000.end"
         return mark.exists() and mark.stat().st_size == 40 and struct.unpack_from("<q", mark.read_bytes(), 24)[0]
 
-    # ---- the judge ----
+    # ---- the checks ----
 
     def judge_earlier_moment(self):
         history = random.choice(self.copy.ask("list")[0]["histories"])
@@ -255,25 +260,26 @@ class World:
             assert revision in {place[1] for place in self.truth[self.copy.hash(moment)]}
 
     def take_copy(self):
-        """The copy shows the folder at one instant."""
+        """Copies the backup's folder while the follower is stopped, so that the copy shows one instant."""
         shutil.rmtree(self.copy.folder, ignore_errors=True)
         self.freeze()
         shutil.copytree(self.follower.folder, self.copy.folder)
         self.thaw()
 
     def judge(self):
-        """Returns the hash of the latest moment, if status gives 0."""
+        """Checks a copy of the backup. Returns the hash of its latest moment if `backup status` exits with 0, or else
+        None."""
         self.take_copy()
         restored, is_there = self.judge_copy()
         assert is_there or not self.has_sound_chain, "the backup has lost its last sound chain"
 
-        # A running follower may have tested a snapshot just before the harm.
-        # So the demand returns only when it stops or catches up.
+        # A running follower may have tested a snapshot just before the test damaged it. So once no chain restores, the test
+        # demands one again only when the follower has stopped or caught up.
         self.has_sound_chain = is_there and (self.has_sound_chain or self.follower.process is None)
         return restored
 
     def judge_copy(self):
-        """Returns what judge() does, and whether any snapshot restores."""
+        """Returns the hash of the copy's latest moment or None, and whether any of its snapshots restores."""
         status = run("backup", "status", self.copy.folder, "--max-age", "1000d", "--json")
         verify = run("backup", "verify", self.copy.folder)
         assert status.returncode in (0, 1, 78) and verify.returncode in (0, 78), (status, verify)

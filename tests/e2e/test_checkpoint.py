@@ -26,7 +26,7 @@ def folder_bytes(node):
 
 
 def cuts(node):
-    """How many segments of the journal are gone."""
+    """Returns how many segments of its journal the node has deleted."""
     return sum(int(size) for size in re.findall(r"journal_cut lsn=\d+ deleted_bytes=(\d+)", node.text_of_log())) // (8 * MIB)
 
 
@@ -35,7 +35,7 @@ def value_of(number):
 
 
 def write(node, numbers, keys=40):
-    """Overwrites the same keys again and again; the revision at the end."""
+    """Overwrites the same keys again and again. Returns the last revision."""
     revision = 0
     for number in numbers:
         revision = node.client.put(f"k{number % keys:03}".encode(), value_of(number)).header.revision
@@ -73,7 +73,7 @@ def test_overwrites_take_no_space_for_ever(make_cluster):
     for turn in range(12):
         compact(node, write(node, range(turn * 100, turn * 100 + 100)))
     wait_until(lambda: cuts(node) > 2, 60, "the journal is cut")
-    # 75 MiB were written, and 2.5 MiB are there: two checkpoints of them, and a few segments.
+    # Of the 75 MiB that were written, 2.5 MiB are live. The folder may hold two checkpoints of them, and a few segments.
     wait_until(lambda: folder_bytes(node) < 60 * MIB, 60, "the folder is small")
     before = node.client.hash_kv(0).hash
     node.kill()
@@ -87,7 +87,7 @@ def test_overwrites_take_no_space_for_ever(make_cluster):
 
 
 def away_while_others_write(make_cluster, transport="tcp", count=700):
-    """Three members, of which the last misses so much that no journal has it any more."""
+    """Starts three members. The last one is down while the others write so much that no journal has all that it missed."""
     cluster = make_cluster(3, [*SMALL_JOURNAL, "--transport", transport]).started()
     *others, away = cluster.nodes
     write(others[0], range(40))
@@ -139,7 +139,7 @@ def test_a_member_that_was_away_gets_a_checkpoint(make_cluster, transport):
     assert "checkpoint_received" in away.text_of_log()
     assert len(hashes(cluster.nodes, revision)) == 1
     assert values(away, serializable=True) == last_values(700)
-    # It has the history too, and a vote: without it there is no majority now.
+    # The returned member has the history too. It also votes, since the majority needs it once another member is killed.
     assert values(away, revision=revision - 100, serializable=True) != last_values(700)
     others[1].kill()
     cluster.wait_for_leader()
@@ -148,7 +148,7 @@ def test_a_member_that_was_away_gets_a_checkpoint(make_cluster, transport):
 
 
 def test_killed_at_any_time_of_a_transfer(make_cluster):
-    """It starts with the old state or the new one, and in the end it has all."""
+    """A member that is killed while it receives a checkpoint restarts with the old state or the new one, and catches up."""
     cluster, others, away, revision = away_while_others_write(make_cluster)
     unfinished = os.path.join(away.data, "checkpoint.new")
 
@@ -183,7 +183,9 @@ def test_a_checkpoint_replaces_the_base_of_a_restored_cluster(make_cluster, tmp_
     write(node, range(1000, 1300), keys=10)
     wait_until(lambda: "info checkpoint " in node.text_of_log(), 60, "the checkpoint is complete")
     before = values(node)
-    for _ in range(2):  # the first start finds the checkpoint and needs the base no more, the second has only its sum
+    # The first start finds the checkpoint, and so does not need the restored snapshot. The second start has only that
+    # snapshot's checksum.
+    for _ in range(2):
         node.kill()
         cluster.start()
         cluster.wait_for_leader()

@@ -184,7 +184,8 @@ def test_a_watch_reports_a_lasting_failure_once(single):
 
 
 class Mock(grpc.GenericRpcHandler):
-    """Numbers its tokens, records each other call's token, and refuses calls with the given texts first."""
+    """A fake server. It numbers the tokens of logins, and records the token of each other call. It refuses the first calls
+    with the texts in `refusals`."""
 
     def __init__(self, refusals=(), member_url=""):
         self.refusals, self.logins, self.tokens = list(refusals), 0, []

@@ -27,7 +27,7 @@ def wait_for_line(node, text, count=1):
 
 
 def wait_for_agreement(*nodes):
-    """At the last slot. Each member has published its address by then."""
+    """Waits until all members have published their addresses, and have compared their states at the last slot."""
     def agree():
         slots = {metric(node, name) for node in nodes for name in ("decree_slot_agreed", "decree_slot_decided")}
         return len(slots) == 1 and slots != {None} and slots != {0}
@@ -123,7 +123,7 @@ def test_without_a_majority_the_cluster_raises_corrupt_and_a_third_member_decide
 
 
 def edit_checkpoint(node, offset):
-    """Flips a bit of the contents, and mends the checksums of src/journal/checkpoint.h."""
+    """Flips a bit in the contents of the newest checkpoint, and recomputes its checksums (src/journal/checkpoint.h)."""
     xxh3 = ctypes.CDLL("libxxhash.so.0").XXH3_64bits_withSeed
     xxh3.restype, xxh3.argtypes = ctypes.c_uint64, (ctypes.c_char_p, ctypes.c_size_t, ctypes.c_uint64)
     path = max(pathlib.Path(node.data).glob("*.checkpoint"))

@@ -204,7 +204,8 @@ def test_a_member_joins_by_a_checkpoint(make_cluster):
                           messages.CompactionResponse, 20)
         return "journal_cut" in first.text_of_log()
     wait_until(is_cut, 60, "the journal is cut")
-    first.terminate()  # its memory still has the first slots
+    # Restart the member, because its memory still has the first slots.
+    first.terminate()
     second = join(cluster.started(), first, cluster.spare())
     assert value_at(second, b"k") == b"v"
     assert "checkpoint_received" in second.text_of_log()

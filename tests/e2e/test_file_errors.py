@@ -16,7 +16,8 @@ from wait import wait_until
 
 ERRORS = [errno.EIO, errno.EACCES, errno.ENOSPC, errno.ENOMEM, errno.EMFILE]
 FLAGS = ["--journal-bytes", str(5 << 20), "--cached-writes"]
-LARGE = [b"large/%d" % number for number in range(7)]  # They cause a checkpoint with a slab file.
+# These keys have so large values that they cause a checkpoint with a slab file.
+LARGE = [b"large/%d" % number for number in range(7)]
 
 
 def value_of(key):
@@ -24,13 +25,13 @@ def value_of(key):
 
 
 class Member:
-    """The first node of a cluster, under the library."""
+    """The first node of a cluster, which runs with file_errors.c preloaded."""
 
     def __init__(self, cluster, folder):
         self.cluster, self.node = cluster, cluster.nodes[0]
         self.fault, self.list, self.lost = folder / "fault", folder / "list", folder / "lost"
         self.number = None
-        self.keys = set()  # Their puts were acknowledged.
+        self.keys = set()  # the keys whose puts were acknowledged
 
     def start(self, operation=None, number=None):
         self.number = number
@@ -47,7 +48,7 @@ class Member:
         return self.number is not None and os.strerror(self.number) in self.node.text_of_log()
 
     def logs(self, text):
-        """Returns False if the member ends or names the error instead."""
+        """Waits until the member logs this text. Returns False if it ends, or reports the injected error instead."""
         wait_until(lambda: text in self.node.text_of_log() or self.names_cause() or not self.node.is_running(), 60,
                    f"the member logs {text!r}, or the cause of its trouble")
         return text in self.node.text_of_log() and self.node.is_running()
@@ -64,7 +65,8 @@ class Member:
         return key in self.keys
 
     def live(self, suffix, operation=None, number=None):
-        """A start, a checkpoint and one more put. Returns True if nothing has hindered them."""
+        """Starts the member, writes until it makes a checkpoint, and puts one more key. Returns True if all of that has
+        succeeded."""
         return (self.start(operation, number) and all(self.put(key + suffix) for key in LARGE) and
                 self.logs(" checkpoint ") and self.put(b"small" + suffix))
 
@@ -77,7 +79,7 @@ class Member:
 
 
 def used_member(cluster, folder):
-    """Its folder has a checkpoint, a slab file, and a later write in the journal."""
+    """Returns a member whose folder has a checkpoint, a slab file, and a later write in the journal."""
     member = Member(cluster, folder)
     cluster.arguments = FLAGS
     for peer in cluster.nodes[1:]:

@@ -40,7 +40,7 @@ class Servers:
         self.processes = []
 
     def start(self, *words, **variables):
-        """Returns the output up to the line 'ready'."""
+        """Starts a server, and returns its output up to the line 'ready'."""
         log = Path(f"{len(self.processes)}.log")
         with open(log, "wb") as file:
             process = subprocess.Popen([*WITH_PARENT, *words], stdout=file, stderr=file, env={**ENVIRONMENT, **variables})
@@ -76,7 +76,7 @@ def servers(tmp_path, monkeypatch, certs):
 @pytest.mark.parametrize("path", CONFIGURATIONS, ids=lambda path: path.name)
 def test_configurations_of_installers(servers, path):
     lines = [line for line in path.read_text("utf-8").splitlines() if not line.startswith("#")]
-    if path.suffix == ".env":  # with all that any reader leaves in them
+    if path.suffix == ".env":  # keep a byte order mark and carriage returns, as some readers of such files do
         log = servers.start("./etcd", **dict(f"{line}\r".split("=", 1) for line in ["\ufeff" + lines[0], *lines[1:]]))
     else:
         log = servers.start("./etcd", *(["--config-file", path] if path.suffix == ".yml" else " ".join(lines).split()))

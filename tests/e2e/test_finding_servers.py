@@ -78,7 +78,8 @@ def records(sandbox):
 
 @pytest.fixture(scope="module")
 def servers(tmp_path_factory):
-    """Two ports, and the flags for TLS. The key k tells the servers apart."""
+    """Starts a plain server and one with TLS. Yields their ports, and the flags for TLS. The value of the key k tells them
+    apart."""
     plain, secure = Cluster(tmp_path_factory.mktemp("plain"), 1), Cluster(tmp_path_factory.mktemp("tls"), 1).with_tls()
     secure.ca.issue("server", folder=secure.nodes[0].certs, hosts=["127.0.0.1", "db.test", "good.test"], usage=["server"])
     run("put", "k", "plain", "--endpoints", plain.started().endpoints, check=True)

@@ -53,7 +53,7 @@ def restore(tmp_path):
         cluster.start()
         if count > 1:
             cluster.wait_for_leader()
-        else:  # users may be on, and then only they get the status
+        else:  # authentication may be on, and then a status needs a login
             wait_until(lambda: cluster.nodes[0].ballots()[1], 60, "the member leads")
         return cluster.nodes[0]
 
@@ -199,7 +199,7 @@ def test_a_compaction_that_was_under_way_is_finished(restore, tmp_path):
 
 
 def test_what_etcd_tolerates_is_taken(restore, tmp_path):
-    """A bumped revision, a missing lease, and an alarm."""
+    """The database has a bumped revision, a key whose lease is missing, and an alarm."""
     file = written(tmp_path, key=[put(2, b"a", b"1", 2, 1, lease=99), (revision(1000), b"")],
                    meta=[(b"scheduledCompactRev", revision(1000))], alarm=[(message((1, 55), (2, 1)), b"")])
     node = restore(file, warning="keys name 1 leases that the file lacks")
@@ -241,7 +241,7 @@ def test_impossible_contents_are_refused(tmp_path, buckets, status, words):
 
 
 def test_a_contradiction_is_reported_with_its_page(tmp_path):
-    """It shows only when the keys are sorted, after the last page."""
+    """The contradiction shows only when the keys are sorted, after the last page was read."""
     buckets = [(b"key", struct.pack("<QQ", 3, 0)), (b"meta", bytes(16) + leaf(0, []))]
     pages = [meta(0, 4, 1), meta(1, 4, 0), leaf(2, buckets, flags=1),
              leaf(3, [put(2, b"a", b"", 2, 1), put(4, b"a", b"", 2, 3)])]

@@ -24,7 +24,7 @@ class Curl:
         return ["curl", "-sSN", "-m", "30", "--noproxy", "*", *self.flags, *more, self.url + path]
 
     def ask(self, path, *more, body=None):
-        """The status and the text."""
+        """Sends a request by curl, and returns the status and the body."""
         more += ("-w", "\n%{http_version}\n%{http_code}") + (("-d", "@-") if body else ())
         text, version, status = subprocess.check_output(self.command(path, *more), input=body, text=True).rsplit("\n", 2)
         assert version == "2"

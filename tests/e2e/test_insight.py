@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
-"""test_insight.py -- hidden troubles, which diagnose, top, du and events must name; who may see what; what a kill leaves."""
+"""test_insight.py -- diagnose, top, du and events must name hidden troubles. It also tests who may see what, and what is
+left after a kill."""
 import json
 import os
 import signal
@@ -16,7 +17,7 @@ from ports import free_ports
 from slow_lines import Lines
 from wait import holds_for, wait_until
 
-FUSE = "0x65735546"  # there the journal syncs by fdatasync()
+FUSE = "0x65735546"  # the type of a FUSE file system, on which the journal syncs by fdatasync()
 CALM = ["--heartbeat-ms", "500", "--election-ms", "4000"]  # so a busy machine is not taken for a broken link
 ODD = b"\x1b[2J\"\n\xff"
 ODD_SHOWN = r"\x1b[2J\x22\x0a\xff"
@@ -29,7 +30,8 @@ def post(caller, path, **body):
 
 
 def warnings(node, *options):
-    """All texts by kind. A busy machine does stall its processes, and may add a slow disk or a broken link of its own."""
+    """Returns the texts of diagnose's warnings by kind. It leaves out stalls and missing answers, which a busy machine
+    causes. Such a machine may also add a slow disk or a broken link."""
     done = subprocess.run([DECREE, "diagnose", "--json", "--endpoints", node.endpoint, *options], capture_output=True,
                           env=environment({}), timeout=SECONDS)
     found = [each for each in json.loads(done.stdout)["findings"] if each["severity"] != "notice"]
@@ -42,7 +44,7 @@ def warnings(node, *options):
 
 
 def on_terminal(node, *words):
-    """The lines of a command on a terminal that does not tell its size, and so is taken to have 80 columns."""
+    """Returns the lines that a command prints on a terminal of unknown size, for which it assumes 80 columns."""
     with Running(["sh", "-c", '"$@"; echo The end.', "sh", DECREE, *words, "--endpoints", node.endpoint]) as running:
         running.expect("The end.")
         return running.screen.splitlines()
@@ -50,7 +52,7 @@ def on_terminal(node, *words):
 
 @pytest.fixture
 def troubled(make_cluster, tmp_path):
-    """The disk of each member takes the time in its file NAME.ms, and n3 listens behind a line."""
+    """Yields a cluster. Each member's syncs take the time in its file NAME.ms, and n3's peers reach it through a proxy."""
     cluster = make_cluster()
     behind, = free_ports(1)
     cluster.line = Lines([(cluster.nodes[2].peer_port, behind)], 10 ** 9)
@@ -76,7 +78,7 @@ def test_four_troubles_are_named_and_work_is_none(troubled, tmp_path):
     assert "survives 1 more failure" in decree("top")
 
     n2.client.put(b"stock/" + ODD, SECRET * 50_000)
-    for i in range(1, 10):  # at once, because the large value must not hide these
+    for i in range(1, 10):  # without a pause, because the large value must not hide these puts
         n3.client.put(b"app/" + ODD, SECRET * 100 * i)
     for _ in range(8):
         n2.client.range(b"stock/", b"stock0")

@@ -60,7 +60,7 @@ def test_certificates_lock_decree_log(tmp_path):
             assert not is_served(locked.port, stranger)
         LineClient(cluster.peer_ports[0], tls=client_context(peer_ca, peer)).close()
 
-        for _ in range(80):  # more than the port takes
+        for _ in range(80):  # more connections than the port accepts
             stack.callback(LineClient(locked.port).close)
         assert is_served(locked.port, alice)
 
@@ -210,5 +210,5 @@ def test_a_member_without_a_majority_gives_no_items(served):
 
     served.enable()
     others[0].kill()
-    for request in "GET 1", "SYNC":  # strangers take no room in the engine
+    for request in "GET 1", "SYNC":  # requests without a user are refused at once, even without a quorum
         assert client.ask(request).startswith(NO_USER)

@@ -16,7 +16,7 @@ def serving(node, token=None):
 
 
 def assert_nowhere(folder, *secrets):
-    """Journals end in zeros, which are left out for speed."""
+    """Asserts that no file in the folder has one of the secrets. The zeros at the end of journals are skipped for speed."""
     contents = [path.read_bytes().rstrip(b"\0") for path in folder.rglob("*") if path.is_file()]
     assert any(b"$2a$04$" in content for content in contents), "the search reaches the users"
     assert not any(secret[:48].encode() in content for secret in secrets for content in contents)
@@ -28,7 +28,8 @@ def test_tokens_across_lag_restart_and_restore(make_cluster, tmp_path):
     follower = next(node for node in cluster.nodes if node is not leader)
     nobody, late = serving(leader), serving(follower)
     nobody.add_root("root", password=PASSWORD)
-    for is_first in (True, False):  # the follower misses the switch, and then only the login
+    # In the first round the follower misses the enabling of authentication, and in the second only the login.
+    for is_first in (True, False):
         follower.signal(signal.SIGSTOP)
         if is_first:
             nobody.call("Auth/AuthEnable")

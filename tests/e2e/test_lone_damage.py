@@ -108,7 +108,7 @@ def original(request, tmp_path_factory):
 
 @dataclasses.dataclass
 class Losses:
-    """What a remedy has printed."""
+    """The lost writes, as a remedy has listed them in its output."""
     text: str
 
     def names(self, key):
@@ -119,11 +119,11 @@ class Losses:
         return any(int(first) <= revision <= (math.inf if last == "unknown" else int(last)) for first, last in ranges)
 
     def covers_as_last(self, revision):
-        """The end of the journal may be lost, so a key may also have an earlier value."""
+        """Returns True if this revision may be in a lost end of the journal. Its key may then have an earlier value."""
         return any(int(first) <= revision for first in re.findall(r"write_lost first_revision=(\d+) .*later commands", self.text))
 
     def unnamed_count(self):
-        """So many writes are lost whose keys nobody can know."""
+        """Returns the number of lost writes whose keys are unknown."""
         lines = "write_lost count=(?=\\d+ first_slot)|write_lost .*perhaps in its key"
         counts = re.findall(rf"(?:{lines})(\d*)", self.text)
         return sum(int(count or 1) for count in counts)
@@ -149,7 +149,7 @@ def run_remedy(folder, *arguments, may_change=True):
 
 
 def start_somehow(cluster):
-    """Tries only the remedies that the refusals name. Returns all that was said."""
+    """Starts the damaged member, with only the remedies that its refusals name. Returns the output of the remedies."""
     node = cluster.nodes[0]
     if serves(cluster):
         return ""
@@ -171,7 +171,8 @@ def start_somehow(cluster):
 
 
 def read_values(node):
-    """A damaged value fails each call that would show it, and the log names its key."""
+    """Reads the keys one by one, because a damaged value fails each call that would show it. Such a key gets the value
+    "damaged" here, and the log names it."""
     found = {}
     for pair in node.client.range(b"\0", b"\0", keys_only=True, timeout=60).kvs:
         try:
@@ -183,7 +184,8 @@ def read_values(node):
 
 
 def check(original, make_cluster, harm, pattern):
-    """harm gets the path of a file in a copy of the folder. Returns the losses, and the keys that differ."""
+    """Copies the folder, calls harm() with the files that match the pattern, and starts the member. Returns the reported
+    losses, and the keys that differ."""
     source, history = original
     cluster = make_cluster(1, FLAGS)
     node = cluster.nodes[0]

@@ -18,7 +18,7 @@ def takes(node, value=b"small"):
 
 
 def check(node, path):
-    """The status and the body."""
+    """Asks a health check, and returns the status and the body."""
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     try:
         with opener.open(f"http://{node.endpoint}{path}", timeout=60) as answer:

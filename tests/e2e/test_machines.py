@@ -14,7 +14,7 @@ from nodes import DECREE, WITH_PARENT
 pytestmark = pytest.mark.usefixtures("sandbox")
 
 TIMEOUT = 30
-# Modes of files then hold for root too.
+# This prefix drops all capabilities, so that the modes of files hold for root too.
 UNPRIVILEGED = ["setpriv", "--bounding-set=-all", "--inh-caps=-all", "--pdeathsig=KILL"]
 
 
