@@ -17,7 +17,7 @@ from wait import wait_until
 
 
 def decree(line, expect=0):
-    """Standard output; after a failure, standard error."""
+    """Runs a command line. Returns its standard output, or its standard error after a failure."""
     result = subprocess.run([DECREE, *shlex.split(line)], capture_output=True, text=True, timeout=90)
     assert result.returncode == expect, result.stdout + result.stderr
     return result.stderr if expect else result.stdout
@@ -59,7 +59,7 @@ def read_until(process, words):
 
 
 def listening(command, endpoint):
-    """The port that a command suggests may belong to another test."""
+    """Replaces the address of --listen in a printed command, because the suggested port may belong to another test."""
     return re.sub(r"--listen \S+", f"--listen {endpoint}", command)
 
 

@@ -48,7 +48,7 @@ def limit(node, size=LIMIT, resource="data"):
 
 
 class Peaks:
-    """The highest anonymous memory of some nodes, by phase."""
+    """Records the peak of some nodes' anonymous memory, for each phase of a test."""
 
     def __init__(self, nodes):
         self.nodes, self.highest, self.stopped = nodes, {}, threading.Event()
@@ -61,7 +61,7 @@ class Peaks:
                 try:
                     with open(f"/proc/{node.process.pid}/status", encoding="ascii") as file:
                         size = int(re.search(r"RssAnon:\s*(\d+)", file.read())[1]) * 1024
-                except (AttributeError, OSError, TypeError):  # it does not run now
+                except (AttributeError, OSError, TypeError):  # the node is not running now
                     continue
                 self.highest[node.name] = max(size, self.highest.get(node.name, 0))
 
@@ -102,7 +102,8 @@ def on_own_connection(node, work):
 
 
 def put_surely(client, number):
-    """A put may outlast the server's time limit on a slow disk, and a second one writes the same."""
+    """Repeats a put until it succeeds. On a slow disk it may outlast the server's time limit, and a second one writes the
+    same."""
     def put():
         try:
             return client.put(key_of(number), value_of(number), timeout=SECONDS)
@@ -159,7 +160,8 @@ def text_of(data):
 
 
 def assert_range_in_json(node):
-    """curl reads it, because the server drops a client that pauses, as this process does while it parses 2 GB."""
+    """Checks a range of all values through the gateway. curl fetches it, because the server drops a client that pauses, as
+    this process does while it parses 2 GB."""
     path, text, number = node.data + ".json", b"", 0
     subprocess.run(["curl", "--silent", "--show-error", "--output", path, f"http://{node.endpoint}/v3/kv/range",
                     "--data", json.dumps({"key": text_of(b"k"), "range_end": text_of(b"l")})], check=True)
@@ -259,7 +261,8 @@ def test_answers_larger_than_the_memory(limited):
 
 
 def test_answers_in_pieces_equal_whole_ones(limited):
-    """The small member reads all above 200 KB twice, and the large one nothing."""
+    """The member with little memory sends answers above 200 KB in pieces, for which it reads them twice. The other member
+    sends all answers whole."""
     cluster, _ = limited(2, 70 * 10**6)
     small, large = cluster.nodes
     large.prefix = ()
@@ -296,7 +299,8 @@ def test_answers_in_pieces_equal_whole_ones(limited):
 
 
 def damage_a_value(node):
-    """It is the first of the newest segment that has values. The number of segments before and after it depends on timing."""
+    """Damages the first value in the newest segment of the journal that has values. Which segment that is depends on
+    timing."""
     for path in sorted(glob.glob(node.data + "/*.journal"), reverse=True):
         with open(path, "r+b") as file:
             place = file.read().find(NOISE[6:100])
@@ -335,7 +339,7 @@ def test_a_cluster_with_a_member_that_is_behind_and_one_that_is_damaged(limited)
 
 
 def put_small_keys(node, batch):
-    """With a lease, whose list of keys is in memory as the index is."""
+    """Puts 128 keys with a lease, because a lease's list of keys takes memory, as the index does."""
     puts = [messages.RequestOp(request_put=messages.PutRequest(key=b"s%05d-%03d" % (batch, i) + NOISE[:1000], lease=1))
             for i in range(128)]
     node.client.call("/etcdserverpb.KV/Txn", messages.TxnRequest(success=puts), messages.TxnResponse, SECONDS)

@@ -17,7 +17,7 @@ from wait import wait_until
 
 
 def copy_folder(node):
-    """Like a snapshot of the disk of a running machine."""
+    """Copies the data directory while the member is frozen, as a snapshot of its disk would."""
     node.signal(signal.SIGSTOP)
     wait_until(lambda: set(states_of_threads(node)) == {"T"}, 60, f"{node.name} is frozen")
     shutil.copytree(node.data, node.data + ".copy")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The serving of the embedded pages: /console, `decree lab`, and a program that was built without them."""
+"""Tests how the embedded web pages are served: /console, `decree lab`, and a program that was built without them."""
 import contextlib
 import gzip
 import os

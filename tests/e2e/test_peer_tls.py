@@ -9,7 +9,7 @@ import subprocess
 import pytest
 
 from needs import need_descriptors
-from nodes import DECREE, STEADY, WITH_PARENT  # first: it puts certificates.py on the path
+from nodes import DECREE, STEADY, WITH_PARENT  # must come first: it puts certificates.py on the path
 from certificates import Authority, client_context
 from load import Load, brought_up_to_date
 from wait import wait_until

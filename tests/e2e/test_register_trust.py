@@ -44,7 +44,8 @@ def test_a_recovery_on_a_member_that_is_not_behind_loses_nothing(cluster):
     for number in range(60):
         Registers(one).set(b"k%d" % (number % 20), b"%d" % number)
     assert [decree(other, "register", "del", "gone").stdout for _ in range(2)] == ["1\n", "0\n"]
-    for node in (one, other):  # so that no message waits for the third member
+    # Restart the other two members as well, so that they have no queued messages for the one that was away.
+    for node in (one, other):
         node.terminate()
     cluster.start()
     wait_for_all(cluster)

@@ -100,7 +100,7 @@ def test_slab_files_beside_the_base_of_a_member_that_has_run_are_remains(make_cl
 
 @contextlib.contextmanager
 def full_pipe():
-    """A program that writes to it waits for ever."""
+    """Yields a pipe that is full, so a program that writes to it blocks for ever."""
     reader, writer = os.pipe()
     with open(reader, "rb"), open(writer, "wb", buffering=0) as pipe:
         pipe.write(bytes(fcntl.fcntl(pipe, fcntl.F_GETPIPE_SZ)))
@@ -156,7 +156,8 @@ def test_a_refused_restore_keeps_the_leftovers_of_an_interrupted_one(make_cluste
 
 
 def start_with_losses(cluster, *more):
-    """Starts once with the flag, and again without it. Returns the keys that each event has named."""
+    """Starts the member with --accept-damaged-values, and again without it. Returns the keys that the events write_lost
+    and write_in_doubt have named."""
     node = cluster.nodes[0]
     os.unlink(node.log)
     node.start(cluster.spec, [*cluster.arguments, "--accept-damaged-values", *more])
@@ -244,7 +245,7 @@ def test_a_recovery_and_a_salvage_describe_each_lost_command(make_cluster, tmp_p
     segment = pathlib.Path(node.data, "0000000001.journal")
     data = bytearray(segment.read_bytes().replace(b" damage", b" DAMAGE"))
     data[data.rindex(b"mallory") + 6] = ord("Y")
-    data[data.index(b"unreadable") - 4] = 0  # This byte names the machine.
+    data[data.index(b"unreadable") - 4] = 0  # This byte of the command names its state machine.
     segment.write_bytes(data)
     for report in (run("snapshot", "restore", node.data, "--accept-damaged-values", "--data", str(tmp_path / "new")),
                    run("recover", "--data", node.data)):
@@ -259,7 +260,8 @@ def test_a_recovery_keeps_the_slab_files_that_no_checkpoint_names(make_cluster):
     node = fill(cluster)
     node.client.put(b"lost", b"in the gap")
     node.kill()
-    spare = pathlib.Path(node.data, "5f3a9c0e12b47d68.slabs")  # A member that is killed before its next checkpoint leaves one.
+    # A member that is killed before its next checkpoint leaves such a slab file, which no checkpoint names.
+    spare = pathlib.Path(node.data, "5f3a9c0e12b47d68.slabs")
     spare.write_bytes(b"the last copy")
     for segment in pathlib.Path(node.data).glob("*.journal"):
         segment.write_bytes(segment.read_bytes().replace(b"in the gap", b"IN THE GAP"))

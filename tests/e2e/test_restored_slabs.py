@@ -13,7 +13,8 @@ from test_remedies import contents, refusal, refused_recoveries, refused_start, 
 from wait import wait_until
 
 PAIRS = {b"%02d" % i: bytes([65 + i]) * 300_000 for i in range(20)}
-# The cluster that release 0.3.0 makes of this snapshot. Members that either release has restored must accept each other.
+# This identifies the cluster that release 0.3.0 restores from the test's snapshot. Members must accept each other, whether
+# that release or this one has restored them.
 RELEASED_BASE = "31dd5346f8637e78cb93271877925e71c49ab138ffd1fdf2d5d7b4757b5070e5"
 
 
@@ -66,7 +67,7 @@ def test_the_first_start_writes_no_value_again(make_cluster, snapshot, tmp_path,
 
 
 def readings(path, folder):
-    """Returns what the commands make of a snapshot."""
+    """Returns the results of status, convert, hashkv and restore for a snapshot."""
     folder.mkdir()
     (folder / "etcdutl").symlink_to(DECREE)
     run("snapshot", "convert", str(path), str(folder / "native"), "--native")
@@ -79,7 +80,7 @@ def readings(path, folder):
 
 @pytest.mark.parametrize("has_slab_files", [True, False])
 def test_commands_take_a_new_base_as_the_snapshot_that_it_came_from(make_cluster, snapshot, tmp_path, has_slab_files):
-    """In release 0.3.0 the base was a copy of that snapshot."""
+    """The base is the file base.snapshot that a restore writes. In release 0.3.0 it was a copy of the snapshot."""
     cluster = make_cluster(1)
     node = cluster.nodes[0]
     if has_slab_files:

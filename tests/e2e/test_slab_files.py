@@ -17,8 +17,9 @@ from test_full_disk import diagnosis, small_disk  # noqa: F401, a fixture
 from test_takeover import member, swap  # noqa: F401, a fixture
 from wait import wait_until
 
-KEYS = 100  # 6 MiB
-SMALL_JOURNAL = ["--journal-bytes", str(5 * MIB)]  # the first checkpoint is too large to have the values in itself
+KEYS = 100  # their values take 6 MiB
+# With this journal, the first checkpoint has too many values to hold them itself, and so uses slab files.
+SMALL_JOURNAL = ["--journal-bytes", str(5 * MIB)]
 LITTLE_MEMORY = ["--memory-limit", "64MiB"]  # a start cannot keep these values in memory
 ALL = last_values(KEYS, KEYS)
 
@@ -35,7 +36,7 @@ def slab_bytes(folder):
 
 
 def has_list(folder):
-    """Whether a checkpoint names slab files."""
+    """Returns whether the folder has both slab files and a checkpoint."""
     return slab_files(folder) and any(pathlib.Path(folder).rglob("*.checkpoint"))
 
 

@@ -24,7 +24,7 @@ SECONDS = 60
 ESTABLISHED = "established TCP streaming connection with remote peer"
 REMOVED = "the member has been permanently removed from the cluster"
 THREE = "--initial-cluster=" + ",".join(f"m{i}=http://127.0.0.1:700{i}" for i in (1, 2, 3))
-NOISE = {f"ETCD_UNKNOWN_{i:04}_{'X' * 200}": "1" for i in range(3000)}  # each makes a warning
+NOISE = {f"ETCD_UNKNOWN_{i:04}_{'X' * 200}": "1" for i in range(3000)}  # each of these variables causes a warning
 
 
 def events(text):
@@ -35,7 +35,7 @@ def names(etcdctl):
     return sorted(member.get("name", "") for member in json.loads(etcdctl("member", "list", "-w", "json").stdout)["members"])
 
 
-# ---- places of the log ----
+# ---- where the log is written ----
 
 def test_each_place_gets_the_log(etcd, tmp_path):
     (tmp_path / "old.log").write_text("0 earlier line\n")
@@ -96,7 +96,7 @@ def test_rotation(etcd, tmp_path):
 # ---- lines of the log ----
 
 def test_the_verdicts_that_bitnami_waits_for(etcd, etcdctl, tmp_path):
-    """It deletes the data of a member unless ESTABLISHED comes first."""
+    """Bitnami's start script deletes a member's data unless the log shows the line ESTABLISHED first."""
     first = etcd(1, THREE).says("ready name=")
     assert etcdctl("endpoint", "status", "--cluster", "--command-timeout=300ms").returncode != 0, "no cluster exists yet"
     second, third = etcd(2, THREE), etcd(3, THREE)
@@ -125,7 +125,7 @@ def test_the_verdicts_that_bitnami_waits_for(etcd, etcdctl, tmp_path):
 
 @pytest.mark.parametrize("transport", ["tcp", "grpc"])
 def test_all_peer_urls_are_tried(etcd, etcdctl, transport):
-    """Nobody listens at a first URL, and at that of m2 another program does, which never answers."""
+    """The first peer URL of each member is useless. Nobody listens there, or, for m2, another program that never answers."""
     def urls(i):
         return [f"http://127.0.0.1:710{i}", f"http://[::1]:720{i}" if i == 1 and has_ipv6() else f"http://localhost:720{i}"]
 

@@ -47,7 +47,7 @@ def slab_files(node):
 
 
 def flip(node, text):
-    """Flips a bit of this text, in each file that has it."""
+    """Flips a bit of this text, in each slab file that has it."""
     places = [(path, path.read_bytes().find(text)) for path in slab_files(node)]
     assert any(place >= 0 for _, place in places), f"no slab file of {node.name} has {text}"
     for path, place in places:
@@ -58,7 +58,7 @@ def flip(node, text):
 
 
 def read_whole(node, numbers):
-    """A member may refuse a read until it is mended, but never gives a wrong value."""
+    """Reads these keys. A member may refuse a read until it is repaired, but must never give a wrong value."""
     def read(number):
         try:
             found = node.client.range(key_of(number)).kvs
@@ -72,7 +72,8 @@ def read_whole(node, numbers):
 
 
 def assert_equal(nodes):
-    """A member that was killed before the next checkpoint has its old damage back, and refuses a hash until it is mended."""
+    """Asserts that the members have the same hash. It retries, because a member that was killed before its next checkpoint
+    has its old damage back, and refuses a hash until it is repaired."""
     def hash_of(node):
         try:
             return node.client.hash_kv(revision, timeout=60)
@@ -131,7 +132,7 @@ def test_all_members_mend_values_and_keys_in_different_places(cluster):
     stop(cluster.nodes)
     for index, node in enumerate(cluster.nodes):
         flip(node, b"<value %04d>" % (2 + index))
-        flip(node, b"<value %04d>" % (2 + (index + 1) % 3))  # so each of these is whole at one member only
+        flip(node, b"<value %04d>" % (2 + (index + 1) % 3))  # so each of these values is intact at one member only
         flip(node, key_of(50 + 2 * index))
     cluster.start()
     for node in cluster.nodes:

@@ -31,7 +31,7 @@ def url(port, scheme="https"):
 
 @pytest.fixture(scope="module")
 def strict(tmp_path_factory):
-    """One member with every kind of port, and every rule."""
+    """Starts one member that has every kind of port, and every restriction that the flags for TLS offer."""
     cluster = Cluster(tmp_path_factory.mktemp("strict"), 1).with_tls()
     cluster.node = node = cluster.nodes[0]
     cluster.http, cluster.both, cluster.metrics, cluster.probes, cluster.lines = free_ports(5)
@@ -93,7 +93,8 @@ def test_every_rule_holds_on_every_listener(strict):
 def test_the_peer_port_admits_only_members(strict):
     def passes(pair):
         context = client_context(strict.peer_ca, pair)
-        context.maximum_version = ssl.TLSVersion.TLSv1_2  # its handshake includes the verdict
+        # In TLS 1.2, a refused client certificate makes the handshake itself fail.
+        context.maximum_version = ssl.TLSVersion.TLSv1_2
         with contextlib.suppress(ssl.SSLError, ConnectionError):
             context.wrap_socket(connect(strict.node.peer_port), server_hostname="127.0.0.1").close()
             return True
@@ -192,7 +193,7 @@ def test_the_time_for_a_request_is_limited(make_cluster):
     cluster.start()
     logged(cluster.nodes[0], READY)
     with connect(cluster.nodes[0].client_port) as connection:
-        connection.settimeout(20)  # less than the default
+        connection.settimeout(20)  # shorter than the default of --request-read-ms
         connection.sendall(b"GET /livez HTTP/1.1\r\n")
         assert b" 408 " in connection.recv(100)
 
@@ -312,7 +313,7 @@ def rename_files(source, folder):
 
 
 def swap_symlink(source, folder):
-    """As Kubernetes updates a secret."""
+    """Replaces the files by swapping a symbolic link, as Kubernetes does when it updates a secret."""
     links = {"..data": shutil.copytree(source, f"{folder}/..{time.monotonic_ns()}")}
     links.update({name: f"..data/{name}" for name in os.listdir(source) if not os.path.islink(f"{folder}/{name}")})
     for name, target in links.items():
@@ -323,7 +324,8 @@ def swap_symlink(source, folder):
 def test_leaf_and_ca_are_exchanged_under_load(make_cluster, tmp_path):
     cluster = make_cluster(3, STEADY).with_tls()
     files = shutil.copytree(cluster.nodes[0].certs, tmp_path / "files")
-    ca, peer_ca = Authority(tmp_path / "new", "ca"), Authority(tmp_path / "new", "peer-ca")  # with the old subjects
+    # The new CAs have the subjects of the old ones.
+    ca, peer_ca = Authority(tmp_path / "new", "ca"), Authority(tmp_path / "new", "peer-ca")
     probes = free_ports(3)
 
     def deliver():
@@ -389,7 +391,7 @@ def test_sighup_does_not_end_a_start(make_cluster, tmp_path):
     cluster = make_cluster(1, ["--config-file", str(tmp_path / "config")])
     cluster.start()
     node = cluster.nodes[0]
-    with open(tmp_path / "config", "w") as file:  # the member waits for its end
+    with open(tmp_path / "config", "w") as file:  # the member waits until this FIFO is closed
         node.signal(signal.SIGHUP)
         file.write("name: n1\n")
 

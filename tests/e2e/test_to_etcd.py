@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""test_to_etcd.py -- decree's hashes are etcd's, and etcd goes on from decree's snapshots."""
+"""test_to_etcd.py -- decree computes the same hashes as etcd, and etcd starts from decree's snapshots."""
 import json
 import os
 import random
@@ -45,7 +45,7 @@ def start(cluster, *nodes):
 
 
 class Servers:
-    """Starts servers of both kinds, empty or from a file."""
+    """Starts servers of decree or of etcd, empty or from a snapshot."""
 
     def __init__(self, folder):
         self.folder, self.stops = folder, []
@@ -93,7 +93,7 @@ def grant_leases(*clients):
 
 
 def write_at_random(draw, count, *clients):
-    """Returns the last revision."""
+    """Makes the same random changes through each client. Returns the last revision."""
     for _ in range(count):
         key = b"key/%02d" % draw.randrange(40)
         value = draw.randbytes(draw.choice([0, 10, 300, 300, 9000]))
@@ -197,7 +197,7 @@ def test_etcd_goes_on_from_a_snapshot(servers, tmp_path):
     ours, theirs = (json.loads(run(tool, "snapshot", "status", file, "-w", "json").stdout)
                     for tool in (DECREE, program("etcdutl", "etcdctl")))
     assert all(ours[name] == theirs[name] for name in ["hash", "revision", "totalSize"])
-    assert "version" in theirs or ours == theirs  # since 3.6, it counts other keys
+    assert "version" in theirs or ours == theirs  # etcd 3.6 and later count other keys
 
     etcd = servers.etcd(file)
     for at in 0, compacted, compacted + 20:
@@ -235,7 +235,7 @@ def test_users_have_the_same_rights_in_etcd(servers, tmp_path):
 
 
 def own_state(node):
-    """Of the registers and the ordered log."""
+    """Returns the state that only decree has: some registers, and the items of the ordered log."""
     registers, lines = Registers(node), LineClient(node.log_port)
     try:
         with pytest.raises(rpc.Failure, match="NOT_FOUND"):
@@ -265,7 +265,7 @@ def test_a_backup_has_registers_the_log_and_remaining_times(servers, tmp_path):
     start(cluster, cluster.nodes[2])
     leader = cluster.wait_for_leader()
     for each in cluster.nodes[2], leader:
-        if each is leader:  # a question to another member would put the time into the log
+        if each is leader:  # asking another member would write the lease's remaining time to the log
             wait_until(lambda: lease_of(leader.client, 7).TTL < 2997, 60, "the lease has lost some seconds")
         file = saved(each, tmp_path / "snapshot")
         told = json.loads(run(DECREE, "snapshot", "status", file, "--json").stdout)
@@ -303,7 +303,8 @@ def test_restored_registers_belong_to_the_cluster_and_outlive_a_recovery(servers
         Registers(node).set(b"color", value)
         saved(node, tmp_path / value.decode())
     node = servers.decree(tmp_path / "blue")
-    Registers(node).compact(b"color", 1)  # the journal has this record without the versions
+    # The journal now has a record of this compaction, but not the versions, which came from the snapshot.
+    Registers(node).compact(b"color", 1)
     node.client.close()
     assert node.terminate() == 0
     run(DECREE, "snapshot", "restore", tmp_path / "red", "--data", tmp_path / "other")

@@ -51,7 +51,7 @@ def ca(tmp_path):
 
 @pytest.mark.parametrize("version", ["TLS1.2", "TLS1.3"])
 def test_the_openssl_recipe_of_kubernetes_between_peers(etcd, etcdctl, tmp_path, version):
-    """Its key usage lacks digitalSignature, which OpenSSL demands of an EC key in TLS 1.2."""
+    """The recipe's key usage lacks digitalSignature, which OpenSSL demands of an EC key in TLS 1.2."""
     written(tmp_path / "ca.pem", issue(tmp_path, "my", [CA, HOST + ";keyUsage=keyEncipherment,dataEncipherment"]))
     cluster = "--initial-cluster=m1=https://127.0.0.1:7001,m2=https://127.0.0.1:7002"
     flags = [f"--{side}{name}" for side in ("", "peer-")
@@ -185,7 +185,7 @@ def policy(folder, *lines, algorithms=""):
 
 
 def cipher(version):
-    """The server's choice; None if it refuses."""
+    """Returns the cipher that the server chooses, or None if it refuses the connection."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     context.minimum_version = context.maximum_version = version

@@ -21,7 +21,7 @@ def curl(*words):
 
 
 def s_client(port, pair, *words):
-    """The report of a connection that makes one request."""
+    """Makes one request by `openssl s_client`, and returns that program's output."""
     return run("openssl", "s_client", "-connect", f"127.0.0.1:{port}", "-cert", pair.cert, "-key", pair.key, "-ign_eof", *words,
                text=HEALTH.decode()).stdout
 
@@ -31,7 +31,8 @@ def connect(port):
 
 
 def ask(port, context, request=HEALTH):
-    """The first line of the answer; empty if the port hangs up. Without a context the request is plain."""
+    """Sends a request, and returns the first line of the answer. That is empty if the server hangs up. Without a context,
+    no TLS is used."""
     connection = connect(port)
     try:
         if context:
