@@ -26,8 +26,8 @@ struct checking {
 
 struct tree {
     bool has_buckets;
-    struct key last; /* of its leaves so far */
-    unsigned depth;  /* of its leaves; 0: none was seen */
+    struct key last; /* the last key in the leaves that were checked so far */
+    unsigned depth;  /* the depth of the tree's leaves; 0: no leaf was seen yet */
 };
 
 static uint64_t number(const uint8_t *at, size_t size)
@@ -85,7 +85,7 @@ static void check_entry(struct checking *checking, struct tree *tree, const uint
         checking->findings.depth = inner.depth;
 }
 
-/* Returns the first key. */
+/* Checks a page of a tree, and all pages below it. Returns its first key. */
 /* NOLINTNEXTLINE(misc-no-recursion): to the depth of the tree */
 static struct key check_node(struct checking *checking, struct tree *tree, uint64_t id,
                              unsigned depth)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* bolt_checker.h -- holds a file against the rules that bbolt relies on. It shares no code with decree's reader or writer. */
+/* bolt_checker.h -- checks that a database file keeps the rules that bbolt relies on. It shares
+ * no code with decree's reader or writer. */
 #ifndef DECREE_TESTS_BOLT_CHECKER_H
 #define DECREE_TESTS_BOLT_CHECKER_H
 
@@ -8,10 +9,10 @@
 
 struct bolt_findings {
     uint64_t buckets, entries;
-    unsigned depth; /* of the deepest bucket; 1: its root is a leaf */
+    unsigned depth; /* the depth of the deepest bucket; 1: its root is a leaf */
 };
 
-/* Fails the test at the first broken rule. */
+/* Checks a whole file, and fails the test at the first broken rule. */
 struct bolt_findings bolt_check(const uint8_t *file, size_t size);
 
 #endif

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-# The services with a port before them are tried in tests/server/.
+# The services that need a network port are tested in tests/server/.
 foreach name : ['auto_compaction', 'chosen_ids', 'compaction_pace', 'kv_messages', 'range_sort', 'txn_duplicates',
                 'disk_guard', 'write_pace']
   test('etcd-' + name, executable('test_' + name, 'test_' + name + '.c', dependencies: [etcd_dep, cmocka_dep]),

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_compaction_pace.c -- the share of the loop that a compaction gets, beside clients that write. */
+/* test_compaction_pace.c -- tests how much of the loop's time a compaction gets while clients
+ * write. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -18,7 +19,7 @@ struct paced_loop {
     uint64_t now_ns, written_bytes;
 };
 
-/* Returns the percent of a second that go to slices. */
+/* Simulates one second, and returns the percentage of it that the compaction has worked. */
 static uint64_t percent_of_a_second(struct paced_loop *loop, int64_t revision,
                                     uint64_t bytes_per_second)
 {

@@ -185,7 +185,8 @@ static void change_at_random(struct kv *kv, struct prng *prng)
                       .u.put = {.key = text(key), .value = value, .lease = kind < 65 ? lease : 0}});
 }
 
-/* With a prng, the store changes between the slices. */
+/* Returns the store as a database of etcd. If `prng` is not NULL, the store changes at random
+ * between the writer's steps. */
 static struct byte_buffer written(struct kv *kv, const struct annex_source *annex,
                                   struct prng *prng)
 {
@@ -296,7 +297,7 @@ static void test_random_stores_come_back_as_they_were_at_one_moment(void **state
     }
 }
 
-/* In the mapping of its file. */
+/* Flips a bit of the value with this revision, in the mapping of its slab file. */
 static void damage_value(const struct kv *kv, int64_t revision)
 {
     struct kv_change change;
@@ -326,7 +327,7 @@ static void test_files_and_hashes_read_each_value_once_and_only_if_they_have_it(
     }
     kv_pin(kv);
     apply(kv, (struct command){.op = COMMAND_COMPACT, .u.compact = 4});
-    damage_value(kv, 2); /* which the compaction has given up */
+    damage_value(kv, 2); /* the compaction has discarded this revision */
     damage_value(kv, 3);
     file = written(kv, NULL, NULL);
     assert_int_equal(kv_spoiled_reads(kv), 1);
@@ -358,7 +359,7 @@ static struct kv *through_native_snapshot(const struct kv *kv, bool stays_releas
     return copy;
 }
 
-/* The numbers are those of etcd. */
+/* The expected hashes are those that etcd computes. */
 static void test_the_hash_covers_the_keyless_change_in_both_formats(void **state)
 {
     struct kv *kv = kv_new(NULL), *copies[3];
@@ -382,7 +383,7 @@ static void test_the_hash_covers_the_keyless_change_in_both_formats(void **state
     kv_free(kv);
 }
 
-/* ---- the annex ---- */
+/* ---- the annex: decree's own data in a database of etcd ---- */
 
 struct streams {
     size_t sizes[ANNEX_STREAMS], read[ANNEX_STREAMS], taken[ANNEX_STREAMS];

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_range_sort.c -- orders, bounds and limits of ranges, over a real store. */
+/* test_range_sort.c -- tests the sort orders, bounds and limits of range requests, over a real
+ * store. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdbool.h>
@@ -14,7 +15,7 @@
 #include "range_reader.h"
 
 static struct kv *kv;
-static char shown[64]; /* the keys, one letter each */
+static char shown[64]; /* the keys that a range has returned, one letter each */
 
 static struct kv_bytes bytes_of(const char *text)
 {
@@ -34,7 +35,8 @@ static void put(const char *key, const char *value)
     assert_int_equal(result.error, KV_OK);
 }
 
-/* Revisions: a created 2, modified 5; b 3; c 4, modified 6 and 7; d 8. */
+/* Key a is created at revision 2 and modified at 5. b is created at 3. c is created at 4, and
+ * modified at 6 and 7. d is created at 8. */
 static int setup(void **state)
 {
     (void)state;
@@ -91,7 +93,8 @@ static void test_orders(void **state)
     run((struct range_request){.sort_order = SORT_ASCEND, .sort_target = SORT_MOD}, "bacd");
     run((struct range_request){.sort_order = SORT_ASCEND, .sort_target = SORT_VALUE}, "adcb");
     run((struct range_request){.sort_order = SORT_DESCEND, .sort_target = SORT_VALUE}, "bcad");
-    run((struct range_request){.sort_target = SORT_MOD}, "bacd"); /* no order is an ascending one */
+    run((struct range_request){.sort_target = SORT_MOD},
+        "bacd"); /* a sort target without an order sorts in ascending order */
 }
 
 static void test_bounds(void **state)
@@ -114,7 +117,8 @@ static void test_limit_comes_last(void **state)
     assert_true(run(two, "dc").more);
     assert_false(run(four, "dcba").more);
     assert_false(run(bounded, "acd").more);
-    assert_true(run(no_order, "ac").more); /* of a, b and c: as in etcd, d is not looked at */
+    /* As in etcd, only a, b and c are considered here, and d is not read. */
+    assert_true(run(no_order, "ac").more);
 }
 
 static void test_plain_ranges_are_not_sorted(void **state)
@@ -159,7 +163,8 @@ static void see_in_order(void *context, const struct kv_pair *pair)
     seen->in_step++;
 }
 
-/* Keys of one version are equal, so they come by key, and these were put in that order. */
+/* Puts MANY keys, each one to four times. Keys with the same version tie in a sort, so they come
+ * in the order of their names, in which they were also put. */
 static void put_many(void)
 {
     char key[16];
@@ -211,7 +216,8 @@ static void note_last(void *context, const struct kv_pair *pair)
     (void)snprintf(context, 16, "%.*s", (int)pair->key.size, (const char *)pair->key.data);
 }
 
-/* Reads a page of 100 keys, and moves the key behind it. Returns the number of steps. */
+/* Reads a page of 100 keys from `key` on, and sets `key` to the start of the next page. Returns
+ * the number of steps. */
 static unsigned read_page(struct page_counts *counts, uint64_t store, char *key, int64_t revision,
                           uint64_t wanted_count)
 {
@@ -270,7 +276,8 @@ static void add_bytes(void *context, const struct kv_pair *pair)
     *(size_t *)context += pair->key.size + pair->value.size;
 }
 
-/* Returns the KiB that are read at once, in steps that are all short. */
+/* Returns how many KiB of a range are read without a pause. It checks that each step reads
+ * little. */
 static size_t read_at_once(const struct range_request *request, bool is_whole)
 {
     struct range_reader reader;
@@ -307,7 +314,8 @@ static void test_only_a_short_range_is_read_at_once(void **state)
     request.limit = 200;
     assert_int_equal(read_at_once(&request, true), 800);
     request.limit = 0;
-    request.revision = kv_revision(kv) - 1; /* the count of the past is not known in advance */
+    request.revision = kv_revision(kv) -
+                       1; /* at an earlier revision, the count is not known in advance */
     assert_int_equal(read_at_once(&request, false), 1024);
 }
 
