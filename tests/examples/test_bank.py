@@ -73,7 +73,7 @@ class BankTest(unittest.TestCase):
             self.balances[target] += amount
 
     def replace(self, at, program):
-        """Kills the member while another one has a transfer under way."""
+        """Kills a member and starts it with this program, while another member has a transfer of money under way."""
         self.transfer((at + 1) % 3, lambda: self.start(at, program))
         self.transfer(at)
 
