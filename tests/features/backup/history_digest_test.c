@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* history_digest_test.c -- stores with one history confirm each other's digests, however they have got it. A fork never does. */
+/* history_digest_test.c -- stores with the same history confirm each other's digests, however
+ * they have got that history. A store with another history never does. */
 #include <stdio.h>
 
 #include "auth_help.h"
@@ -15,7 +16,7 @@
 static struct prng prng;
 static const struct kv_options small_steps = {.keys_per_step = 3};
 
-struct claim { /* what a follower sends */
+struct claim { /* A backup's follower sends this to say which history it has. */
     int64_t revision, compacted;
     uint64_t digest;
 };
@@ -53,7 +54,7 @@ static void tidy(struct kv *kv)
     while (kv_tidy(kv) || kv_digest_prepare(kv)) {}
 }
 
-/* As after a restart from a checkpoint. */
+/* Saves the store and loads it again, as a restart from a checkpoint does. */
 static void reload(struct kv **kv)
 {
     static uint8_t data[PORTION_BYTES];
@@ -71,7 +72,8 @@ static void reload(struct kv **kv)
     image_loader_free(loader);
 }
 
-/* A delta that is not completed leaves the store as it was. */
+/* Brings `kv` up to date by a delta from `sender`. If is_completed is false, the delta is
+ * abandoned, which must leave the store as it was. */
 static void take_delta(struct kv *kv, const struct kv *sender, bool is_completed)
 {
     struct byte_buffer delta = {0};
@@ -96,7 +98,8 @@ static void take_delta(struct kv *kv, const struct kv *sender, bool is_completed
     byte_buffer_release(&delta);
 }
 
-/* The same seed makes the same changes. A deletion of more than three keys writes its tombstones later. */
+/* Makes random changes, the same ones for the same seed. A deletion of more than three keys
+ * writes its tombstones later. */
 static void change_some(struct kv *kv, uint64_t seed, int64_t compacted_max)
 {
     struct prng choices;
@@ -153,7 +156,8 @@ static void members_agree_in_random_histories(void **state)
     kv_free(second);
 }
 
-/* All forks have the same keys at revision 5, and the same last change. */
+/* Returns a store whose history depends on `key`. All such stores have the same keys at revision
+ * 5, and the same last change. */
 static struct kv *fork_with(const char *key)
 {
     struct kv *kv = kv_new(NULL);
@@ -223,7 +227,7 @@ static void the_oldest_notes_go_first(void **state)
     kv_free(kv);
 }
 
-/* Backups keep this number, so it must be the same in later releases and on all processors. */
+/* Backups store the digest, so it must be the same in later releases and on all processors. */
 static void a_digest_never_changes(void **state)
 {
     struct kv *kv = fork_with("a");

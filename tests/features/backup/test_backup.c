@@ -23,7 +23,7 @@ struct bed {
     struct byte_buffer snapshot, file;
     uint64_t sum;
     bool is_first;
-    size_t step; /* the time is STEP_MS for each command */
+    size_t step; /* counts the commands; each one takes STEP_MS */
     struct {
         uint64_t keys, all, end;
         int64_t revision;
@@ -35,7 +35,8 @@ struct source {
     size_t left;
 };
 
-/* sample_store.c needs these two. The fuzzers' own come with their main() and their false checksums. */
+/* sample_store.c needs this function and the next. Those of fuzz.c cannot be linked, because
+ * they come with a main() and with fake checksums. */
 int fuzz_in_portions(const uint8_t *data, size_t size, size_t portion,
                      int (*take)(void *context, const uint8_t *data, size_t size), void *context)
 {
@@ -48,7 +49,8 @@ bool fuzz_equal(const void *a, size_t a_size, const void *b, size_t b_size)
     return a_size == b_size && memcmp(a, b, a_size) == 0;
 }
 
-/* Stores that are compacted alike have the same hash; only the present pairs count here. */
+/* Adds a pair to a checksum of the present keys. The store's own hash would not do, because it
+ * is equal only for stores that are compacted alike. */
 static void add_pair(void *context, const struct kv_pair *pair)
 {
     const int64_t numbers[] = {pair->create_revision, pair->mod_revision, pair->version,
@@ -121,7 +123,7 @@ static void drain(struct bed *bed)
     }
 }
 
-/* A feed that does not open is closed again. */
+/* Opens the feed of changes at this position. If that fails, the feed is closed again. */
 static enum feed_result open_feed(struct bed *bed, struct feed_position from)
 {
     enum feed_result result;
@@ -298,7 +300,8 @@ static void test_a_snapshot_that_is_ahead_of_its_file(void **state)
     bed_end(&bed);
 }
 
-/* The whole frames of a step all give its state, so a fault at a byte may give the step that has this byte, or the one before. */
+/* Asserts that a file with a fault at this byte restores the step that has the byte, or the step
+ * before. Both are right, because each complete frame of a step gives that step's state. */
 static void assert_is_last_before(const struct bed *bed, const struct outcome *outcome, size_t byte)
 {
     size_t step = 0;
@@ -419,7 +422,8 @@ static void test_a_wrong_clock_makes_nothing_older(void **state)
 {
     enum { YEAR = 365 * 86400 };
     static const struct {
-        size_t second; /* by the follower's clock; the checks really come a second apart */
+        /* The time by the follower's clock. In truth the checks come one second apart. */
+        size_t second;
         bool is_first;
         int64_t followed_ms;
     } checks[] = {{1, false, 1000},        {2, false, 2000},       {YEAR + 3, false, 3000},

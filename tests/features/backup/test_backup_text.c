@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_backup_text.c -- the moments of `decree backup`, as people and scripts write them. */
+/* test_backup_text.c -- tests the points in time of `decree backup`, in the forms in which
+ * people and scripts write them. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -30,7 +31,7 @@ static void set_zone(const char *zone)
     tzset();
 }
 
-/* At each hour, and wherever the user is, the time of day of just now means just now. */
+/* The present time of day must mean the present, at each hour and in each time zone. */
 static void a_time_of_day_has_the_date_of_its_zone(void **state)
 {
     static const char *const zones[] = {"UTC0", "EAST-13", "WEST+11"};

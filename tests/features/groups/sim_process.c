@@ -88,7 +88,7 @@ static void wake_clerk(struct sharing *sharing)
 
 static void on_trouble(struct sharing *sharing)
 {
-    (void)sharing; /* process_work() looks */
+    (void)sharing; /* nothing to do: process_work() checks for trouble itself */
 }
 
 static void driver_needs_no_lock(struct journal_driver *driver)
@@ -178,7 +178,8 @@ static void trim_nothing(void *memory, size_t size)
     (void)memory, (void)size;
 }
 
-/* With pages, the log's ring begins small, and a sleeping core gives its tables back. */
+/* Opens a group's engine. It gets `pages`, so that the log's ring buffer begins small, and a
+ * sleeping group frees its tables. */
 static int open_engine(void *context)
 {
     static const struct pages pages = {take_zeros, give_zeros, trim_nothing};
@@ -298,7 +299,8 @@ static void member_run(struct sim_group *member, struct disk_journal *disk)
     member->turn_ns = member->disk_ns = world.now_ns;
 }
 
-/* A member has all that it has promised, or else knows that it has not. */
+/* It also checks that the member has every record that it has reported as durable, or else knows
+ * that it has lost data. */
 void process_open_group(struct sim_group *member)
 {
     static struct opening opening;
@@ -475,7 +477,7 @@ static void member_turn(struct sim_group *member)
     member->turn_ns = min_u64(member->turn_ns, due_ns);
 }
 
-/* One job at a time, so a crash can come between any two. */
+/* Does only one job of the group's journal, so that a crash can come between any two jobs. */
 static void member_work_on_disk(struct sim_group *member)
 {
     uint64_t due_ns;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_process.h -- a process with groups, in virtual time: the real engines, journals and links on a simulated disk. It is
- * the executor of sharing.h, and runs each piece of work after a random delay. */
+/* sim_process.h -- simulates a process with groups: the real engines, journals and links, in
+ * virtual time and on a simulated disk. It does the work that sharing.h asks for, each piece
+ * after a random delay. */
 #ifndef DECREE_TESTS_SIM_PROCESS_H
 #define DECREE_TESTS_SIM_PROCESS_H
 
@@ -25,30 +26,31 @@ struct tally { /* the state machine */
 };
 
 struct sim_group {
-    struct group group; /* first */
+    struct group group; /* must be the first field */
     struct group_journal journal;
     struct parked_fs fs;
     struct sim_process *process;
     unsigned index;
     char name[8], path[FS_PATH_MAX];
-    struct engine *engine; /* NULL: it is closed */
+    struct engine *engine; /* NULL while the group is closed */
     struct tally tally;
     bool has_journal;
-    uint64_t turn_ns, disk_ns; /* when that work is due */
-    uint64_t slow_until_ns;    /* its disk does no work before */
-    unsigned wishes, done;     /* commands to propose; those that were applied */
+    uint64_t turn_ns, disk_ns; /* when the next turn and the next disk work are due */
+    uint64_t slow_until_ns;    /* the group's disk does no work before this time */
+    /* How many commands are still to be proposed, and how many have been applied. */
+    unsigned wishes, done;
 
-    /* These outlive the process. */
+    /* The fields from here on survive a restart of the process. */
     uint64_t life;
     decree_lsn promised; /* the engine was told that this record is durable */
     bool may_be_gone;    /* its removal has begun */
-    bool is_emptied;     /* it has ended for the loss of its disk, and stays closed */
+    bool is_emptied;     /* it has ended because its disk was lost, and stays closed */
 };
 
 struct sim_process {
-    struct sharing sharing; /* first */
+    struct sharing sharing; /* must be the first field */
     struct transport transport;
-    struct journal_driver driver; /* of the shared journal */
+    struct journal_driver driver; /* drives the shared journal */
     struct disk *disk;
     struct group_folders folders;
     atomic_uint open_files;
@@ -58,7 +60,9 @@ struct sim_process {
     struct sim_group groups[GROUPS];
 };
 
-struct history { /* of one life of a group: the hash after each command */
+/* This has the hash after each command of a group. A group that is removed and created again
+ * gets a new history. */
+struct history {
     uint64_t count, hashes[COMMANDS_MAX];
 };
 
@@ -73,18 +77,18 @@ struct world {
 
 extern struct world world;
 
-/* The test defines these two. */
+/* The test that uses this header defines the next two functions. */
 _Noreturn void world_fail(const char *condition, const char *file, int line);
 void world_send(struct transport *transport, const struct peer_message *message);
 
 void process_init(struct sim_process *process, unsigned index);
 
-/* They do nothing if the disk refuses. */
+/* The next three functions do nothing if the simulated disk refuses. */
 void process_start(struct sim_process *process);
 void process_open_group(struct sim_group *member);
 void process_remove_group(struct sim_group *member);
 
-/* Its files are closed later; then has_journal is false. */
+/* Closes a group. Its files are closed later, and has_journal is false from then on. */
 void process_close_group(struct sim_group *member);
 
 /* For a process that is down: replaces its disk with an empty one. */
@@ -93,7 +97,7 @@ void process_wipe(struct sim_process *process);
 void process_end(struct sim_process *process, bool loses_power);
 void process_propose(struct sim_group *member, unsigned count);
 
-/* Does the work that is due. Returns when more is. */
+/* Does the work that is due, and returns the time at which more is due. */
 uint64_t process_work(struct sim_process *process);
 
 #endif

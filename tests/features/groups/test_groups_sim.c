@@ -29,10 +29,11 @@ struct packet {
 };
 
 static struct {
-    struct packet *first[PROCESSES][PROCESSES]; /* by sender and receiver */
-    uint32_t loss;                              /* per million */
+    struct packet *first[PROCESSES][PROCESSES]; /* the queues of packets, by sender and receiver */
+    uint32_t loss;                              /* lost packets per million */
     bool is_cut_off[PROCESSES], is_silent[PROCESSES];
-    bool loses_large[PROCESSES]; /* by sender; its transport notices that */
+    /* For each sender, whether its large messages are lost. Its transport notices the loss. */
+    bool loses_large[PROCESSES];
     uint64_t bytes;
 } network;
 
@@ -138,7 +139,8 @@ static void damage(struct sim_process *process, bool deletes)
     process->was_damaged = true;
 }
 
-/* Takes the next step towards a member that runs the wanted life. */
+/* Takes one step towards running the group's latest life: it starts the process, closes or
+ * removes an earlier group of this name, or opens the group. */
 static void mend(struct sim_group *member)
 {
     bool is_old = member->life < wanted_lives[member->index];
@@ -223,7 +225,7 @@ static void run_faults(void)
     }
 }
 
-/* ---- the calm ---- */
+/* ---- the phase without faults ---- */
 
 static struct sim_group *member_at(unsigned place)
 {
@@ -259,7 +261,8 @@ static void expect_agreement(void)
     }
 }
 
-/* The other groups have records that only the shared journal has, and take no turns. */
+/* Checks that the shared journal stays small while one group works. The other groups are idle,
+ * and have records that only the shared journal holds. */
 static void expect_cuts(void)
 {
     for (unsigned i = 0; i < 100; i++) {
@@ -286,7 +289,7 @@ static void expect_sleep_and_new_leaders(void)
 
     network.bytes = 0;
     run_for(ELECTION_NS);
-    EXPECT(network.bytes < 4000); /* the reports of the processes */
+    EXPECT(network.bytes < 4000); /* only the processes' own reports are sent */
     for (unsigned i = 0; i < PROCESSES * GROUPS; i++)
         EXPECT(member_at(i)->group.sleep.is_asleep);
     for (unsigned i = 0; i < PROCESSES; i++)
@@ -372,14 +375,17 @@ static void lose_a_disk(void)
     for (unsigned i = GROUPS; i < PROCESSES * GROUPS; i++)
         EXPECT(member_at(i)->tally.count == world.histories[i % GROUPS][0].count);
 
-    end_if_up(0); /* the censuses are durable, so a new group needs only a quorum */
+    /* The processes have saved which groups each of them has, so a quorum is enough for a new
+     * group. */
+    end_if_up(0);
     end_if_up(1);
     start_and_open(0, GROUPS - 1);
     start_and_open(2, GROUPS - 1);
     propose_until_done(member_at(GROUPS - 1));
 }
 
-/* n1 and n3 have nothing of the group, and are a quorum. */
+/* Checks that n1 and n3 do not found the group anew, although they have none of its data and are
+ * a quorum. */
 static void expect_no_founding(unsigned group)
 {
     struct sim_group *first = member_at(group), *third = member_at(2 * GROUPS + group);
@@ -396,8 +402,9 @@ static void expect_no_founding(unsigned group)
     }
 }
 
-/* In lose_a_disk(), n2 answers each inquiry with a roster that exposes n1, so rule 2 of founding.h is hardly needed. Here n1 gets
- * no roster: n2 has none of one group, and is down when n1 opens the other. */
+/* Tests rule 2 of founding.h. lose_a_disk() hardly needs that rule, because n2 answers there
+ * with a list of members (a roster) that shows n1's loss. Here n1 gets no roster: n2 has none
+ * for one group, and is down when n1 opens the other. */
 static void wait_for_the_only_witness(void)
 {
     enum { WITH_ROSTER, WITHOUT_ROSTER };
@@ -418,7 +425,7 @@ static void wait_for_the_only_witness(void)
 
     expect_no_founding(WITHOUT_ROSTER); /* n2 replies that it has the group, which is closed */
     end_if_up(1);
-    expect_no_founding(WITH_ROSTER); /* only the census of n2 shows that it has the group */
+    expect_no_founding(WITH_ROSTER); /* only n2's saved list of groups shows that it has this one */
 
     start_and_open(1, WITH_ROSTER);
     start_and_open(1, WITHOUT_ROSTER);
@@ -430,7 +437,8 @@ static void wait_for_the_only_witness(void)
 
 /* ---- failed links ---- */
 
-/* The leader waits five seconds. Without word of the failure, it would add the time of the commands on a slow line. */
+/* A leader whose links lose its commands must give up after five seconds. If its transport did
+ * not report the failure, it would also wait as long as the commands take on a slow line. */
 static void lose_large_messages(void)
 {
     unsigned leader = 0;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* test_lead_spread.c -- the policy of lead_spread.h, for five processes whose groups do at once what they are asked.
+/* test_lead_spread.c -- tests how leaders are spread (lead_spread.h) over five processes, whose groups obey at once.
  *
  * All processes decide at the same moments, with the reports of the last heartbeat. That is the worst case for flapping.
  */

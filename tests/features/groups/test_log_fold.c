@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* test_log_fold.c -- the line that stands for many groups counts and names each of them once. */
+/* test_log_fold.c -- a log line that summarises many groups counts and names each of them once. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

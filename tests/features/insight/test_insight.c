@@ -59,7 +59,8 @@ static void a_heavy_label_keeps_its_row_among_any_number_of_others(void **state)
 
 static void a_request_gives_its_key_and_never_its_value(void **state)
 {
-    /* Each has the value before the key. The txn compares a value too. */
+    /* These are encoded requests whose value comes before the key. The txn also compares a
+     * value. */
     static const char PUT[] = "\x12\003###\x0a\003key";
     static const char TXN[] = "\x0a\x08\x3a\003###\x1a\001k"
                               "\x12\x0c\x12\x0a\x12\003###\x0a\003key";
@@ -132,7 +133,7 @@ static struct {
     struct change {
         unsigned key;
         int64_t revision;
-        size_t size; /* of the value */
+        size_t size; /* the size of the value */
         bool is_put;
     } changes[CHANGES_MAX];
     bool is_alive[KEYS];
@@ -179,7 +180,8 @@ static void compact(void)
     apply(&(struct command){.op = COMMAND_COMPACT, .u.compact = (uint64_t)kv_revision(model.kv)});
 }
 
-/* A compaction keeps what was current at its revision, and a deletion that has just this revision. */
+/* Computes the usage of a prefix from the list of all changes. A compaction keeps what was
+ * current at its revision, and a deletion that has just this revision. */
 static struct kv_usage model_usage(struct kv_bytes prefix)
 {
     int64_t compacted = kv_compacted(model.kv);
@@ -323,7 +325,7 @@ static void pages_list_each_name_of_a_level_once(void **state)
     assert_int_equal(seen, 5);
 }
 
-/* ---- the chronicle ---- */
+/* ---- the list of events ---- */
 
 #define EVENT_BYTES ((size_t)512)
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_judgement.c -- the margin of failures against real cores that are stopped, and the findings about cut links. */
+/* test_judgement.c -- tests diagnose's claim of how many failures a cluster survives, by
+ * stopping real Paxos cores. It also tests the findings about cut links. */
 #include <inttypes.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -75,7 +76,8 @@ static void tell(uint32_t self)
     }
 }
 
-/* cuts has two digits for each: "23" means that nothing from n2 arrives at n3. */
+/* Sets up `count` members. `cuts` has two digits for each cut link: "23" means that nothing from
+ * n2 arrives at n3. */
 static void begin(uint32_t count, const char *cuts)
 {
     memset(&world, 0, sizeof(world));
@@ -95,9 +97,10 @@ static void judge(uint32_t answering)
     judgement_of(&judgement, diagnoses, world.count);
 }
 
-/* ---- the margin, against what happens ---- */
+/* ---- the failures that a cluster survives: the claim against the truth ---- */
 
-/* Whether the cores decide a command after these members have stopped. The links are cut under a working leader. */
+/* Returns true if the cores decide a command after the members in `stopped` have stopped. The
+ * links are cut while a leader works. */
 static bool decides_without(uint32_t stopped)
 {
     static struct cores cores;
