@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* fuzz.c -- see fuzz.h. It also has the two ways in:
+/* fuzz.c -- see fuzz.h. It also has the entry points of the two kinds of build:
  *
  *     PROGRAM --seeds FOLDER    with libFuzzer: writes the seeds; other arguments are libFuzzer's
  *     PROGRAM [FILE|FOLDER]...  without it: runs the seeds, and then these inputs
@@ -22,7 +22,8 @@ static unsigned seed_count;
 uint64_t __wrap_checksum(const void *data, size_t size, uint64_t seed);
 uint64_t __wrap_checksum_end(const void *stream);
 
-/* It reads the first and the last byte, so that AddressSanitizer sees a wrong size. */
+/* Replaces the checksum by a constant. It still reads the first and the last byte, so that
+ * AddressSanitizer sees a wrong size. */
 uint64_t __wrap_checksum(const void *data, size_t size, uint64_t seed)
 {
     const volatile uint8_t *bytes = data;
@@ -124,7 +125,8 @@ static void seed_write(const struct byte_buffer *input)
     }
 }
 
-/* A seed that is refused at its first bytes would leave the fuzzer outside of the parser. */
+/* Adds a seed, and ends the program if fuzz_take() refuses it. From such a seed the fuzzer might
+ * never get deep into the parser. */
 void fuzz_seed(const struct byte_buffer *input)
 {
     assert(!input->failed);
@@ -147,9 +149,9 @@ void fuzz_seed_part(unsigned kind, const void *data, size_t size)
 
 #ifdef WITH_LIBFUZZER
 
-/* ---- changes that libFuzzer's own would rarely make ---- */
+/* ---- mutations that libFuzzer would rarely make by itself ---- */
 
-/* Near the end of the range of some type. */
+/* Returns a random number near the limit of some integer type. */
 static uint64_t edge_number(struct prng *prng)
 {
     static const unsigned bits[] = {5, 16, 24, 31, 32, 40, 60, 62, 63, 63, 64, 64};
@@ -158,7 +160,8 @@ static uint64_t edge_number(struct prng *prng)
     return (UINT64_MAX >> (64 - count)) + 1 - prng_below(prng, 3);
 }
 
-/* Adds growth to each varint before the place that is the length of the rest of its part. */
+/* Keeps length fields right when the input grows at `place`. It adds `growth` to each earlier
+ * varint that equals the length of the rest of its part. */
 static void keep_lengths(uint8_t *data, size_t size, size_t place, size_t growth)
 {
     const uint8_t *mark = memmem(data + place, size - place, FUZZ_PART_END, PART_END_BYTES);
@@ -174,7 +177,7 @@ static void keep_lengths(uint8_t *data, size_t size, size_t place, size_t growth
     }
 }
 
-/* A byte becomes a large varint. */
+/* Replaces a random byte by a large varint. */
 static size_t put_varint(struct prng *prng, uint8_t *data, size_t size)
 {
     size_t place = prng_below(prng, size), growth;

@@ -17,7 +17,7 @@
 #define FUZZ_PART_END "\xf5\xfa\xf5"
 #define FUZZ_COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
-/* ---- each fuzzer defines these two ---- */
+/* ---- each fuzzer defines the next two functions ---- */
 
 /* Takes any bytes, and asserts what must hold. Returns true if the parsers have accepted all of them. */
 bool fuzz_take(const uint8_t *data, size_t size);
@@ -25,24 +25,26 @@ bool fuzz_take(const uint8_t *data, size_t size);
 /* Calls fuzz_seed() with inputs that fuzz_take() accepts. */
 void fuzz_make_seeds(void);
 
-/* ---- for them ---- */
+/* ---- helpers for the fuzzers ---- */
 
 void fuzz_seed(const struct byte_buffer *input);
 
-/* A seed of one part. */
+/* Adds a seed that consists of one part. */
 void fuzz_seed_part(unsigned kind, const void *data, size_t size);
 
 void fuzz_add_part(struct byte_buffer *input, unsigned kind, const void *data, size_t size);
 void fuzz_add_varint(struct byte_buffer *buffer, uint64_t number);
 
-/* The contents have a block of memory to themselves, so AddressSanitizer sees a read past their end. */
+/* A callback that gets one part of an input. `data` is a block of memory of its own, so
+ * AddressSanitizer sees a read past its end. */
 typedef bool fuzz_take_part(void *context, unsigned kind, const uint8_t *data, size_t size);
 
 /* Calls take for each part. Returns true if there is one, and all calls have returned true. */
 bool fuzz_each_part(const uint8_t *data, size_t size, fuzz_take_part *take, void *context);
 
-/* Calls take with portions of so many bytes, each in a block of its own, until it returns an error.
- * portion 0: all at once. Returns that error, or 0. */
+/* Calls take with the data in portions of `portion` bytes, or all at once if that is 0. Each
+ * portion has a block of memory of its own. Stops at the first error of take and returns it, or
+ * else returns 0. */
 int fuzz_in_portions(const uint8_t *data, size_t size, size_t portion,
                      int (*take)(void *context, const uint8_t *data, size_t size), void *context);
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* fuzz_backup.c -- a file of changes of `decree backup`, whose snapshot is an empty store. If its latest moment can be restored,
- * that store must work like any other. */
+/* fuzz_backup.c -- fuzzes a file of changes of `decree backup`, whose snapshot is an empty
+ * store. If its latest moment can be restored, that store must work like any other. */
 #include "backup_moments.h"
 #include "fuzz.h"
 #include "sample_store.h"
@@ -85,7 +85,8 @@ static void add_frames(struct byte_buffer *file, struct change_feed *feed)
     change_feed_close(feed);
 }
 
-/* The second feed adds a copy of the users and leases. */
+/* Makes a seed from these sets of sample commands. It opens a second feed of changes, which adds
+ * a copy of the users and leases. */
 static void make_seed(unsigned sets)
 {
     struct seeding seeding = {.kv = kv_new(NULL)};

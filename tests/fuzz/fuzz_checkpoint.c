@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* fuzz_checkpoint.c -- the contents of a checkpoint, and each of the saved states in it. fuzz_journal.c has
- * the file around them.
+/* fuzz_checkpoint.c -- fuzzes the contents of a checkpoint, and each of the saved states in it.
+ * fuzz_journal.c covers the file around them.
  *
  * The parts STANDING, CONTENTS and REGISTERS make a folder, on which an engine starts. Each other part is
  * a state by itself. A state that loads must save to bytes that load again, and save to the same.
@@ -15,7 +15,8 @@
 enum part { STANDING, CONTENTS, REGISTERS, CORE, IMAGE, LOG, BROADCAST, MACHINES, PARTS };
 
 #define SAVE_BYTES (128u << 10)
-#define LAST_INCARNATION "\xfe\xff\xff\x07" /* as a varint; the registers allow one more start */
+/* This is an incarnation, as a varint, after which the registers allow only one more start. */
+#define LAST_INCARNATION "\xfe\xff\xff\x07"
 
 static size_t portion_for(size_t size)
 {
@@ -29,7 +30,7 @@ static void assert_equal_and_release(struct byte_buffer *a, struct byte_buffer *
     byte_buffer_release(b);
 }
 
-/* ---- each of these loads a state, and saves it to out; false: it is refused ---- */
+/* ---- each function here loads a state and saves it to `out`, or returns false ---- */
 
 typedef bool copy_state(const uint8_t *data, size_t size, struct byte_buffer *out);
 
@@ -56,7 +57,8 @@ static bool copy_core(const uint8_t *data, size_t size, struct byte_buffer *out)
     return is_loaded;
 }
 
-/* The loader leaves it to the scrub to hold the index against the records; see TRUST in image.h. */
+/* The loader does not check the index against the records (see TRUST in image.h), so the scrub
+ * runs here too. */
 static bool copy_image(const uint8_t *data, size_t size, struct byte_buffer *out)
 {
     struct kv *kv = store_load_image(data, size, portion_for(size));
@@ -171,7 +173,8 @@ static int load_machines(void *context, const uint8_t *data, size_t size)
     return loading->machine.load_next(loading->machine.context, loading->load, data, size);
 }
 
-/* The frame around the states of several machines. data NULL: nothing is loaded. */
+/* Copies the container that holds the states of several machines. If data is NULL, it only
+ * saves. */
 static bool copy_machines(const uint8_t *data, size_t size, struct byte_buffer *out)
 {
     struct sample_node owners[2];
@@ -273,7 +276,8 @@ bool fuzz_take(const uint8_t *data, size_t size)
 
 /* ---- seeds ---- */
 
-/* The contents may begin with the sum, which has the same header as the core's state. */
+/* Makes a seed of the core's state in a checkpoint's contents. It skips a leading "DSUM"
+ * section, which has the same header as that state. */
 static void seed_core(const struct byte_buffer *contents)
 {
     size_t at = memcmp(contents->data, "DSUM", 4) == 0 ? contents->data[4] : 0;

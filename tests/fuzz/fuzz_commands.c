@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* fuzz_commands.c -- the commands of the three machines, and the requests that are read without protobuf-c.
+/* fuzz_commands.c -- fuzzes the commands of the three state machines, and the requests that decree decodes without protobuf-c.
  *
  * Each part is a command or a request. One store applies the commands as they are. Another applies them
  * after they were decoded and encoded again, and does long work in the smallest slices. Both must stay
@@ -57,7 +57,8 @@ static struct command_txn unfold_txn(struct bed *bed, struct command_txn_body bo
         body.failure_count};
 }
 
-/* A decoded command has its lists as bytes, and the encoder takes arrays. */
+/* Converts a decoded command for the encoder: the decoder leaves lists as bytes, and the encoder
+ * takes arrays. */
 static struct command unfold(struct bed *bed, struct command command)
 {
     struct reader items;
@@ -158,7 +159,10 @@ static bool take_broadcast(struct bed *bed, const uint8_t *data, size_t size)
     return true;
 }
 
-/* ---- requests: each returns whether decree's reader accepts the bytes; theirs may be NULL ---- */
+/* ---- requests ----
+ *
+ * Each judge returns whether decree's decoder accepts the bytes. `theirs` is protobuf-c's
+ * result, and may be NULL. */
 
 static bool judge_range(const uint8_t *data, size_t size, const Etcdserverpb__RangeRequest *theirs)
 {
@@ -311,8 +315,9 @@ static bool judge(struct bed *bed, enum part kind, const uint8_t *data, size_t s
                              : judge_watch(data, size, theirs);
 }
 
-/* protobuf-c is lax with odd bytes, such as numbers that overflow, and its JSON leaves unknown fields out. So
- * the readers are compared on the bytes that it writes for that JSON. */
+/* Compares decree's decoder with protobuf-c. protobuf-c accepts odd bytes, such as numbers that
+ * overflow, and the JSON of a message leaves unknown fields out. So both are compared on the
+ * bytes that protobuf-c writes for that JSON. */
 static bool take_request(struct bed *bed, enum part kind, const uint8_t *data, size_t size)
 {
     ProtobufCMessage *message = protobuf_c_message_unpack(descriptors[kind], &bed->arena.allocator,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* fuzz_database.c -- the database of etcd, as `snapshot status` reads it and `restore` loads it.
+/* fuzz_database.c -- fuzzes the database of etcd, as `snapshot status` reads it and `restore` loads it.
  *
  * Input: the pages of 1024 bytes behind the two meta pages; the first one lists the buckets. A store that is loaded must work like
  * any other, and its snapshots of both formats must load.
@@ -146,7 +146,7 @@ static const struct entry changes[] = {
 
 static const struct {
     struct kv_bytes name;
-    size_t count; /* 0: the changes, below a branch */
+    size_t count; /* 0 marks the bucket with the changes, which has a branch page */
     struct entry entries[2];
 } buckets[] = {
     {BYTES("alarm"), 1, {{BYTES("\10\5\20\1"), BYTES("")}}},

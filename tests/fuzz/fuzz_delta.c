@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* fuzz_delta.c -- what a store that is behind takes from a peer.
+/* fuzz_delta.c -- fuzzes a delta: the changes that a peer sends to a store that is behind.
  *
  * Input: a byte for the size of the portions, and the delta. After a refusal the store must be as before, and otherwise it
  * must work like any other.

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* fuzz_groups.c -- bundles from another process (bundle.h), and batches of the shared journal (shared_log.h). */
+/* fuzz_groups.c -- fuzzes the bundles of messages from another process (bundle.h), and the
+ * batches of the shared journal (shared_log.h). */
 #include "fuzz.h"
 #include "shared_links.h"
 #include "shared_log.h"
@@ -16,7 +17,7 @@ static void ignore_sync(struct log_share *share, decree_lsn lsn)
     (void)share, (void)lsn;
 }
 
-/* The links only queue these sections for the clerk or a group. */
+/* Decodes the bodies of inquiries and replies, which the links themselves only pass on. */
 static void read_body(const struct section *section)
 {
     struct inquiry inquiry;

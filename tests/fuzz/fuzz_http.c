@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* fuzz_http.c -- HTTP/1.1: requests to the real server over a pair of sockets, and answers to the
+/* fuzz_http.c -- fuzzes HTTP/1.1: requests to the real server over a pair of sockets, and answers to the
  * client's reader, with the build's parser and with decree's own.
  *
  * Input: a byte for the role, a byte for the size of the portions, and the bytes of a connection. Each is
@@ -17,12 +17,14 @@ enum role { SERVER, CLIENT, ROSTER_CLIENT, ROLES };
 
 #define IDLE_TURNS 3u
 
-/* http1_reader.c over http1_parser_roster.c; see meson.build. */
+/* This is http1_reader.c, compiled a second time with the parser http1_parser_roster.c; see
+ * meson.build. */
 void roster_reader_init(struct http1_reader *reader, enum http1_kind kind,
                         const struct http1_reader_calls *calls, void *context);
 size_t roster_reader_feed(struct http1_reader *reader, const uint8_t *bytes, size_t size);
 
-/* A library's parser may refuse a message in one division and not in another, so only those count that both have. */
+/* Asserts that the shorter result is a prefix of the longer one. They need not be equal, because
+ * whether a library's parser refuses a message may depend on how the bytes are split. */
 static void assert_same_beginning(const struct byte_buffer *a, const struct byte_buffer *b)
 {
     size_t size = a->size < b->size ? a->size : b->size;
@@ -35,7 +37,7 @@ static void assert_same_beginning(const struct byte_buffer *a, const struct byte
 struct client {
     struct http1_reader reader;
     size_t (*feed)(struct http1_reader *reader, const uint8_t *bytes, size_t size);
-    struct byte_buffer body, seen; /* seen: the whole answers */
+    struct byte_buffer body, seen; /* `seen` collects the complete answers */
 };
 
 static int on_head(void *context, struct http1_head *head)
@@ -69,7 +71,7 @@ static int client_take(void *context, const uint8_t *data, size_t size)
     return client->reader.outcome > HTTP1_READ_WHOLE;
 }
 
-/* Returns false if the reader refuses the bytes. */
+/* Parses the bytes as answers to a client. Returns false if the reader refuses them. */
 static bool read_answers(enum role role, const uint8_t *data, size_t size, size_t portion,
                          struct byte_buffer *ret_seen)
 {
@@ -92,7 +94,7 @@ struct bed {
     uv_loop_t *loop;
     int socket;
     struct http_call *kept;
-    struct byte_buffer seen, answers; /* seen: the requests that have reached a handler */
+    struct byte_buffer seen, answers; /* `seen` collects the requests that reach a handler */
 };
 
 static const struct http_request *note_request(struct http_call *call)
@@ -181,7 +183,7 @@ static void on_closed(void *server)
     (void)server;
 }
 
-/* Returns true if a request has reached a handler. */
+/* Sends the bytes to the server. Returns true if a request has reached a handler. */
 static bool serve(const uint8_t *data, size_t size, size_t portion, struct byte_buffer *ret_seen)
 {
     static const struct http_route routes[] = {{"POST", "/echo", handle_echo},

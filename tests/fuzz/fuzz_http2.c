@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* fuzz_http2.c -- frames to the real HTTP/2 server, over a pair of sockets.
+/* fuzz_http2.c -- sends fuzzed frames to the real HTTP/2 server, over a pair of sockets.
  *
  * Input: a byte for the size of the portions, and what follows the preface and the first SETTINGS. The server echoes
  * each body; a path that begins with /p gets it back in pieces. All that the server writes must be frames whose
@@ -15,7 +15,7 @@
 #define IDLE_TURNS 3u
 
 struct echo {
-    struct http2_stream stream; /* first */
+    struct http2_stream stream; /* must be the first field */
     bool wants_pieces;
 };
 

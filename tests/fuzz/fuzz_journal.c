@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* fuzz_journal.c -- a data folder in memory: its recovery, its salvage, and the start of an engine on it.
+/* fuzz_journal.c -- fuzzes a data folder in memory: its recovery, its salvage, and a start on it.
  *
  * A part names a file, or writes bytes to the last one that was named; all other bytes are zeros. A
  * damaged folder must open after it is set aside. A folder that opens must take a further record, and
@@ -19,18 +19,21 @@
 #include "segment.h"
 #include "standing.h"
 
-enum part { BYTES, NAME, PARTS }; /* BYTES: varint offset, and the bytes */
+/* A part NAME names a file. A part BYTES has an offset as a varint, and then the bytes to write
+ * there. */
+enum part { BYTES, NAME, PARTS };
 
 #define FOLDER "d"
 #define SEGMENT_BYTES 12288u
 #define FILE_BYTES_MAX 65536u
 #define FILES_MAX 16u
 #define NAME_BYTES_MAX 40
-#define ZEROS_MIN 24u /* a seed leaves out so many or more in a row */
+/* A seed leaves out runs of at least this many zeros. */
+#define ZEROS_MIN 24u
 
 struct bed {
     struct fake_disk *disk;
-    int file; /* that is being filled; -1: none */
+    int file; /* the file that is being filled, or -1 */
     unsigned file_count;
     struct identity identity;
     struct disk_journal *journal;
@@ -166,7 +169,8 @@ static void assert_journal_goes_on(struct bed *bed, const struct node_folder *fo
     node_release(&again);
 }
 
-/* As a start does after damage. */
+/* Sets the damaged files aside, and marks the member as one that has lost data, as a real start
+ * does. */
 static int set_aside(struct bed *bed, struct node_folder *folder)
 {
     struct standing standing;
@@ -271,8 +275,8 @@ static void reuse_a_file(struct bed *bed)
     disk_journal_order_done(bed->journal, true);
 }
 
-/* In frames of three records. With is_padded, values that nobody reads fill the first segment, and
- * the second is a reused one. */
+/* Writes the records to the journal, three in each frame. If is_padded is set, records that
+ * nobody reads fill the first segment, and the second segment is a reused file. */
 static void write_records(struct bed *bed, const struct record_list *list, bool is_padded)
 {
     static const uint8_t zeros[1000];
@@ -311,7 +315,7 @@ static void write_checkpoint(struct bed *bed, const struct byte_buffer *contents
     assert(checkpoint_writer_finish(&writer, first, &header, &bed->error) == 0);
 }
 
-/* The node's folder, as the journal writes it. */
+/* Makes a seed of a node's folder, as the real journal writes it. */
 static void seed_node(const struct sample_node *node, const struct byte_buffer *steps)
 {
     struct bed bed = {.disk = fake_disk_new(1), .identity = {1, "t", "n", node->self, 0}};

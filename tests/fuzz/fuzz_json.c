@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* fuzz_json.c -- JSON to Protocol Buffers, as the gateway and the transport http read it.
+/* fuzz_json.c -- fuzzes the conversion of JSON to Protocol Buffers, which the gateway and the transport http use.
  *
  * Input: a byte that selects the message, and the text. A message that is read must come back equal
  * from its own JSON, and the converter of large answers must write the same JSON in pieces.
@@ -20,7 +20,8 @@
 #define ARENA_BYTES (16u << 20)
 #define SEED_DEPTH 3u
 
-/* The requests and answers of all methods, in turn. Returns NULL past the last. */
+/* Returns the message type with this index among the requests and answers of all methods, or
+ * NULL past the last one. */
 static const ProtobufCMessageDescriptor *descriptor_at(size_t index)
 {
     static const ProtobufCServiceDescriptor *const services[] = {
@@ -151,7 +152,8 @@ static void add_value(struct byte_buffer *out, const ProtobufCFieldDescriptor *f
         add_text(out, numbers[field->id % FUZZ_COUNT(numbers)]);
 }
 
-/* All fields, but of a oneof only the first is not null. */
+/* Writes a JSON object with all fields of a message type. Of a oneof, all fields but the first
+ * are null. */
 static void add_object(struct byte_buffer *out, const ProtobufCMessageDescriptor *descriptor,
                        unsigned depth)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* fuzz_lines.c -- the line protocol of the ordered log, against the real service.
+/* fuzz_lines.c -- fuzzes the line protocol of the ordered log, against the real service.
  *
  * Input: a byte for the size of the portions, and what a client sends. The linker replaces the engine by
  * a queue that decides everything, and the port by a unix socket. The log must be the same whether the
@@ -27,7 +27,7 @@ static struct bed {
     int socket;
     struct byte_buffer answers;
     struct waiting {
-        struct decree_value *command; /* NULL: a read */
+        struct decree_value *command; /* NULL if the request is a read */
         decree_done *done;
         void *argument;
     } waiting[WAITING_MAX];
@@ -57,7 +57,8 @@ int __wrap_log_backend_read(struct log_backend *backend, decree_done *done, void
     return __wrap_log_backend_propose(backend, NULL, done, argument);
 }
 
-/* Closed connections of TCP would use up the machine's ports within a minute. The kernel chooses a free name. */
+/* Listens on a unix socket, whose name the kernel chooses. With TCP, closed connections would
+ * use up the machine's ports within a minute. */
 int __wrap_listen_address_open(uv_tcp_t *listener, const struct sockaddr_storage *address,
                                int backlog, uv_connection_cb on_connection, uint16_t *ret_port)
 {
@@ -74,7 +75,7 @@ int __wrap_listen_address_open(uv_tcp_t *listener, const struct sockaddr_storage
 }
 /* NOLINTEND(clang-diagnostic-reserved-identifier) */
 
-/* Returns true if something has happened. */
+/* Runs the loop once, and applies the waiting commands. Returns true if something has happened. */
 static bool bed_turn(void)
 {
     struct decree_machine machine = machines_all(&bed.machines);
@@ -108,7 +109,7 @@ static int bed_send(void *context, const uint8_t *data, size_t size)
     return !is_sent;
 }
 
-/* One connection; bed.answers has its answers afterwards. */
+/* Sends the bytes over a new connection, and leaves the answers in bed.answers. */
 static void bed_talk(const uint8_t *data, size_t size, size_t portion)
 {
     bed.answers.size = 0;
@@ -195,7 +196,8 @@ static void assert_items_read_back(void)
     assert(reader_done(&text));
 }
 
-/* The service parses the members of a CHANGE only when it has a node, which would call them. */
+/* Parses a CHANGE line directly. The service parses its members only if it has a real node,
+ * which would then call their addresses. */
 static void parse_change(const uint8_t *data, size_t size)
 {
     const uint8_t *end = memchr(data, '\n', size);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* fuzz_snapshot.c -- the file of `decree snapshot save`, as `status` reads it and `restore` loads it.
+/* fuzz_snapshot.c -- fuzzes the file of `decree snapshot save`, as `status` reads it and `restore` loads it.
  *
  * Input: a byte for the size of the portions, and the snapshot. A store that is loaded must work like
  * any other, and its own snapshot and image must load.

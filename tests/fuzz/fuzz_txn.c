@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* fuzz_txn.c -- the script of `decree txn`, from standard input to the request.
+/* fuzz_txn.c -- fuzzes the script of `decree txn`, from standard input to the request.
  *
  * Input: the script. The whole command runs, but the linker puts the functions below in the place of its
  * client and of exit(). A refusal must name its line, and the server must understand each request.
@@ -20,12 +20,13 @@
 
 #define BLOCKS_MAX 65536u
 #define OPS_MAX 128u
-#define SENT 100 /* a status that the command does not have */
+/* This exit status means that the request was sent. The real command never has it. */
+#define SENT 100
 
 static jmp_buf ended;
 static bool is_running;
 static int ended_with;
-static void *blocks[BLOCKS_MAX]; /* that the running command has allocated */
+static void *blocks[BLOCKS_MAX]; /* the memory that the running command has allocated */
 static size_t block_count;
 
 /* NOLINTBEGIN(clang-diagnostic-reserved-identifier): the linker and the sanitizer choose these names */
@@ -50,7 +51,8 @@ _Noreturn void __wrap_exit(int status)
     longjmp(ended, 1);
 }
 
-/* The linker cannot replace the calls of exit() inside of argp. */
+/* argp_error() is replaced as a whole, because the linker cannot replace the calls of exit()
+ * inside of argp. */
 void __wrap_argp_error(const struct argp_state *state, const char *format, ...)
 {
     va_list arguments;
@@ -105,7 +107,8 @@ static void forget_block(const volatile void *block)
     }
 }
 
-/* Without a sanitizer there are only a few inputs, and their memory stays. */
+/* Tracks allocations through the sanitizer's hooks. Without a sanitizer the memory leaks, but
+ * then only a few inputs run. */
 static void watch_memory(void)
 {
     if (__sanitizer_install_malloc_and_free_hooks != NULL)
@@ -149,7 +152,8 @@ static void assert_quotes_round_trip(const uint8_t *data, size_t size)
 
 #ifdef __GLIBC__
 
-/* Returns the size of what the command has written to stderr. The reports of sanitizers still reach the user. */
+/* Runs the command, and returns the size of what it has written to stderr. The reports of
+ * sanitizers still reach the real stderr. */
 static size_t run_and_capture(char *errors, size_t room)
 {
     static FILE *captured;

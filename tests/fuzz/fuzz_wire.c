@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* fuzz_wire.c -- what members send each other, through the decoders and on into a real engine.
+/* fuzz_wire.c -- fuzzes the messages between members: they pass the decoders, and reach a real engine.
  *
  * Each part is a step of sample_node.h, a message as protobuf, or the raw bytes of a connection or of a
  * user's transport. Without STEP_OPEN only the decoders run, which is much faster. Each decoded message
@@ -15,7 +15,9 @@ enum part { PROTOBUF = STEPS, CONNECTION, USER_FRAME, PARTS };
 
 #define ARENA_BYTES (64u << 20)
 #define FRAME_BYTES_MAX (1u << 20)
-#define ROUND_TRIP_PVALUES_MAX 1024u /* a few bytes can stand for 131,072 no-ops */
+/* This limits the pvalues of a message in a round trip, because a few bytes can stand for
+ * 131,072 no-ops. */
+#define ROUND_TRIP_PVALUES_MAX 1024u
 
 struct bed {
     struct sample_node node;
@@ -116,7 +118,7 @@ static bool take_frame(struct bed *bed, const struct frame_header *header, const
     return error == 0;
 }
 
-/* As a connection of the transport tcp cuts its bytes into frames. */
+/* Cuts the received bytes into frames, as a connection of the transport tcp does. */
 static bool take_frames(struct bed *bed)
 {
     for (;;) {
@@ -228,7 +230,8 @@ static void seed_letter(void *context, const struct peer_letter *letter)
 
 static bool has_type[UINT8_MAX + 1];
 
-/* The first message of each type is a seed by itself. Its sender must not be node 1, which receives it. */
+/* Makes a seed of the first message of each type. The sender becomes node 2, because node 1
+ * receives it. */
 static bool seed_message(void *context, unsigned kind, const uint8_t *data, size_t size)
 {
     struct byte_buffer copy = {0};
@@ -243,14 +246,16 @@ static bool seed_message(void *context, unsigned kind, const uint8_t *data, size
     return true;
 }
 
-/* What the node has received also goes to a node with fixed members, which needs no greetings. */
+/* Copies a step, but empties STEP_OPEN. The seed then drives a node with fixed members, which
+ * accepts messages without a greeting from its peers. */
 static bool add_without_roster(void *input, unsigned kind, const uint8_t *data, size_t size)
 {
     fuzz_add_part(input, kind, data, kind == STEP_OPEN ? 0 : size);
     return true;
 }
 
-/* In a short input, a change hits the standing or a greeting more often. */
+/* Makes a seed of only the first steps. In a short input, a mutation more often hits the node's
+ * saved list of members, or a peer's greeting. */
 static void seed_beginning(const struct byte_buffer *steps, unsigned part_count)
 {
     struct byte_buffer beginning = {.data = steps->data};
@@ -317,7 +322,8 @@ void fuzz_make_seeds(void)
 
     play_scenes(seed_node);
     for (int type = DECREE_P1A; type < DECREE_MESSAGE_TYPES; type++)
-        assert(has_type[type] || type == DECREE_CHECKPOINT_ASK); /* one piece needs no asking */
+        /* The sample checkpoints have only one piece, so no node asks for a further one. */
+        assert(has_type[type] || type == DECREE_CHECKPOINT_ASK);
     seed_letter(NULL, &synod);
     seed_raw_bytes(&synod);
     decree_value_unref(synod.u.synod.value);

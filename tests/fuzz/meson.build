@@ -12,7 +12,7 @@ fuzz_store = declare_dependency(dependencies: kv_dep,
 fuzz_node = declare_dependency(dependencies: [engine_dep, net_dep], link_with: static_library('fuzz_node',
   'sample_node.c', 'sample_scenes.c', c_args: fuzz_args, dependencies: [engine_dep, net_dep]))
 
-# The parser of builds without an HTTP library, under other names.
+# The HTTP parser of builds without an HTTP library is compiled again under other names, so that one fuzzer has both parsers.
 roster_names = []
 foreach name : ['reader_init', 'reader_feed', 'parser_init', 'parser_feed']
   roster_names += '-Dhttp1_@0@=roster_@0@'.format(name)

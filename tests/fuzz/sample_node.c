@@ -10,7 +10,8 @@
 #define FRAME_BYTES_MAX (1u << 20)
 #define FETCH_MAX 8u
 #define TURNS_MAX 8u
-#define RECORDS_MAX 30000u /* only an endless loop appends so many for a small input */
+/* This catches an endless loop: nothing else appends so many records for a small input. */
+#define RECORDS_MAX 30000u
 
 void record_list_add(struct record_list *list, const struct decree_record *record)
 {
@@ -202,7 +203,7 @@ static void on_flush(struct transport *transport)
     (void)transport;
 }
 
-/* ---- the machine that adds up ---- */
+/* ---- the default machine, which adds up the sizes of its commands ---- */
 
 static void *tally_apply(void *tally, decree_slot slot, const uint8_t *data, uint32_t size)
 {

@@ -10,21 +10,22 @@
 #include "byte_buffer.h"
 #include "engine.h"
 
-enum node_step {               /* and its bytes */
-                 STEP_FRAME,   /* varint sender, the type of a frame, its payload */
-                 STEP_OPEN,    /* a standing; none: node 1 of three members that cannot change */
-                 STEP_TICK,    /* 1 byte: so many times 10 ms pass */
-                 STEP_PROPOSE, /* the command */
-                 STEP_READ,
-                 STEP_REGISTER, /* 1 byte each: operation, key, version; the value */
-                 STEP_CHANGE,   /* 1 byte each: kind, target, whether it is a learner */
-                 STEP_CHECKPOINT,
-                 STEP_RESTART,
-                 STEP_DAMAGE, /* 1 byte: the record with this index is lost, and the node restarts */
-                 STEP_CAMPAIGN,
-                 STEP_HAND_OVER,   /* 1 byte: the peer */
-                 STEP_UNREACHABLE, /* likewise */
-                 STEPS
+/* The kinds of steps that drive a node. The comments describe the bytes of each step. */
+enum node_step {
+    STEP_FRAME,   /* varint sender, the type of a frame, its payload */
+    STEP_OPEN,    /* an encoded struct standing; if empty, node 1 of three fixed members */
+    STEP_TICK,    /* 1 byte: the time that passes, in units of 10 ms */
+    STEP_PROPOSE, /* the command */
+    STEP_READ,
+    STEP_REGISTER, /* 1 byte each: operation, key, version; the value */
+    STEP_CHANGE,   /* 1 byte each: kind, target, whether it is a learner */
+    STEP_CHECKPOINT,
+    STEP_RESTART,
+    STEP_DAMAGE, /* 1 byte: the record with this index is lost, and the node restarts */
+    STEP_CAMPAIGN,
+    STEP_HAND_OVER,   /* 1 byte: the peer */
+    STEP_UNREACHABLE, /* 1 byte: the peer */
+    STEPS
 };
 
 struct record_list {
@@ -37,36 +38,39 @@ void record_list_clear(struct record_list *list);
 
 struct node_folder {
     struct decree_value *standing; /* NULL: the members cannot change */
-    struct byte_buffer checkpoint; /* its contents */
+    struct byte_buffer checkpoint; /* the contents of the checkpoint */
     struct record_list journal, salvaged;
     decree_slot salvaged_slot;
     decree_lsn last_lsn;
 };
 
 struct sample_node {
-    struct journal journal; /* first: the port is cast to the node */
+    struct journal journal; /* must be first: its address is cast to the node */
     struct transport transport;
-    struct engine *engine; /* NULL: it does not run */
+    struct engine *engine; /* NULL while the node does not run */
     struct decree_machine machine;
     struct node_folder folder;
     decree_node_id self;
     uint64_t now_ns, starts, tally;
-    struct byte_buffer writing; /* a checkpoint */
+    struct byte_buffer writing; /* the checkpoint that is being written */
     bool wants_checkpoint, owes_report;
     uint64_t finished_bytes;
-    decree_node_id piece_for; /* 0: nobody has asked for one */
+    decree_node_id piece_for; /* the peer that has asked for a piece of the checkpoint, or 0 */
     uint64_t piece_offset;
-    struct byte_buffer *outbox; /* gets a part for each message: its receiver, and a STEP_FRAME */
+    /* Each message that the node sends is added here as a part, with its receiver and a
+     * STEP_FRAME. */
+    struct byte_buffer *outbox;
 };
 
-/* machine NULL: one that adds up the sizes of its commands. */
+/* If `machine` is NULL, the node gets a machine that adds up the sizes of its commands. */
 void node_init(struct sample_node *node, const struct decree_machine *machine);
 void node_release(struct sample_node *node);
 
 /* Reads the folder into a new engine, and starts that. Returns false if the engine refuses the folder. */
 bool node_start(struct sample_node *node);
 
-/* Returns false if the bytes do not fit the step. A node that does not run only decodes. */
+/* Takes one step, and returns false if the bytes do not fit its kind. A node that does not run
+ * only decodes them. */
 bool node_step(struct sample_node *node, enum node_step step, const uint8_t *data, size_t size);
 
 /* Passes the message to the engine if a transport would. */
@@ -78,8 +82,9 @@ bool frame_step_decode(const uint8_t *data, size_t size, decree_node_id to,
                        void *context);
 void frame_step_encode(const struct peer_message *message, struct byte_buffer *out);
 
-/* sample_scenes.c: runs clusters through elections, commands, registers, changes of members, transfers and
- * repairs. At several moments it shows a node, and all steps that it has taken, as parts. */
+/* Runs clusters through elections, commands, registers, changes of members, transfers and
+ * repairs (sample_scenes.c). Several times it calls `show` with a node and all steps that this
+ * node has taken, encoded as parts. */
 void play_scenes(void (*show)(const struct sample_node *node, const struct byte_buffer *steps));
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* sample_scenes.c -- short lives of small clusters, from which the seeds are taken; see sample_node.h.
+/* sample_scenes.c -- runs small clusters through short scenes, from which the fuzzers' seeds are
+ * taken; see sample_node.h.
  *
  * Each scene asserts that it has got where it should, so that the seeds keep their kinds of messages.
  */
@@ -20,7 +21,7 @@
 struct cluster {
     struct sample_node nodes[NODES];
     struct byte_buffer steps[NODES], outbox;
-    struct sample_node *away; /* it gets no time and no messages */
+    struct sample_node *away; /* this node gets no ticks and no messages */
     void (*show)(const struct sample_node *node, const struct byte_buffer *steps);
 };
 
@@ -46,7 +47,7 @@ static bool deliver(void *context, unsigned to, const uint8_t *data, size_t size
     return true;
 }
 
-/* A step, and all messages that follow from it. */
+/* Makes a node take a step, and delivers all messages that follow from it. */
 static void act(struct cluster *cluster, size_t index, enum node_step step, const void *data,
                 size_t size)
 {
@@ -90,7 +91,7 @@ static bool leads(const struct cluster *cluster, size_t index)
     return status.leading;
 }
 
-/* Node 0 leads afterwards, and has entered a command. */
+/* Founds a cluster. Afterwards node 0 leads, and has proposed a command. */
 static void found(struct cluster *cluster, uint32_t founders)
 {
     struct roster roster;
@@ -191,7 +192,8 @@ static void scene_repair(struct cluster *cluster)
 {
     found(cluster, 3);
     act(cluster, 1, STEP_REGISTER, "\0k\0", 3);
-    cluster->away = &cluster->nodes[0]; /* so the others must survey what is left */
+    /* With the only intact node away, the damaged ones must ask each other which votes are left. */
+    cluster->away = &cluster->nodes[0];
     act(cluster, 1, STEP_DAMAGE, "\3", 1);
     act(cluster, 2, STEP_DAMAGE, "\4", 1);
     show_node(cluster, 2);

@@ -171,7 +171,8 @@ void store_write_image(const struct kv *kv, struct byte_buffer *out)
     image_writer_free(writer);
 }
 
-/* Inputs are small, so only a size that one of them claims can need a large block. */
+/* An allocator that asserts that no block is large. Inputs are small, so a large block can only
+ * come from a size that an input falsely claims. */
 static void *resize_little(void *context, void *memory, size_t size)
 {
     assert(context == NULL && size <= BLOCK_BYTES_MAX);

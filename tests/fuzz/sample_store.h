@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* sample_store.h -- stores for the fuzzers: commands of all kinds, and the two forms in bytes. */
+/* sample_store.h -- sample stores for the fuzzers: commands of all kinds, and the saving and
+ * loading of a store as a snapshot or an image. */
 #ifndef DECREE_TESTS_SAMPLE_STORE_H
 #define DECREE_TESTS_SAMPLE_STORE_H
 
@@ -11,25 +12,26 @@ enum sample_set {
     SAMPLE_LEASES = 2,
     SAMPLE_CLUSTER = 4, /* members and alarms */
     SAMPLE_USERS = 8,
-    SAMPLE_MANY_KEYS = 16 /* more than a leaf of the index holds */
+    SAMPLE_MANY_KEYS = 16 /* more keys than a leaf of the index holds */
 };
 
 /* Calls take with encoded commands of these sets. A new store applies each without an error. */
 void sample_commands(unsigned sets, void (*take)(void *context, const uint8_t *data, size_t size),
                      void *context);
 
-/* A new store that has applied them. */
+/* Returns a new store that has applied the commands of these sets. */
 struct kv *sample_store(unsigned sets);
 
 void store_encode(const struct command *command, struct byte_buffer *out);
 void store_write_snapshot(const struct kv *kv, struct byte_buffer *out);
 void store_write_image(const struct kv *kv, struct byte_buffer *out);
 
-/* They return NULL if the bytes are refused. portion: as for fuzz_in_portions(). */
+/* The next two functions load a store, and return NULL if the bytes are refused. `portion` is as
+ * for fuzz_in_portions(). */
 struct kv *store_load_snapshot(const uint8_t *data, size_t size, size_t portion);
 struct kv *store_load_image(const uint8_t *data, size_t size, size_t portion);
 
-/* Returns false if a whole pass of the scrub finds rot. */
+/* Runs a whole pass of the scrub, and returns false if it finds damage. */
 bool store_is_sound(struct kv *kv);
 
 void store_assert_equal(const struct kv *a, const struct kv *b);
