@@ -36,7 +36,7 @@ func invoke(client *clientv3.Client, limit time.Duration, method, request string
 	return string(answer), err
 }
 
-// atOnce counts the codes of so many concurrent calls.
+// atOnce makes count calls concurrently, and returns how often each status code came back.
 func atOnce(count int, call func(number int) error) map[codes.Code]int {
 	ends := make(chan error)
 	for i := 0; i < count; i++ {
