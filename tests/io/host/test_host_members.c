@@ -36,10 +36,10 @@ struct node {
     struct host *host, *opened;
     struct host_options options;
     char folder[PATH_BYTES], text[SENTENCE_BYTES];
-    atomic_int result; /* of host_open(); 1: not yet */
+    atomic_int result; /* the result of host_open(), or 1 until it returns */
     enum engine_fate fate;
     uint32_t commands, rosters;
-    uint8_t state; /* commands, as saved or loaded */
+    uint8_t state; /* the number of commands, as the machine saves and loads it */
 };
 
 static struct node nodes[NODES];
@@ -205,7 +205,8 @@ static void change(const struct roster_change *request)
         assert_int_equal(
             engine_change(host_engine(n1->host), request, TIMEOUT_NS, keep_refusal, &refusal), 0);
         UNTIL(refusal != INT32_MAX);
-    } while (refusal == ROSTER_REFUSED_UNHEALTHY); /* on a busy machine */
+    } while (refusal ==
+             ROSTER_REFUSED_UNHEALTHY); /* on a busy machine, a member may seem unhealthy */
     assert_int_equal(refusal, ROSTER_ACCEPTED);
 }
 
@@ -261,7 +262,7 @@ static size_t count_files(const struct node *node, const char *pattern)
     return count;
 }
 
-/* Spoils the first or the last record that has the text. */
+/* Damages the first or the last record of the journal that contains the text. */
 static void damage_text(const struct node *node, const char *text, bool first)
 {
     static char data[1u << 20];
@@ -282,7 +283,7 @@ static void damage_text(const struct node *node, const char *text, bool first)
     assert_int_equal(fclose(file), 0);
 }
 
-/* Spoils the last vote for a command. */
+/* Damages the journal's last vote for a command. */
 static void damage(const struct node *node)
 {
     damage_text(node, "marker", false);
@@ -486,7 +487,7 @@ static void a_damaged_sole_member_needs_a_recovery(void **state)
     propose(n1);
 }
 
-/* Stops all members first. */
+/* Stops all members, and then recovers a cluster from this node's folder. */
 static int recover(struct node *node)
 {
     static struct host_recovery report;
@@ -711,7 +712,8 @@ static void a_founder_starts_for_the_first_time_after_an_upgrade(void **state)
     UNTIL(n3->commands == 1 && is_settled(n3, 3));
 }
 
-/* name: of the member that is known to have no higher level; NULL: none. */
+/* Returns true if n1 sees the cluster at this level of features. `name` is the member that is
+ * known to have no higher level, or NULL if no such member is known. */
 static bool level_is(enum feature_level level, const char *name)
 {
     const char *lowest;
@@ -734,7 +736,9 @@ static void the_level_is_that_of_the_oldest_member(void **state)
     peer = &host_engine(n1->host)->peers.all[0];
     peer->state = PEER_OLD_RELEASE;
     assert_true(
-        level_is(FEATURES_USERS, "n2")); /* the identity locks it out until it is upgraded */
+        /* The peer is an old release, and the cluster's identity locks it out until it is
+         * upgraded. */
+        level_is(FEATURES_USERS, "n2"));
     peer->state = PEER_RECOGNISED;
     for (peer->greeting.level = FEATURES_0_1; peer->greeting.level < FEATURES_OWN;
          peer->greeting.level++)
@@ -763,7 +767,7 @@ static void note_reply(void *argument, int error, const struct decree_register_m
     *(int *)argument = error;
 }
 
-/* The folder might be an old copy, which only a peer can show. */
+/* After a start, the data directory might be an old copy, which only a peer can reveal. */
 static void an_outside_proposer_waits_for_the_peers_after_a_start(void **state)
 {
     struct decree_register_message prepare = {.type = DECREE_REGISTER_PREPARE,
@@ -771,7 +775,7 @@ static void an_outside_proposer_waits_for_the_peers_after_a_start(void **state)
                                               .version = 1,
                                               .ballot = {1, UINT32_C(1) << 31}};
     int error = 1;
-    const int *outcome = &error; /* a turn of the loops changes it */
+    const int *outcome = &error; /* a turn of the loops changes `error` */
 
     (void)state;
     found(2);

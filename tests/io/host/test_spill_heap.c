@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_spill_heap.c -- blocks keep their contents wherever they are, and the memory stays within its bound. */
+/* test_spill_heap.c -- the blocks of a spill heap keep their contents, in memory or in a file,
+ * and the heap's memory stays within its bound. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -13,7 +14,8 @@
 
 #define BLOCKS 400u
 #define BOUND_BYTES (UINT64_C(256) << 10)
-#define ROUNDING_BYTES 4200u /* of malloc(), for one block */
+/* malloc() may round one block up by this much. */
+#define ROUNDING_BYTES 4200u
 
 static void assert_filled(const uint8_t *block, size_t size, unsigned number)
 {

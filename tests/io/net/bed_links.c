@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* bed_links.c -- the transports tcp, http and grpc, which differ only in how they are opened. */
+/* bed_links.c -- fixtures for the transports tcp, http and grpc, which differ only in how they
+ * are opened. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -114,7 +115,7 @@ const struct bed_kind bed_tcp = {"tcp", set_up,       tear_down, open_tcp,
 const struct bed_kind bed_http = {"http", set_up,       tear_down, open_http,
                                   meet,   poll_nothing, dropped,   writes};
 
-/* Each message is a call, so there is nothing to count. */
+/* grpc has no function that counts writes, because each message is a call of its own. */
 const struct bed_kind bed_grpc = {"grpc", set_up,       tear_down, open_grpc,
                                   meet,   poll_nothing, dropped,   NULL};
 

@@ -12,24 +12,26 @@
 struct loop_node {
     uv_loop_t *loop;
     decree_node_id id;
-    struct transport *transport; /* NULL: closed, or closing */
+    struct transport *transport; /* NULL while it is closed or closing */
     uint16_t port;
-    uint32_t messages, unreachable; /* calls of the sink */
-    /* Log lines: warnings; peer_refuses; peer_does_not_answer or, over tcp, hello_refused. */
+    uint32_t messages, unreachable; /* how often the transport has reported each of these */
+    /* These count log lines. `refusals` counts peer_refuses. `strangers` counts
+     * peer_does_not_answer or, over tcp, hello_refused. */
     uint32_t warnings, refusals, strangers;
-    uint32_t plain_links, ups; /* link_plain; link_up */
-    char warning[1024];        /* the details of the last one */
-    bool close_when_called;    /* the sink's next call closes the transport */
+    uint32_t plain_links, ups; /* these count the log lines link_plain and link_up */
+    char warning[1024];        /* the details of the last warning */
+    bool close_when_called;    /* close the transport when it next reports something */
     bool is_closed;
     struct logger logger;
 };
 
-/* Defaults of config here: LOOP_NODE_CLUSTER, LOOP_NODE_MESSAGE_BYTES_MAX, and a free port of 127.0.0.1; the host ""
- * stands for all addresses. Fails the test if the transport does not open. */
+/* Opens the node's transport, or fails the test. Fields of `config` that are not set become
+ * LOOP_NODE_CLUSTER, LOOP_NODE_MESSAGE_BYTES_MAX, and a free port of 127.0.0.1. The host ""
+ * stands for all addresses. */
 void loop_node_open(struct loop_node *node, peer_links_open *open, uv_loop_t *loop,
                     const struct peer_links_config *config);
 
-/* The same, but returns the error. */
+/* Like loop_node_open(), but returns the error instead of failing the test. */
 int loop_node_try_open(struct loop_node *node, peer_links_open *open, uv_loop_t *loop,
                        const struct peer_links_config *config, char *error_text);
 
@@ -40,7 +42,7 @@ void loop_node_connect(struct loop_node *node, decree_node_id peer, const char *
 void loop_node_send(struct loop_node *node, const struct decree_message *message);
 void loop_node_beat(struct loop_node *node, decree_node_id to);
 
-/* Whether the urgent link to the peer is up. */
+/* Returns true if the link for urgent messages to this peer is up. */
 bool loop_node_is_connected(const struct loop_node *node, decree_node_id peer);
 
 struct peer_links_counters loop_node_counters(const struct loop_node *node);
@@ -48,7 +50,7 @@ struct peer_links_counters loop_node_counters(const struct loop_node *node);
 /* Closes the transport, if it is open, and runs the loop until it is closed. */
 void loop_node_close(struct loop_node *node);
 
-/* Nothing may be left on the loop. */
+/* Closes the loop, and fails the test if anything is left on it. */
 void loop_end(uv_loop_t *loop);
 
 #endif

@@ -56,7 +56,7 @@ static void expect_refusals(uv_loop_t *loop, struct loop_node *a, const struct l
     assert_int_equal(loop_node_counters(a).messages_sent, 0);
     assert_true(loop_node_counters(b).rejected > 0);
     assert_int_equal(b->messages, 0);
-    assert_int_equal(a->refusals, 1); /* the reason is always the same */
+    assert_int_equal(a->refusals, 1); /* logged once, because the reason stays the same */
     assert_int_equal(a->unreachable, 0);
 }
 
@@ -67,7 +67,7 @@ static void a_peer_with_another_name_takes_no_messages(void **state)
 
     assert_int_equal(uv_loop_init(&loop), 0);
     open_patient(&a, open_of(state), &loop, 1);
-    open_patient(&b, open_of(state), &loop, 3); /* not 2 */
+    open_patient(&b, open_of(state), &loop, 3); /* node a expects the id 2 here */
     loop_node_connect(&a, 2, "127.0.0.1", b.port);
     loop_node_connect(&b, 1, "127.0.0.1", a.port);
     expect_refusals(&loop, &a, &b);
@@ -128,7 +128,8 @@ static void a_peer_that_never_answers_is_connected_anew(void **state)
     assert_int_equal(close(listener), 0);
 }
 
-/* A slow peer parses a large message for long. Sent again, the message would only cost it that time again. */
+/* A slow peer takes long to parse a large message. Sending it again would only cost the peer
+ * that time again. */
 static void a_peer_gets_time_for_a_large_message(void **state)
 {
     struct decree_message large = message_run(1, 1, 1u << 20);
@@ -165,7 +166,8 @@ static void a_peer_gets_time_for_a_large_message(void **state)
     assert_int_equal(close(listener), 0);
 }
 
-/* The peer accepts a connection and is killed. That is no other program, and the log does not say so. */
+/* The peer accepts a connection and is killed. The log must not claim that another program is at
+ * its address. */
 static void a_peer_that_dies_is_no_stranger(void **state)
 {
     uint16_t port;
@@ -192,7 +194,8 @@ static void a_peer_that_dies_is_no_stranger(void **state)
     loop_end(&loop);
 }
 
-/* Servers end connections that are not used. As nothing was asked, no answer is missing. */
+/* Servers close connections that are not used. No call was open then, so the log must not report
+ * a missing answer. */
 static void a_peer_that_ends_idle_connections_is_no_stranger(void **state)
 {
     uint16_t port;

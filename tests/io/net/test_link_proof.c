@@ -39,7 +39,7 @@ struct flow { /* one direction of a connection */
 
 struct pipe {
     struct flow forth, back;
-    bool is_urgent; /* by its hello, if that is plain tcp */
+    bool is_urgent; /* known from the connection's hello, if that is plain tcp */
 };
 
 static struct proxy {
@@ -47,8 +47,11 @@ static struct proxy {
     int listener;
     unsigned ticks, count;
     struct pipe pipes[PIPES_MAX];
-    size_t slow_bytes;   /* that an ordinary connection carries in a tick; 0: no limit */
-    bool hides_receipts; /* in the hellos, so that each side takes the other for 0.3.0 */
+    /* The bytes that an ordinary connection carries in a tick, or 0 for no limit. */
+    size_t slow_bytes;
+    /* Removes the offer of receipts from the hellos, so that each side takes the other for
+     * release 0.3.0. */
+    bool hides_receipts;
     bool loses_commands; /* an ordinary connection passes only its hello */
 } proxy;
 
@@ -74,7 +77,8 @@ static void pipe_see_hello(struct pipe *pipe, uint8_t *data)
     hello_write(&hello, data);
 }
 
-/* The proxy's kernel acknowledges and buffers the bytes that a slow line cannot carry yet. */
+/* Passes bytes on in one direction. Those that a slow line cannot carry yet are acknowledged and
+ * buffered by the proxy's kernel. */
 static void flow_pump(struct pipe *pipe, struct flow *flow)
 {
     static uint8_t data[1 << 14];
@@ -188,7 +192,8 @@ static void expect_command_to_arrive(uint32_t value_bytes)
     RUN_UNTIL(called.messages > before);
 }
 
-/* Loses all present connections in the given directions. Nothing is sent meanwhile, so only probes can notice that. */
+/* Makes the present connections lose all bytes in the given directions, and waits until they are
+ * replaced. Nothing is sent meanwhile, so only probes can notice the loss. */
 static void expect_replacement(bool loses_forth, bool loses_back)
 {
     unsigned count = proxy.count;
@@ -211,7 +216,7 @@ static void idle_connections_that_lead_nowhere_are_replaced(void **state)
     expect_command_to_arrive(10);
     run_timeouts(1);
     expect_replacement(false, true);
-    assert_int_equal(called.messages, 2); /* no probe is a message */
+    assert_int_equal(called.messages, 2); /* probes do not count as messages */
     assert_int_equal(caller.messages, 0);
     assert_int_equal(caller.unreachable, 0);
 }
@@ -253,7 +258,8 @@ static void a_call_that_waits_in_a_slow_proxy_is_answered_in_the_end(void **stat
     expect_replacement(true, true); /* an idle connection gets no more time on a slow line */
 }
 
-/* Otherwise a leader that no peer can follow would stay. */
+/* If heartbeats passed where commands are lost, a leader that no peer can follow would stay in
+ * office. */
 static void heartbeats_pass_only_where_commands_do(void **state)
 {
     uint32_t before;
@@ -294,9 +300,9 @@ static void the_idle_connection_of_a_peer_without_probes_is_kept_alive(void **st
         assert_int_equal(pipe->back.passed_bytes > HELLO_FRAME_BYTES, !pipe->is_urgent);
 }
 
-/* ---- the rules alone ---- */
+/* ---- the rules of link_silence.h, without sockets ---- */
 
-/* Returns the check that ends the connection, or 0 if none of a hundred does. */
+/* Runs up to 100 checks. Returns the number of the one that ends the connection, or 0. */
 static unsigned last_check(struct link_silence *silence, struct link_facts facts)
 {
     for (unsigned check = 1; check <= 100; check++)
@@ -337,7 +343,7 @@ static void only_large_calls_get_time_and_only_while_the_line_is_slow(void **sta
 
     (void)state;
     link_pace_note_call(&pace, 1000);
-    link_pace_note_timeout(&pace, large); /* many small calls */
+    link_pace_note_timeout(&pace, large); /* this backlog consists of many small calls */
     link_pace_note_call(&pace, large);
     assert_int_equal(link_pace_delay_ms(&pace, large), 0);
     link_pace_note_timeout(&pace, large);

@@ -48,7 +48,8 @@ static void unsendable_messages_are_counted(void **state)
     loop_end(&loop);
 }
 
-/* Nobody listens there. So all messages wait, and are dropped and counted when the port refuses. */
+/* Nobody listens at the peer's port. So all messages wait, and are dropped and counted when the
+ * connection is refused. */
 static void repeated_messages_do_not_wait_behind_many(void **state)
 {
     struct decree_message run = message_run(1, 6, 10000); /* some 60 KB, or 80 as JSON */
@@ -93,7 +94,8 @@ static void only_other_members_can_be_connected(void **state)
     loop_end(&loop);
 }
 
-/* The time between attempts grows up to half a second, less a random half: so many attempts take at least so long. */
+/* The delay between attempts to connect grows up to half a second, less a random part of up to
+ * half. So seven attempts take a known least time. */
 static void attempts_become_rarer(void **state)
 {
     struct loop_node node;
@@ -108,7 +110,7 @@ static void attempts_become_rarer(void **state)
         (void)uv_run(&loop, UV_RUN_ONCE);
     /* 5 + 10 + 20 + 40 + 80 + 160 ms at least, less what the coarse clock of the loop loses. */
     assert_true(uv_hrtime() - begin_ns > UINT64_C(280000000));
-    assert_in_range(loop_node_counters(&node).connects, 7 + 6, 7 + 9); /* of both links */
+    assert_in_range(loop_node_counters(&node).connects, 7 + 6, 7 + 9); /* counts both links */
     assert_int_equal(node.strangers, 0);
     loop_node_close(&node);
     loop_end(&loop);
@@ -157,8 +159,9 @@ static void beat_until_received(struct loop_node *from, const struct loop_node *
     }
 }
 
-/* The peer is where its name has the second address. When its process ends, its port refuses, and that counts:
- * nothing is known of the first address, which never answers. */
+/* The peer listens at the second address of its name, and the first one never answers. When the
+ * peer ends, its port refuses. That must be reported, although nothing is known of the first
+ * address. */
 static void a_peer_behind_a_silent_address_is_found_and_its_end_is_reported(void **state)
 {
     struct address_list addresses = {.count = 2};
@@ -189,7 +192,7 @@ static void a_peer_behind_a_silent_address_is_found_and_its_end_is_reported(void
     silent_address_close(&silent);
 }
 
-/* Somebody else takes connections at the first address, and answers none. */
+/* Another program accepts connections at the first address, and never answers. */
 static void a_peer_behind_the_address_of_another_program_is_found(void **state)
 {
     struct address_list addresses = {.count = 2};
@@ -213,7 +216,8 @@ static void a_peer_behind_the_address_of_another_program_is_found(void **state)
     assert_int_equal(close(other), 0);
 }
 
-/* The lookups take longer than connecting may. There is one thread for them, so both links wait. */
+/* The lookups take longer than the timeout for connecting. They have only one thread, so both
+ * links wait. */
 static void a_slow_name_server_is_waited_for(void **state)
 {
     const uint32_t timeout_ms = 50;
@@ -270,7 +274,7 @@ static void a_peer_can_move_to_another_address(void **state)
     loop_end(&loop);
 }
 
-/* Its connection is open still. */
+/* The removed peer's connection is still open. */
 static void a_peer_that_was_removed_is_not_listened_to(void **state)
 {
     struct loop_node a, b;
@@ -348,7 +352,7 @@ static void resolve_to(const char *host, uint16_t port)
     fake_resolver_set(&addresses);
 }
 
-/* The name has the address of another member at first. */
+/* At first the peer's name resolves to the address of another member. */
 static void a_name_is_looked_up_again_when_calls_are_refused(void **state)
 {
     struct loop_node a, b, other;

@@ -16,7 +16,7 @@
 #include "tls_fixture.h"
 
 #define NEVER_MS 600000u /* so a fall-back that waits for a timer fails the test */
-#define ATTEMPTS 10u     /* of both links together */
+#define ATTEMPTS 10u     /* attempts to connect, of both links together */
 
 static peer_links_open *const opens[] = {tcp_open, http_transport_open, grpc_transport_open};
 static const struct tls_policy plain;
@@ -86,7 +86,7 @@ static void beat(void)
     (void)uv_run(&loop, UV_RUN_ONCE);
 }
 
-/* Returns true if the link that delivers is plain. */
+/* Sends heartbeats until one arrives. Returns true if the link that delivers it has no TLS. */
 static bool beat_until_answered(void)
 {
     struct peer_traffic traffic;
@@ -109,7 +109,8 @@ static void close_both(void)
     loop_node_close(&called);
 }
 
-/* The second connection goes to the address of the first. */
+/* The second connection reuses the address of the first, but its certificate must still match
+ * the name. */
 static void a_certificate_is_checked_against_the_name_also_later(void **state)
 {
     struct address_list addresses;
