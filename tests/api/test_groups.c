@@ -43,8 +43,8 @@ static char root[40], cluster[128];
 static struct decree_groups *processes[PROCESSES];
 static struct shard as[PROCESSES], bs[PROCESSES];
 static atomic_bool syncs_fail;
-static void (*before_order)(
-    void); /* runs when a node has accepted an order, and before the order is queued */
+/* This runs when a node has accepted an order, and before the order is queued. */
+static void (*before_order)(void);
 static uv_mutex_t lock;
 static uv_cond_t news;
 
