@@ -735,10 +735,9 @@ static void the_level_is_that_of_the_oldest_member(void **state)
     assert_true(level_is(FEATURES_OWN, "n2"));
     peer = &host_engine(n1->host)->peers.all[0];
     peer->state = PEER_OLD_RELEASE;
-    assert_true(
-        /* The peer is an old release, and the cluster's identity locks it out until it is
+    /* The peer is an old release, and the cluster's identity locks it out until it is
          * upgraded. */
-        level_is(FEATURES_USERS, "n2"));
+    assert_true(level_is(FEATURES_USERS, "n2"));
     peer->state = PEER_RECOGNISED;
     for (peer->greeting.level = FEATURES_0_1; peer->greeting.level < FEATURES_OWN;
          peer->greeting.level++)

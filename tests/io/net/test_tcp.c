@@ -57,7 +57,8 @@ static void localhost_is_understood(void **state)
 {
     (void)state;
     need_localhost();
-    assert_talks("127.0.0.1", "localhost"); /* which may be ::1 first, where nothing listens */
+    assert_talks("127.0.0.1",
+                 "localhost"); /* localhost may resolve to ::1 first, where nothing listens */
     assert_talks("localhost", "localhost");
 }
 
@@ -136,7 +137,8 @@ static void a_peer_with_another_name_gets_no_messages(void **state)
     (void)state;
     assert_int_equal(uv_loop_init(&loop), 0);
     loop_node_open(&a, tcp_open, &loop, &(struct peer_links_config){.self = 1});
-    loop_node_open(&b, tcp_open, &loop, &(struct peer_links_config){.self = 3}); /* not 2 */
+    loop_node_open(&b, tcp_open, &loop,
+                   &(struct peer_links_config){.self = 3}); /* node a expects the id 2 here */
     loop_node_connect(&a, 2, "127.0.0.1", b.port);
     loop_node_connect(&b, 1, "127.0.0.1", a.port);
     while (loop_node_counters(&a).connects < 2 * 5) {
@@ -146,8 +148,8 @@ static void a_peer_with_another_name_gets_no_messages(void **state)
     assert_int_equal(loop_node_counters(&a).messages_sent, 0);
     assert_int_equal(b.messages, 0);
     assert_true(b.warnings > 0);
-    assert_int_equal(a.strangers, 1);   /* b hangs up again and again */
-    assert_int_equal(a.unreachable, 0); /* though something listens there */
+    assert_int_equal(a.strangers, 1);   /* logged once, although b hangs up again and again */
+    assert_int_equal(a.unreachable, 0); /* not unreachable, since something listens there */
     loop_node_close(&a);
     loop_node_close(&b);
     loop_end(&loop);
@@ -155,15 +157,15 @@ static void a_peer_with_another_name_gets_no_messages(void **state)
 
 /* ---- a peer that is a socket of the test ---- */
 
-struct fake_peer { /* node 2 */
+struct fake_peer { /* It plays node 2. */
     int listener;
     uint16_t port;
     int connections[CONNECTIONS_MAX];
     int accepted, greeted;
-    int urgent, ordinary; /* the last ones of these */
+    int urgent, ordinary; /* the latest connection of each kind */
 };
 
-/* room: bytes that its kernel takes for it; 0: as usual. */
+/* `room` is the size of the peer's receive buffer, or 0 for the default. */
 static void fake_peer_open(struct fake_peer *peer, int room)
 {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
@@ -179,7 +181,7 @@ static void fake_peer_open(struct fake_peer *peer, int room)
     peer->port = ntohs(address.sin_port);
 }
 
-/* Returns false if the hello has not come yet. */
+/* Answers the hello on a connection. Returns false if it has not come yet. */
 static bool answer_hello(struct fake_peer *peer, int connection)
 {
     uint8_t data[HELLO_FRAME_BYTES];
@@ -222,7 +224,8 @@ static void fake_peer_close(struct fake_peer *peer)
     assert_int_equal(close(peer->listener), 0);
 }
 
-/* The POSIX form does not ask the kernel, and qemu passes on only four bytes of the answer. */
+/* Returns true if the transport can learn from the kernel which bytes a peer has acknowledged.
+ * The build for plain POSIX does not ask, and qemu passes on only four bytes of the answer. */
 static bool sees_acknowledged_bytes(void)
 {
     int probe = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -234,7 +237,7 @@ static bool sees_acknowledged_bytes(void)
     return strcmp(OS_FORM, "linux") == 0 && size == sizeof(answer);
 }
 
-/* Its process is stopped, and its kernel takes what it has room for. */
+/* The peer's process is stopped, so its kernel accepts bytes only until its buffer is full. */
 static void a_peer_that_takes_nothing_more_is_connected_anew(void **state)
 {
     struct decree_message run = message_run(1, 6, 10000);
@@ -301,14 +304,17 @@ static void a_connection_begins_with_a_whole_frame(void **state)
 
 /* ---- votes ---- */
 
-#define NO_PROBE_MS 600000u /* a timeout with which no probe comes between the votes */
+/* With this timeout, no probe is sent between the votes. */
+#define NO_PROBE_MS 600000u
 
-struct voting { /* node 1, and a fake peer that has both its links, and has connected to it too */
+/* Node 1 and a fake peer. The node has opened both its links to the peer, and the peer has also
+ * connected to the node. */
+struct voting {
     uv_loop_t loop;
     struct loop_node node;
     struct fake_peer peer;
     int dialled;
-    uint8_t vote[64]; /* as a frame */
+    uint8_t vote[64]; /* a vote, encoded as a frame */
     size_t vote_size;
 };
 
@@ -355,7 +361,8 @@ static void voting_expect_vote(struct voting *voting, int connection)
     assert_memory_equal(data, voting->vote, voting->vote_size);
 }
 
-/* The node is ready when its first heartbeat takes the urgent link. */
+/* Connects the node and the fake peer, and waits until the node's first heartbeat takes the
+ * urgent link. */
 static void voting_open(struct voting *voting, bool takes_votes)
 {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
@@ -390,7 +397,8 @@ static void voting_close(struct voting *voting)
     loop_end(&voting->loop);
 }
 
-/* Earlier releases do not ask, and would close their connection. */
+/* A vote may return on the connection that the peer has opened, if its hello asks for that.
+ * Earlier releases do not ask, and would close that connection. */
 static void a_vote_travels_back_only_if_the_hello_has_asked(void **state)
 {
     (void)state;
@@ -406,7 +414,8 @@ static void a_vote_travels_back_only_if_the_hello_has_asked(void **state)
     }
 }
 
-/* All that the connection has must continue a row of votes, of which so many bytes are read. */
+/* Reads what has arrived, and checks that it consists of copies of voting->vote. *read_bytes
+ * counts the bytes so far. */
 static void read_row_of_votes(const struct voting *voting, int connection, uint64_t *read_bytes)
 {
     uint8_t data[4096];

@@ -8,11 +8,11 @@
  *     GET  /header?NAME  the value of a header
  *     GET  /later?N      answers after N milliseconds
  *     GET  /flood?N      a stream of N pieces of 10,000 bytes, as fast as they are read
- *     GET  /ticks        a stream: one piece for each POST /tick, which ends it with the body "end"
- *                        without one, lets a stream of gRPC take as many messages as the body has
- *                        bytes
- *     GET  /counters     how many streams are gone; how often there was room; how many of gRPC are
- *                        open
+ *     GET  /ticks        a stream with one piece for each POST /tick
+ *     POST /tick         adds a piece to that stream; the body "end" ends it. If no such stream is
+ *                        open, a waiting stream of gRPC takes one message for each byte of the body
+ *     GET  /counters     how many streams have ended, how often a stream had room again, and how
+ *                        many streams of gRPC are open
  */
 #include <assert.h>
 #include <stdio.h>
@@ -66,7 +66,7 @@ static void show_header(struct http_call *call)
     http_call_answer(call, 200, "text/plain", value, value != NULL ? strlen(value) : 0);
 }
 
-/* ---- later ---- */
+/* ---- an answer after a delay ---- */
 
 static void free_timer(uv_handle_t *timer)
 {

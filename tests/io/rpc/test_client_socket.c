@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_client_socket.c -- both clients' connection: which address it takes, and the reason with which it
- * ends. */
+/* test_client_socket.c -- tests the socket of the HTTP and gRPC clients: which address it takes,
+ * and the reason with which it ends. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -74,7 +74,8 @@ static struct owner *start(const char *host, const struct sockaddr_storage *addr
     return &owner;
 }
 
-/* Runs the loop until nothing is left on it. */
+/* Runs the loop until nothing is left on it, and checks the reason with which the connection has
+ * ended. */
 static void assert_ends(struct owner *owner, const char *reason)
 {
     uv_run(&owner->loop, UV_RUN_DEFAULT);

@@ -18,7 +18,7 @@
 
 struct trace {
     char text[256];
-    char mark; /* of the last piece; pieces with the same mark are joined */
+    char mark; /* the kind of the last piece; pieces of one kind are joined */
 };
 
 static int trace_add(struct trace *trace, char mark, const char *bytes, size_t size)
@@ -65,7 +65,7 @@ static int trace_body(void *trace, const char *bytes, size_t size)
     return memchr(bytes, '!', size) != NULL ? -1 : trace_add(trace, ':', bytes, size);
 }
 
-/* The connection ends behind the input. */
+/* Feeds the input to the reader, `step` bytes at a time, and then ends the connection. */
 static enum http1_outcome trace_read(struct trace *trace, const char *input, size_t step)
 {
     static const struct http1_reader_calls calls = {trace_begin, trace_url,  trace_name,
@@ -124,7 +124,7 @@ static void answers_of_members_are_read(void **state)
     expect_trace(LAST "content-length: 4\r\n\r\na\r\nb", "|200:a\r\nb.");
     expect_trace("HTTP/1.1 503 No\r\nContent-Length: 0\r\nConnection: close\r\n\r\n", "|503.");
     expect_end(endless(LAST "Content-Length: 999999\r\n\r\n", 'x'),
-               HTTP1_READ_INVALID); /* only cut off */
+               HTTP1_READ_INVALID); /* the answer is well-formed, but cut off */
 }
 
 static void broken_answers_are_refused(void **state)

@@ -27,7 +27,8 @@ def more_window(stream, size):
 
 
 def frames_so_far(connection):
-    """The answer to a ping goes before the bodies of its turn, so a second one follows."""
+    """Returns all frames that the server has to send so far. It pings twice, because the answer to a ping overtakes the
+    bodies of the same turn."""
     frames = []
     for _ in range(2):
         connection.send(frame(PING, 0, 0, bytes(8)))

@@ -18,7 +18,7 @@ def client(server):
 
 
 def answer(client, stream):
-    """The status and the body."""
+    """Waits for the answer on this stream, and returns its status and its body."""
     frames = client.wait_for(lambda kind, flags, id, _: id == stream and kind in (DATA, HEADERS) and flags & END_STREAM)
     head, *body = [payload for kind, _, id, payload in frames if id == stream and kind in (DATA, HEADERS)]
     return int(head[":status"]), b"".join(body)
@@ -38,7 +38,7 @@ def reset(stream):
 
 
 def counters(server):
-    """Streams that are gone, and reports of room."""
+    """Returns how many streams the server has seen end, and how often it was told that a stream has room."""
     with Connection(server.port) as other:
         return [int(number) for number in ask(other, 1, "/counters")[1].split()[:2]]
 

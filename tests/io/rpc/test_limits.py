@@ -122,7 +122,8 @@ def window_update(stream, size):
 
 
 def read_answer(connection, stream, pause=lambda: None):
-    """Renews the default windows in small steps, as a client with a small buffer does. Returns the size of the body."""
+    """Reads an answer, and returns the size of its body. It renews the default windows in small steps, as a client with a
+    small buffer does."""
     size = 0
     while True:
         got = connection.next_frame()
@@ -168,7 +169,8 @@ def test_an_answer_arrives_after_sigterm(start, window, grace):
 
 
 def test_a_deadline_does_not_end_before_the_clients(server):
-    """etcd's Go client would repeat the call. The loop reads the call in a turn that began before it was sent."""
+    """If the server's deadline ended first, etcd's Go client would repeat the call. Here the loop reads the call in a turn
+    that began before the call was sent."""
     with Connection(server.port) as busy, Connection(server.port) as connection:
         say(busy, 1)
         say(connection, 1)
@@ -187,7 +189,8 @@ def test_a_deadline_does_not_end_before_the_clients(server):
 
 
 def test_a_large_answer_gives_way_to_a_later_small_one(server):
-    """The window of the connection is used up, so both answers wait. The first bytes that it gets back show the order."""
+    """The connection's window is used up, so both answers wait. When it opens again, the first bytes show which answer
+    comes first."""
     with Connection(server.port) as connection:
         connection.send(opening(1, "/test.Test/Flood") + frame(h2.WINDOW_UPDATE, 0, 1, (1 << 30).to_bytes(4, "big")) +
                         frame(DATA, 0, 1, h2.message(b"1000")))
@@ -208,7 +211,7 @@ def ping(connection):
 @pytest.mark.parametrize("options", [[], ["gap=3600000"]])
 def test_pings_that_come_too_often(start, options):
     with Connection(start(*options).port) as connection:
-        for stream in (1, 3, 5):  # each answer forgives the pings before it
+        for stream in (1, 3, 5):  # each answer resets the count of pings that came too soon
             say(connection, stream)
             for _ in range(3):
                 ping(connection)

@@ -9,7 +9,8 @@
 
 #include "request_budget.h"
 
-#define UNIT ((size_t)64 * 1024) /* a 16th of the budget */
+/* This is a 16th of the budget. */
+#define UNIT ((size_t)64 * 1024)
 #define ACCOUNTS 3u
 #define CLAIMS 4u
 

@@ -33,7 +33,8 @@ def connect(server, context=None, **options):
 
 
 def get(connection, path):
-    """Reads to the end, which must be a close_notify if the connection has TLS."""
+    """Sends a GET, and returns the body. It reads to the end of the connection, which must be a close_notify if that has
+    TLS."""
     connection.sendall(f"GET {path} HTTP/1.0\r\n\r\n".encode())
     return b"".join(iter(lambda: connection.recv(65536), b"")).split(b"\r\n\r\n", 1)[1]
 

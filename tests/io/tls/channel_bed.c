@@ -135,7 +135,8 @@ static void side_open(struct side *side, int descriptor)
     assert_int_equal(uv_send_buffer_size((uv_handle_t *)side, &buffer_bytes), 0);
 }
 
-/* A pair of local sockets has no delays, and holds a fixed number of bytes. */
+/* Opens a pair of channels over local sockets, which have no delays and hold a fixed number of
+ * bytes. */
 struct pair *pair_accept(void)
 {
     struct pair *pair = &bed.pairs[bed.pair_count++];

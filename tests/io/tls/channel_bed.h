@@ -25,12 +25,12 @@ struct side {
     struct channel channel;
     uv_write_t write;
     uv_shutdown_t shutdown;
-    unsigned room; /* for one read */
+    unsigned room; /* the size of the buffer for one read */
     size_t received;
     unsigned reads;
     int error, write_status, shutdown_status;
     bool connected, written, shut, closed;
-    void (*then)(struct side *side); /* at the end of each callback; may be NULL */
+    void (*then)(struct side *side); /* called at the end of each callback; may be NULL */
 };
 
 struct pair {
@@ -39,12 +39,14 @@ struct pair {
 
 extern struct bed {
     uv_loop_t loop;
-    uv_timer_t tick; /* ends a turn whose awaited event has come before the loop waits */
+    /* This timer wakes the loop, in case the awaited event has come before the loop begins to
+     * wait. */
+    uv_timer_t tick;
     struct tls_fixture *fixture;
     const struct tls_identity *ca, *alice;
     struct tls_policy server;
     struct tls_context *client;
-    struct channel_limits *limits; /* the server's */
+    struct channel_limits *limits; /* the limits of the server's side */
     struct pair pairs[PAIRS_MAX];
     unsigned pair_count;
     char last_warning[1200];
@@ -63,7 +65,8 @@ struct pair *pair_open(void);    /* both sides are open; the client does not rea
 
 void side_read(struct side *side);
 void side_stop(struct side *side);
-int side_try(struct side *side, size_t from, size_t to); /* positions in the pattern */
+int side_try(struct side *side, size_t from,
+             size_t to); /* `from` and `to` are offsets in the pattern */
 void side_write(struct side *side, size_t from, size_t to);
 void side_shut(struct side *side);
 void side_close(struct side *side);

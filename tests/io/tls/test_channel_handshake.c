@@ -2,7 +2,8 @@
 /* test_channel_handshake.c -- handshakes of channels: refusals, bounds, and closing in the middle. */
 #include "channel_bed.h"
 
-/* The server has answered the hello of a client that goes no further. */
+/* Returns a pair in the middle of its handshake: the server has answered the hello, and the
+ * client goes no further. */
 static struct pair *pair_half_done(void)
 {
     struct pair *pair = pair_accept();

@@ -7,7 +7,7 @@
 
 #include "tls_trial.h"
 
-/* Frees contents. */
+/* Writes `contents` to a file, and frees it. Returns the path. */
 static const char *save(struct trial *trial, const char *name, BIO *contents)
 {
     char *bytes;

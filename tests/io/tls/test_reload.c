@@ -15,7 +15,7 @@ static struct tls_status status_of(const struct trial *trial)
     return status;
 }
 
-/* One periodic check. */
+/* Advances the clock, and runs the context's periodic check once. */
 static void check_after(struct trial *trial, int64_t seconds)
 {
     struct tls_check check;
@@ -68,7 +68,7 @@ static void test_a_pair_is_replaced_file_by_file(void **state)
     assert_int_equal(rename(next->cert_file, trial->n1->cert_file), 0);
     trial_begin(trial);
     check_after(trial, 1);
-    assert_true(trial_finish(trial)); /* with the set that it began with */
+    assert_true(trial_finish(trial)); /* it uses the certificates that it began with */
     assert_true(shows(trial, next));
     assert_int_equal(status_of(trial).reloads, 1);
 }

@@ -24,22 +24,25 @@ const char *tls_fixture_path(struct tls_fixture *fixture, const char *name);
 
 const struct tls_identity *tls_fixture_ca(struct tls_fixture *fixture, const char *name);
 
-/* For both sides, with name as its common name, and the hosts localhost, 127.0.0.1 and ::1. */
+/* Issues a certificate for both servers and clients. Its common name is `name`, and its hosts
+ * are localhost, 127.0.0.1 and ::1. */
 const struct tls_identity *tls_fixture_leaf(struct tls_fixture *fixture,
                                             const struct tls_identity *ca, const char *name);
 
-/* ca may be NULL. Without times, the certificate is valid from yesterday for a year. */
+/* Issues a certificate; ca may be NULL. Without times, the certificate is valid from yesterday
+ * for a year. */
 const struct tls_identity *tls_fixture_issue(struct tls_fixture *fixture,
                                              const struct tls_identity *ca, const char *name,
                                              struct tls_request request);
 
-/* These write the file name, and return its path. second and revoked may be NULL. */
+/* The next two functions write the file `name`, with certificates or with a list of revoked
+ * ones, and return its path. `second` and `revoked` may be NULL. */
 const char *tls_fixture_bundle(struct tls_fixture *fixture, const char *name,
                                const struct tls_identity *first, const struct tls_identity *second);
 const char *tls_fixture_crl(struct tls_fixture *fixture, const char *name,
                             const struct tls_identity *ca, const struct tls_identity *revoked);
 
-/* Settings that show own and trust ca; either may be NULL. */
+/* Returns settings that present the certificate `own` and trust `ca`. Either may be NULL. */
 struct tls_settings tls_fixture_settings(const struct tls_identity *own,
                                          const struct tls_identity *ca);
 

@@ -115,7 +115,7 @@ void trial_begin(struct trial *trial)
     SSL_set_bio(trial->connected.session, other, other);
 }
 
-/* Reading drives the handshake, and then takes tickets and alerts. */
+/* Lets one side read. That drives its handshake, and later consumes tickets and alerts. */
 static bool trial_step(struct trial_side *side)
 {
     char byte;

@@ -33,7 +33,8 @@ struct trial_side {
 struct trial {
     struct tls_fixture *files;
     const struct tls_identity *ca, *n1, *alice;
-    struct tls_settings server_settings, client_settings; /* of n1 and alice */
+    struct tls_settings server_settings,
+        client_settings; /* with the certificates of n1 and of alice */
     struct tls_context *server, *client;
     const char *host;
     struct trial_side accepted, connected;
@@ -54,7 +55,8 @@ void trial_open(struct trial *trial);
 /* Returns the text with which the server's settings are refused. */
 const char *trial_refusal(struct trial *trial);
 
-/* Makes two sessions, and drives them; true if both succeed. trial_connect() does both. */
+/* trial_begin() makes a session for each side. trial_finish() runs their handshake, and returns
+ * true if it succeeds at both. trial_connect() calls the two in turn. */
 void trial_begin(struct trial *trial);
 bool trial_finish(struct trial *trial);
 bool trial_connect(struct trial *trial);
@@ -63,7 +65,7 @@ bool trial_open_and_connect(struct trial *trial);
 
 unsigned trial_count_logged(const struct trial *trial, const char *text);
 
-/* Reads a small file as a string, and writes one in place. */
+/* trial_read() reads a small file as a string. trial_write() overwrites one in place. */
 void trial_read(const char *path, char ret_text[static 4096]);
 const char *trial_write(struct trial *trial, const char *name, const void *bytes, size_t size);
 
