@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* checkpoint_fixture.c -- checkpoints of the fixture's journal. Their contents begin with the last record
- * that they replace, and their size; the rest follows from these. */
+/* checkpoint_fixture.c -- writes checkpoints for the journal of the test fixture. The contents
+ * begin with the number of the last record that they replace, and with their size. All other
+ * bytes are computed from these two. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>

@@ -17,7 +17,8 @@ struct fs_appender {
     uint64_t offset;
     size_t size;
     uint8_t bytes[FS_BEGIN_BYTES_MAX];
-    uint64_t refused_sum; /* of the bytes and the offset of the last write that ended with EAGAIN */
+    /* A checksum of the bytes and the offset of the last write that ended with EAGAIN. */
+    uint64_t refused_sum;
 };
 
 static bool fake_is_durable(struct fs *fs, const char *directory, char *ret_kind)

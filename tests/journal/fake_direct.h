@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* fake_direct.h -- direct writes for the gated disk. A write that was begun ends when the test says how. */
+/* fake_direct.h -- adds direct writes to the test's gated disk (struct gated_fs). The test
+ * decides when and how such a write ends. */
 #ifndef DECREE_TESTS_STORE_FAKE_DIRECT_H
 #define DECREE_TESTS_STORE_FAKE_DIRECT_H
 
@@ -11,14 +12,18 @@
 struct fake_direct {
     struct gated_fs gated; /* first: gated.fs is the disk for the journal */
     struct fs_ops ops;
-    atomic_int attach_error, write_error; /* of the next call; negative errnos */
-    atomic_int repeats; /* writes that were the same as the refused one before them */
+    /* The next attach or write fails with this negative errno. */
+    atomic_int attach_error, write_error;
+    /* Counts the writes that were equal to the refused write before them. */
+    atomic_int repeats;
 
-    /* For the thread that begins writes. */
+    /* Only the thread that begins writes uses the fields from here on. */
     int begin_error;
-    int outcome; /* of end(); with an error, half of the bytes are written; -EINPROGRESS: it stalls */
+    /* The result of end(). With an error, half of the bytes are written. With -EINPROGRESS, the
+     * write stalls. */
+    int outcome;
     bool is_begun;
-    uint32_t begins; /* calls */
+    uint32_t begins; /* how often begin() was called */
 };
 
 void fake_direct_init(struct fake_direct *fake, struct fake_disk *disk);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_burst.c -- when a checkpoint that is due begins, under loads of several kinds. */
+/* test_burst.c -- tests how long a burst of writes delays a checkpoint that is due, under
+ * several kinds of load. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -25,7 +26,8 @@ static struct load load_when_due(void)
         .sizes = {.checkpoint = 100 * MIB, .grown = DUE + 1, .state = 100 * MIB + DUE, .due = DUE}};
 }
 
-/* In each tick the journal and the state grow. Returns the number of ticks that the checkpoint waits. */
+/* Lets the journal and the state grow by these amounts in each tick. Returns the number of ticks
+ * for which the checkpoint is delayed. */
 static unsigned run(struct load *load, uint64_t journal_bytes, uint64_t state_bytes,
                     unsigned ticks_max)
 {

@@ -128,13 +128,15 @@ static void test_contents_come_back_whatever_the_portions(void **state)
         bed.place.incarnation = 5;
         assert_int_equal(write_checkpoint(&bed, sizes[i], 3 * PIECE), 0);
         assert_int_equal(bed.header.number, 2);
-        assert_int_equal(bed.header.digest, header.digest); /* in all directories */
+        assert_int_equal(bed.header.digest,
+                         header.digest); /* equal contents have the same digest in any directory */
         assert_int_equal(read_checkpoint(&bed, 2, sizes[i]), 0);
         bed_release(&bed);
     }
 }
 
-/* The error names the file, and a place at most a piece before the damage. */
+/* Expects that reading the checkpoint fails. The error must name the file, and a place at most
+ * one piece before the damage. */
 static void expect_damage(struct bed *bed, size_t size, uint64_t offset)
 {
     const char *found;
@@ -295,7 +297,7 @@ static void test_a_cancelled_checkpoint_leaves_nothing_or_a_whole_file(void **st
     assert_true(steps > 5);
 }
 
-/* The disk changes a byte when everything is written. */
+/* The disk changes a byte after the whole file was written. */
 static void test_a_file_that_cannot_be_read_back_gets_no_name(void **state)
 {
     struct bed bed;

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_cut.c -- the journal with checkpoints: a crash at any operation leaves the old state or the new
- * one, and what the fixture then gets back is what was written.
- */
+/* test_cut.c -- tests the journal with checkpoints. A crash at any operation leaves the old
+ * state or the new one, and the next open returns what was written. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -23,7 +22,7 @@
 #define LARGE_BYTES (CHECKPOINT_PIECE_BYTES + 1000u)
 #define DIRECTORY_LENGTH (sizeof(FIXTURE_DIRECTORY "/") - 1)
 
-struct names { /* of the files in the directory */
+struct names { /* A summary of the files in the directory. */
     uint64_t checkpoints, segments, first_segment, last_segment;
     bool unfinished;
 };
@@ -53,7 +52,7 @@ static struct names list_names(const struct fake_disk *disk)
     return names;
 }
 
-/* After an open, only what is needed is left. */
+/* Checks that an open has left no file that is not needed. */
 static void check_clean(struct fixture *fixture)
 {
     struct names names = list_names(fixture->disk);
@@ -80,7 +79,7 @@ static void begin(struct fixture *fixture, uint64_t seed)
     fixture->loads = true;
 }
 
-/* Appends so many batches of five, about a segment each four. */
+/* Appends `count` batches of five records. About four batches fill a segment. */
 static void append_batches(struct fixture *fixture, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++)
@@ -108,8 +107,8 @@ static void test_the_records_after_a_cut_come_back(void **state)
     fixture_release(&fixture);
 }
 
-/* Opens, appends and writes two checkpoints. Errors that are not fatal are ignored. Returns the last
- * record that is durable. */
+/* Opens the journal, appends records, and writes two checkpoints. It ignores errors that are not
+ * fatal. Returns the last record that is durable. */
 static decree_lsn live(struct fixture *fixture)
 {
     bool dead = fixture_open(fixture) != 0;
@@ -209,7 +208,7 @@ static void test_a_start_deletes_nothing_for_a_name_that_is_not_durable(void **s
     for (int run = 0; run < 2; run++) {
         fake_disk_heal(fixture.disk);
         fixture.disk->fail_op = FAKE_SYNC_DIRECTORY;
-        fixture.disk->fail_at = run == 0 ? 1 : 2; /* a start first syncs the parent */
+        fixture.disk->fail_at = run == 0 ? 1 : 2; /* a start first syncs the parent directory */
         fixture.disk->fail_errno = EIO;
         assert_int_equal(run == 0 ? fixture_checkpoint(&fixture, SMALL_BYTES, 0)
                                   : fixture_open(&fixture),
@@ -226,7 +225,7 @@ static void test_a_start_deletes_nothing_for_a_name_that_is_not_durable(void **s
     fixture_release(&fixture);
 }
 
-/* Segments that are gone only in memory come back after a power failure. */
+/* A deleted segment comes back after a power failure if its deletion was not synced. */
 static void test_segments_of_an_interrupted_cut_are_deleted(void **state)
 {
     uint64_t came_back = 0;
@@ -303,7 +302,7 @@ static void test_a_program_without_checkpoints_refuses_the_directory(void **stat
     fixture_release(&fixture);
 }
 
-/* The last record that accepted the slot, or 0. */
+/* Returns the number of the last record with a vote for this slot, or 0. */
 static decree_lsn last_accept(const struct fixture *fixture, decree_slot slot)
 {
     decree_lsn lsn = disk_journal_written_lsn(fixture->journal);
@@ -319,7 +318,7 @@ static decree_lsn last_accept(const struct fixture *fixture, decree_slot slot)
     return lsn;
 }
 
-/* Reads each slot back. Returns how many are there. */
+/* Reads each slot back, and returns how many were found. */
 static uint32_t fetch_slots(struct fixture *fixture, decree_lsn needed)
 {
     uint32_t found = 0;
@@ -369,7 +368,7 @@ static void test_the_tail_is_there_for_members_that_are_behind(void **state)
     fixture_release(&fixture);
 }
 
-/* One life, whose disk may die at a random operation. */
+/* Runs the journal from one open to its end. The disk may die at a random operation. */
 static void random_life(struct fixture *fixture, struct prng *prng, decree_lsn *promised)
 {
     fake_disk_heal(fixture->disk);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_cut_tables.c -- the slot index and the table of segments, with cuts, beside plain arrays that
- * hold the same. */
+/* test_cut_tables.c -- compares the slot index and the table of segments with plain arrays,
+ * while the journal is cut. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -17,7 +17,7 @@
 #define SLOTS 100000u
 #define SEGMENTS 400u
 
-/* Slots that the index no longer has room for are not found. All others are, unless they are cut. */
+/* Checks that the index finds a slot, unless it is cut off or the index has no room for it. */
 static void check_slot(const struct slot_index *index, const uint64_t *positions, uint64_t lowest,
                        decree_slot slot)
 {
@@ -80,7 +80,8 @@ static void test_a_cut_gives_memory_back(void **state)
     slot_index_release(&index);
 }
 
-/* A node that was away for long goes on far ahead, with a loaded snapshot. The next cut makes room. */
+/* A node that was away for long loads a snapshot, and continues at a far higher slot. The next
+ * cut makes room in the index. */
 static void test_slots_after_a_long_gap_are_found_after_a_cut(void **state)
 {
     static const decree_slot far = UINT64_C(1) << 40;
@@ -101,12 +102,13 @@ static void test_slots_after_a_long_gap_are_found_after_a_cut(void **state)
     slot_index_release(&index);
 }
 
-struct model { /* the segments by number; first_lsn 0: not in the table */
+/* The model has the segments by number. One whose first_lsn is 0 is not in the table. */
+struct model {
     struct segment_entry segments[SEGMENTS];
     uint64_t first, last;
 };
 
-/* The segments before this record's, or before the last one. */
+/* Returns how many segments come before the one with this record. The last segment never counts. */
 static uint32_t model_before(const struct model *model, decree_lsn lsn)
 {
     uint64_t number = model->first;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_fs_direct.c -- appends to a real file, in the build folder, beside a copy in memory. */
+/* test_fs_direct.c -- tests direct appends to a real file in the build folder, and compares it
+ * with a copy in memory. */
 #include <errno.h>
 #include <poll.h>
 #include <setjmp.h>
@@ -55,7 +56,8 @@ static void append_and_wait(size_t size)
     advance(size);
 }
 
-/* The read goes through the page cache, as a fetch does. */
+/* Compares the file with its copy. The read goes through the page cache, as the journal's own
+ * reads do. */
 static void check_file(void)
 {
     assert_int_equal(fs_read_all(fs_system(), file, found, FILE_BYTES, 0), FILE_BYTES);
@@ -68,7 +70,8 @@ static void test_writes_of_any_size_change_only_their_own_bytes(void **state)
     for (int i = 0; i < 40; i++)
         append_and_wait(1 + (size_t)prng_below(&prng, 6000));
     check_file();
-    for (size_t short_of = 0; short_of < 10; short_of++) { /* ends at and before that of a block */
+    /* These writes end at the end of a block, and just before it. */
+    for (size_t short_of = 0; short_of < 10; short_of++) {
         append_and_wait(2 * (size_t)FS_BLOCK_BYTES - end % FS_BLOCK_BYTES - short_of);
         append_and_wait(5);
     }
@@ -78,7 +81,7 @@ static void test_writes_of_any_size_change_only_their_own_bytes(void **state)
     check_file();
 }
 
-/* The kernel may refuse any of them, and does so while the cache has their pages. */
+/* The kernel may refuse any asynchronous write, and does so while the page cache has its pages. */
 static void test_a_write_that_was_begun_ends_with_an_event_or_can_be_repeated(void **state)
 {
     struct pollfd event = {.fd = eventfd(0, 0), .events = POLLIN};
@@ -133,7 +136,7 @@ static void test_a_small_write_to_reserved_space_fills_the_blocks_ahead(void **s
     while (end + 3000 <= size)
         append_and_wait(3000);
     assert_int_equal(fstat(file, &status), 0);
-    assert_int_equal(status.st_size, size); /* no zeros went behind the end */
+    assert_int_equal(status.st_size, size); /* no zeros were written beyond the file's end */
     assert_int_equal(ftruncate(file, FILE_BYTES), 0);
     check_file();
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_fs_trial.c -- a trial shows what the same changes would make of the real files, and changes none of them. */
+/* test_fs_trial.c -- a trial file system (fs_trial.h) shows what changes would do to the real
+ * files, and changes none of them. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>

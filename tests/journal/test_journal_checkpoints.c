@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_journal_checkpoints.c -- checkpoints of the journal beside its owner: writing, cutting, a full
- * disk, close, and pieces for peers.
+/* test_journal_checkpoints.c -- tests checkpoints with the journal's real thread: writing them,
+ * cutting the journal, a full disk, closing, and reading pieces for peers.
  *
  * Every wait is for something that the journal reports; the suite's timeout ends a wait that is in vain.
  */
@@ -36,18 +36,18 @@ struct owner {
     decree_lsn appended, persisted, first_restored;
 
     uint64_t loaded_bytes;
-    uint8_t loaded_first; /* byte of the contents */
+    uint8_t loaded_first; /* the first byte of the loaded checkpoint */
 
-    uint32_t reports; /* of orders for checkpoints */
+    uint32_t reports; /* how many orders for checkpoints have been answered */
     int report_error;
     uint64_t report_bytes;
     int trouble_errno;
     uint32_t empty_fetches;
-    uint32_t answers; /* pieces for a peer */
+    uint32_t answers; /* how many pieces were read for a peer */
     uint64_t answer_digest, answer_offset;
     uint8_t answer_first;
 
-    pthread_mutex_t mutex; /* of woken */
+    pthread_mutex_t mutex; /* protects `woken` */
     pthread_cond_t told;
     bool woken;
 };
@@ -167,7 +167,7 @@ static void owner_release(struct owner *owner)
     pthread_mutex_destroy(&owner->mutex);
 }
 
-/* Sleeps until the next wake, then polls. */
+/* Sleeps until the journal wakes its owner, and then polls it. */
 static void owner_poll(struct owner *owner)
 {
     pthread_mutex_lock(&owner->mutex);
@@ -192,7 +192,8 @@ static void append(struct owner *owner, uint32_t batches)
     }
 }
 
-/* Permits checkpoints. The second batch is durable after the turn that carried out the permission. */
+/* Starts a journal, and permits checkpoints. It then appends two batches, because the second one
+ * is durable only after the journal's thread has seen the permission. */
 static void owner_init(struct owner *owner)
 {
     *owner = (struct owner){.disk = fake_disk_new(1), .checkpoint_bytes = FIXTURE_SEGMENT_BYTES};
@@ -207,7 +208,7 @@ static void owner_init(struct owner *owner)
     assert_true(owner->port->ops->wants_checkpoint(owner->port, false));
 }
 
-/* Waits for the report of an order; returns its error. */
+/* Waits until the journal answers an order for a checkpoint, and returns the error. */
 static int wait_report(struct owner *owner, uint32_t reports)
 {
     while (owner->reports == reports)
@@ -232,7 +233,8 @@ static int write_piece(struct owner *owner, uint8_t byte, bool first)
     return error;
 }
 
-/* Two pieces, and records that are needed beside them. Returns the first of these. */
+/* Writes a checkpoint of two pieces, and appends records in between, which the journal must
+ * keep. Returns the number of the first such record. */
 static decree_lsn checkpoint(struct owner *owner, uint8_t byte)
 {
     decree_lsn first_lsn = owner->appended + 1;
@@ -288,7 +290,8 @@ static void test_a_restart_reads_the_checkpoint_and_what_follows(void **state)
     owner_release(&owner);
 }
 
-/* Writes a checkpoint. Meanwhile the journal grows by so many batches, which outlive the cut. */
+/* Writes a checkpoint. Meanwhile the journal grows by `batches` batches, which the cut must
+ * keep. */
 static void cut_after(struct owner *owner, uint32_t batches, uint64_t again_bytes)
 {
     decree_lsn first_lsn = owner->appended + 1;
@@ -302,7 +305,8 @@ static void cut_after(struct owner *owner, uint32_t batches, uint64_t again_byte
     append(owner, 2); /* the cut is carried out before the last batch */
 }
 
-/* Many records outlive the cut, such as those of registers. Another checkpoint would not save them. */
+/* The cut keeps many records, such as those of registers. Another checkpoint would not make the
+ * journal any smaller. */
 static void test_what_outlives_a_cut_makes_no_checkpoint_due(void **state)
 {
     struct owner owner;
@@ -328,7 +332,8 @@ static void test_what_is_written_meanwhile_makes_the_next_one_due(void **state)
     owner_release(&owner);
 }
 
-/* Asks a policy that has these sizes, and the owner's last checkpoint. */
+/* Returns true if a checkpoint would be due during a burst of writes, given the journal's
+ * growth, the state's size, and the owner's last checkpoint. */
 static bool is_due_in_burst(struct owner *owner, uint64_t grown_mib, uint64_t state_mib)
 {
     const struct checkpoint_policy *own = &((struct journal_driver *)owner->port)->schedule.policy;
@@ -348,7 +353,8 @@ static void test_a_burst_delays_only_a_checkpoint_that_frees_nothing(void **stat
     owner_init(&owner);
     assert_false(is_due_in_burst(&owner, 100, 100));
     assert_true(is_due_in_burst(&owner, 100, 10));
-    cut_after(&owner, 1, UINT64_C(1000) << 20); /* of registers; they count as state */
+    /* These are bytes of registers, which count as a part of the state. */
+    cut_after(&owner, 1, UINT64_C(1000) << 20);
     assert_false(is_due_in_burst(&owner, 100, 1000));
     assert_true(is_due_in_burst(&owner, 200, 1000));
     assert_false(is_due_in_burst(&owner, 200, 1200));
@@ -375,7 +381,8 @@ static void test_the_tail_gives_way_on_a_full_disk(void **state)
     (void)state;
     owner_init(&owner);
     owner_stop(&owner);
-    owner.checkpoint_bytes = 10 * FIXTURE_SEGMENT_BYTES; /* and so much of the tail stays */
+    owner.checkpoint_bytes =
+        10 * FIXTURE_SEGMENT_BYTES; /* as much of the journal's end also survives a cut */
     owner_start(&owner);
     append(&owner, 10);
     checkpoint(&owner, 1);
@@ -421,8 +428,8 @@ static void test_close_gives_up_an_unfinished_checkpoint(void **state)
     owner_release(&owner);
 }
 
-/* The checkpoint's last sync is under way. Whether it still gets its name is a matter of time, but a
- * start must find one state. */
+/* The journal closes during the checkpoint's last sync. Whether the file still gets its name
+ * depends on timing, but a start must find the old state or the new one. */
 static void test_close_while_a_checkpoint_is_completed(void **state)
 {
     struct owner owner;
@@ -454,7 +461,8 @@ static void ask_piece(struct owner *owner, uint64_t digest, uint64_t offset)
         owner_poll(owner);
 }
 
-/* A peer gets all pieces of the checkpoint that it has begun, though there is a later one by then. */
+/* A peer gets all pieces of the checkpoint that it has begun to fetch, even if a later one
+ * exists by then. */
 static void test_peers_read_one_checkpoint_to_its_end(void **state)
 {
     struct owner owner;
@@ -473,7 +481,7 @@ static void test_peers_read_one_checkpoint_to_its_end(void **state)
     assert_int_equal(owner.answer_digest, digest);
     assert_int_equal(owner.answer_offset, PIECE);
     assert_int_equal(owner.answer_first, 11);
-    ask_piece(&owner, digest + 1, PIECE); /* one that is gone: the peer has to begin anew */
+    ask_piece(&owner, digest + 1, PIECE); /* this checkpoint is gone, so the peer must begin anew */
     assert_int_equal(owner.answer_offset, 0);
     assert_int_equal(owner.answer_digest, digest);
     ask_piece(&owner, 0, 0); /* it has loaded that one, and lacks what came after it */
@@ -481,7 +489,8 @@ static void test_peers_read_one_checkpoint_to_its_end(void **state)
     owner_release(&owner);
 }
 
-/* A peer asks for it, and finds it damaged. The next start would fail, so the node writes another one. */
+/* A peer asks for the checkpoint, and the read finds it damaged. The next start would fail, so
+ * the node writes another one. */
 static void test_a_damaged_checkpoint_is_replaced(void **state)
 {
     struct fake_file *file;

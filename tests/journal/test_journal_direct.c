@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* test_journal_direct.c -- the owner writes small batches itself, and the thread takes over when that
- * fails. After each story the power fails, and all records that were reported durable must be on the disk.
- */
+/* test_journal_direct.c -- the thread that owns the journal writes small batches itself, and the
+ * journal's thread takes over when that fails. After each test the power fails, and all records
+ * that were reported durable must be on the disk. */
 #include <errno.h>
 #include <sched.h>
 #include <setjmp.h>
@@ -31,7 +31,7 @@ static struct {
 
 static void on_wake(void *context)
 {
-    (void)context; /* the owner polls */
+    (void)context; /* nothing to do, because the test polls */
 }
 
 static void on_fatal(void *context, const char *text)
@@ -126,7 +126,8 @@ static void append(uint32_t count, bool sync)
     journal_port_flush(owner.port);
 }
 
-/* The yield leaves the core to the journal's thread, as a loop does when it waits. */
+/* Runs one turn of the journal's owner. It yields the processor to the journal's thread, as a
+ * loop does when it waits. */
 static void turn(void)
 {
     (void)sched_yield();
@@ -140,7 +141,8 @@ static void await_all(void)
         turn();
 }
 
-/* Appends until the owner has begun a write itself: the thread must be asleep for that, soon after a sync. */
+/* Appends until the owner has begun a write itself. It does so only soon after a sync, while the
+ * journal's thread sleeps. */
 static void begin_write(int outcome)
 {
     for (append(1, true); !owner.fake.is_begun; append(1, true))
@@ -209,7 +211,7 @@ static void test_a_close_waits_for_the_write(void **state)
     append(3, false);
 }
 
-/* The gate stops the thread between its write and the sync, where the power fails. */
+/* The test stops the journal's thread between its write and the sync, and the power fails there. */
 static void test_the_thread_repeats_a_refused_write_with_the_same_bytes(void **state)
 {
     decree_lsn refused;
@@ -239,12 +241,14 @@ static void test_a_full_disk_is_a_pause(void **state)
         atomic_store(&owner.fake.write_error, -errors[i]);
         append(5, true);
         await_all();
-        assert_int_equal(atomic_load(&owner.fake.write_error), 0); /* the thread has met it too */
+        assert_int_equal(atomic_load(&owner.fake.write_error),
+                         0); /* the journal's thread has got the error too */
         assert_int_equal(atomic_load(&owner.fatals), 0);
     }
 }
 
-/* Runs a story for each errno, which must fail the journal before the last record is reported. */
+/* Fails a write with each errno in turn. The journal must fail, and must not report the last
+ * record as durable. */
 static void check_failed_syncs(void (*fail_write)(int error))
 {
     static const int errors[] = {EIO, ENODATA, ENOLINK, ETIMEDOUT, EILSEQ, EROFS, EINVAL};

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_members_file.c -- the file "members", the version that it sets, and erasing a directory. */
+/* test_members_file.c -- tests the file "members", the directory's format version that this file
+ * sets, and erasing a directory. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -23,7 +24,7 @@ static int store_byte(struct fixture *fixture, uint8_t byte, bool binding)
     return result;
 }
 
-/* Returns 0 if there is no file, or an error. */
+/* Returns the one byte in the file "members", 0 if that file does not exist, or an error. */
 static int stored_byte(struct fixture *fixture)
 {
     struct decree_value *contents;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_reuse.c -- segments whose files are reused: they need no zeros, their torn ends are told from
- * rot, and their old records never come back. */
+/* test_reuse.c -- tests segments whose files are reused. They need not be filled with zeros, a
+ * torn end is told apart from damage, and their old records never come back. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -16,7 +16,8 @@
 #define VALUE_MAX 1200u
 #define SPARE_BYTES (8 * FIXTURE_SEGMENT_BYTES)
 
-/* Makes the next segment if it is wanted, as the schedule does. After a failure there is none. */
+/* Makes the next segment if the journal wants one, as the schedule does. After a failure, no
+ * next segment exists. */
 static void prepare(struct fixture *fixture, bool hurries)
 {
     struct segment_maker maker = {.is_open = false};
@@ -33,7 +34,7 @@ static void prepare(struct fixture *fixture, bool hurries)
         disk_journal_abandon(fixture->journal, &fixture->error);
 }
 
-/* Returns false after an error. */
+/* Appends batches, with a checkpoint in place of every twelfth. Returns false after an error. */
 static bool live(struct fixture *fixture, uint32_t batches, bool hurries)
 {
     disk_journal_keep_spares(fixture->journal, SPARE_BYTES);
@@ -118,8 +119,10 @@ static void test_a_power_cut_at_any_operation_is_no_damage(void **state)
     assert_true(dropped > 20);
 }
 
-/* No mark vouches for the last frame: the process is killed, and the end mark is lost. A sector of it
- * may begin with a zero or end in its edge by chance, so a few cases look torn. */
+/* The process is killed and the end mark is lost, so nothing proves that the last frame was
+ * complete. By chance, a sector of it may begin with a zero, or end in the byte that it had
+ * before the reuse (its edge; see format.h). So in a few cases the damage looks like a torn
+ * write. */
 static void test_rot_in_the_last_frame_is_found_without_a_mark(void **state)
 {
     unsigned found = 0;
@@ -150,7 +153,8 @@ static int count_record(void *context, const struct decree_record *record)
     return 0;
 }
 
-/* The last segment is reused and not begun, so its old frames stand where new ones would. */
+/* The last segment is a reused file without new records, so its old frames lie where new ones
+ * would. */
 static void test_salvage_finds_the_new_records_and_no_old_one(void **state)
 {
     (void)state;

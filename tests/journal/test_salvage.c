@@ -20,11 +20,12 @@
 #define BATCH 6u
 #define SLOTS_MAX 256u
 
-/* A journal of votes for slots 1, 2, 3 ... Values are copies of the journal's first bytes. */
+/* A journal of votes for the slots 1, 2, 3 and so on. Their values are copies of the journal's
+ * first bytes, and so look like records. */
 struct bed {
     struct fixture fixture;
     decree_slot slots, last_found;
-    uint64_t start[SLOTS_MAX], end[SLOTS_MAX]; /* positions */
+    uint64_t start[SLOTS_MAX], end[SLOTS_MAX]; /* where each slot's record lies in the journal */
     bool found[SLOTS_MAX];
 };
 
@@ -59,7 +60,7 @@ static void bed_vote(struct bed *bed, const uint8_t *value)
     fixture_drop(records, BATCH);
 }
 
-/* Leaves the journal open. */
+/* Writes this many batches of votes, and leaves the journal open. */
 static void bed_init(struct bed *bed, uint32_t batches)
 {
     *bed = (struct bed){.slots = 0};
@@ -99,7 +100,7 @@ static int note_found(void *context, const struct decree_record *record)
 {
     struct bed *bed = context;
 
-    /* A record from inside a value would break the order. */
+    /* A false record, taken from inside a value, would break the order of the slots. */
     assert_in_range(record->pvalue.slot, bed->last_found + 1, bed->slots);
     bed->last_found = record->pvalue.slot;
     bed->found[bed->last_found] = true;
@@ -120,7 +121,8 @@ static void expect_all_but(struct bed *bed, uint64_t start, uint64_t end)
         assert_true(bed->found[slot] || (bed->start[slot] < end && bed->end[slot] > start));
 }
 
-/* Returns the first segment, set aside, with all its records whole. */
+/* Writes a journal, damages only the header of its first segment, and sets it aside. Returns
+ * that segment. */
 static struct fake_file *bed_init_aside(struct bed *bed, uint32_t batches)
 {
     bed_init(bed, batches);
@@ -275,7 +277,8 @@ static void test_later_damage_adds_to_the_files_set_aside(void **state)
     fixture_release(&bed.fixture);
 }
 
-/* Returns false if the work was complete before this operation. */
+/* Crashes at this file operation while a damaged journal is set aside. Returns false if the work
+ * was complete before that. */
 static bool crash_while_setting_aside(const char *damaged, uint64_t operation)
 {
     bool keeps_checkpoint = strcmp(damaged, CHECKPOINT) != 0;

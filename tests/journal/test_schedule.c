@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_schedule.c -- the schedule without a disk: each story gives the outcomes, and checks the next jobs. */
+/* test_schedule.c -- tests the journal's schedule without a disk. Each test supplies the
+ * outcomes of jobs, and checks which jobs follow. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -52,7 +53,7 @@ static void fail_job(enum worker worker, enum job_type type, int system_errno, b
     done(worker);
 }
 
-/* Returns the end of the sleep. */
+/* Asserts that the worker has no job, and returns the time until which it sleeps. */
 static uint64_t sleeps(enum worker worker)
 {
     assert_null(schedule_next(&schedule, worker, now_ns));
@@ -74,7 +75,8 @@ static decree_lsn reported(void)
     return news.synced;
 }
 
-/* One record is durable, and the writer sleeps until the seal. */
+/* Sets up a schedule in which one record is durable, and the writer sleeps until it has to seal
+ * the journal. */
 static int begin(void **state)
 {
     const struct schedule_limits limits = {.idle_ns = IDLE_NS,
@@ -107,7 +109,8 @@ static int end(void **state)
     return 0;
 }
 
-/* The writer's sleep ends during a write of the owner. Returns true if the end of that write wakes it. */
+/* Lets the writer's sleep end while the journal's owner does a write itself. Returns true if the
+ * end of that write wakes the writer. */
 static bool is_woken_after_lending(void)
 {
     struct job *job;
@@ -186,7 +189,7 @@ static void test_nothing_follows_a_failed_sync(void **state)
     assert_true(news.has_trouble && news.trouble.fatal);
 }
 
-/* The checkpoint has its name, and its last step is under way. */
+/* Advances a checkpoint until its file has its name. Returns the job for its last step. */
 static struct job *name_checkpoint(void)
 {
     schedule_checkpoint(&schedule, &(struct checkpoint_order){.cut.first_lsn = 1});
@@ -223,7 +226,8 @@ static void test_a_write_on_a_full_disk_delays_no_cut(void **state)
     assert_true(news.has_trouble && news.trouble.code == 0);
 }
 
-/* Returns the spares that the cut keeps after a checkpoint with this beginning. */
+/* Completes a checkpoint that begins with these four bytes. Returns how many bytes of spares the
+ * cut then keeps. */
 static uint64_t spares_after(const char *head)
 {
     struct decree_value *piece = value_new(4);
@@ -318,7 +322,8 @@ static void test_an_early_write_releases_values_and_reports_nothing(void **state
     assert_int_equal(sleeps(WORKER_WRITER), now_ns + IDLE_NS);
 }
 
-/* Syncs so many records after this time. Returns true if the maker of segments then hurries. */
+/* Syncs this many records after this time. Returns true if the next segment is then prepared in
+ * a hurry. */
 static bool hurries_after(uint64_t duration_ns, unsigned records)
 {
     bool hurries;
@@ -344,7 +349,8 @@ static void test_segments_get_no_zeros_while_records_come_quickly(void **state)
     assert_false(hurries_after(IDLE_NS / 2, 1));
 }
 
-/* The writer orders a segment, and takes it after one step. Returns true if that step hurries. */
+/* The writer orders a new segment, and takes it after one step of its preparation. Returns true
+ * if that step hurries. */
 static bool next_segment_hurries(void)
 {
     struct job *job;

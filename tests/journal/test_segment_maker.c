@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* test_segment_maker.c -- how many zeros the maker writes beside a calm and a busy journal. The segments are
- * real files in the build folder; the file system's reservation is imitated, because some have none. */
+/* test_segment_maker.c -- tests how many zeros are written into a new segment, beside a calm and
+ * a busy journal. The segments are real files in the build folder. The reservation of space is
+ * imitated, because some file systems lack it. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -21,7 +22,8 @@
 
 static struct {
     struct journal_schedule schedule;
-    uint64_t journal_share; /* percent of the maker's bytes that the journal writes meanwhile */
+    /* Meanwhile the journal writes this percentage of the bytes that go into the new segment. */
+    uint64_t journal_share;
     uint64_t written;
     bool can_reserve;
 } bed;
@@ -58,7 +60,8 @@ static void check_segment(const char *path)
     fs->ops->close(fs, file);
 }
 
-/* Each step takes 5 ms, and a rest of the same length follows. */
+/* Fills the segment by the real schedule. Each step takes 5 ms, and a pause of the same length
+ * follows. */
 static void run_maker(struct segment_maker *maker)
 {
     const struct schedule_limits limits = {.weight = 1, .fill_bytes = SEGMENT_STEP_BYTES};
