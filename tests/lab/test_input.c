@@ -17,7 +17,8 @@ static void assert_json(const struct byte_buffer *events)
     }
 }
 
-/* A rejection is reported even though it lies before the first time that is asked for. */
+/* Asserts that the lab rejects the script for this reason. It must report that even before the
+ * first time whose events are asked for. */
 static void assert_rejected(const char *script, const char *reason)
 {
     struct byte_buffer events = transcript_play(script, SIM_SECOND, 0);

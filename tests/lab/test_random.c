@@ -109,7 +109,8 @@ static void say_message_action(struct player *player)
         say(player, "%s %" PRIu64 "\n", verbs[draw(player, COUNT(verbs))], id);
 }
 
-/* Cures are more frequent than faults, so that the cluster makes progress. */
+/* Adds a random action to the script. Cures are more frequent than faults, so that the cluster
+ * makes progress. */
 static void say_action(struct player *player)
 {
     static const char *const faults[] = {"crash",  "freeze",  "stall", "add",
