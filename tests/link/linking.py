@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Shared by the tests of users' builds."""
+"""Helpers for the tests that build programs against the library as users do."""
 import os
 import re
 import subprocess
@@ -24,7 +24,7 @@ def run(*command, status=0, input="", cwd=None, **variables):
 
 
 def needed(path):
-    """The shared libraries that a file names, such as {"uv", "c"}."""
+    """Returns the shared libraries that a file depends on, such as {"uv", "c"}."""
     return set(re.findall(r"\(NEEDED\).*\[lib(.*)\.so", run("readelf", "-d", path)))
 
 
@@ -34,7 +34,7 @@ def exported(library):
 
 
 def make_repository(folder):
-    """It has the sources as they are now, committed or not."""
+    """Makes a git repository of the sources as they are now, committed or not."""
     git = ["git", f"--git-dir={folder}", f"--work-tree={SOURCE}", "-c", "user.name=test", "-c", "user.email=test@example.org",
            "-c", "commit.gpgsign=false", "-c", "core.compression=0"]
     run("git", "init", "--bare", folder)

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
-# Builds as users make them. Their programs have no sanitizer, so they cannot load a library that has one.
+# These tests build programs as users do. Such programs have no sanitizer, so they cannot load a library that has one.
 link_member = executable('member', 'parent/member.c', dependencies: [decree_shared_dep, thread_dep])
 
-# The thorough ones need a compiler of C++ or Go, CMake, git or pip, or they compile the whole library.
+# The thorough tests need a compiler of C++ or Go, CMake, git or pip, or they compile the whole library.
 foreach name, part : {
   'headers': ['test_headers.py', '', true],
   'installed': ['test_installed.py', 'not cpp and not cmake', false],

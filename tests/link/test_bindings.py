@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""What docs/embedding/bindings.md says to those who bind the library to another language."""
+"""Tests what docs/embedding/bindings.md promises to those who bind the library to another language."""
 import contextlib
 import re
 import shutil
@@ -10,7 +10,7 @@ import pytest
 from linking import BUILD, HEADERS, SOURCE, ask, run
 from ports import free_ports
 
-# It declares the function by its plain name, as a binding does, and passes the present options.
+# This program declares decree_node_open() by its plain symbol, as a binding does, and passes the options of this release.
 BY_HAND = r"""
 #include <stdio.h>
 #include <string.h>

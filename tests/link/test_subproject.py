@@ -14,7 +14,7 @@ from ports import free_ports
 
 
 def every_function():
-    """A C++ program that refers to all functions which the whole library exports and the headers declare."""
+    """Returns a C++ program that refers to each function that the full library exports and the headers declare."""
     names = exported(BUILD / "libdecree.so") & set(re.findall(r"(\w+)\(", "".join(path.read_text() for path in HEADERS)))
     assert {"decree_node_open", "decree_sim_fail"} <= names
     return "".join([*(f"#include <decree/{path.name}>\n" for path in HEADERS),
@@ -72,7 +72,7 @@ def test_the_functions_are_those_of_a_whole_build(build, name):
 
 
 def test_asserts_stay_in_every_layer(build):
-    # Plain channels and the calls of the system have none.
+    # libtls.a, with only plain channels here, and libos.a have no asserts.
     layers = [path for path in build.glob("subprojects/decree/src/**/lib*.a") if path.name not in ("libtls.a", "libos.a")]
     assert layers and all("__assert_fail" in run("nm", path) for path in layers)
 

@@ -9,7 +9,7 @@
 
 #include <decree/node.h>
 
-unsigned checksum; /* the library has a function of this name inside */
+unsigned checksum; /* the library has an internal function of this name */
 
 static void *member_apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
 {
