@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* auth_help.h -- short words for the tests of users and roles. */
+/* auth_help.h -- helpers for the tests of users and roles. */
 #ifndef DECREE_TESTS_AUTH_HELP_H
 #define DECREE_TESTS_AUTH_HELP_H
 
@@ -38,7 +38,7 @@ static inline enum kv_error change(struct kv *kv, enum auth_action action, const
     return as_server(kv, (struct command){.op = COMMAND_AUTH, .u.auth = auth});
 }
 
-/* An access of 0 revokes. */
+/* Grants a role access to a range of keys, or revokes it if `access` is 0. */
 static inline enum kv_error grant_bytes(struct kv *kv, const char *role, unsigned access,
                                         struct kv_bytes key, struct kv_bytes end)
 {
@@ -55,7 +55,8 @@ static inline enum kv_error grant(struct kv *kv, const char *role, unsigned acce
     return grant_bytes(kv, role, access, text(key), text(end));
 }
 
-/* Authentication is on. alice has the role staff, which permits nothing. Lease 1 exists. */
+/* Returns a store with authentication on. alice has the role staff, which permits nothing. Lease
+ * 1 exists. */
 static inline struct kv *locked_store(void)
 {
     struct kv *kv = kv_new(&(struct kv_options){.keys_per_step = 4});
@@ -70,7 +71,7 @@ static inline struct kv *locked_store(void)
     return kv;
 }
 
-/* "n00007", in a static buffer. */
+/* Returns a name such as "n00007", in a static buffer. */
 static inline const char *numbered(unsigned number)
 {
     static char name[16];

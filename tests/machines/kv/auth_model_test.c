@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* auth_model_test.c -- random changes of roles, and all questions after each, against a naive model.
+/* auth_model_test.c -- changes roles at random, and after each change compares all checks of rights with a naive model.
  *
  * Ranges begin and end at a few keys. Each of these is followed in KEYS by the next possible key, which
  * stands for the gap behind it. So a range is permitted if each of the KEYS in it is.
@@ -9,8 +9,10 @@
 
 #define ROLES 3u
 #define KEY_COUNT 10u
-#define SINGLE KEY_COUNT /* as an end */
-#define OPEN 0u          /* as an end */
+/* As the end of a range, this means a single key. */
+#define SINGLE KEY_COUNT
+/* As the end of a range, this means that it has no end. */
+#define OPEN 0u
 #define KEY(string)                                   \
     {                                                 \
         (const uint8_t *)(string), sizeof(string) - 1 \
@@ -21,7 +23,7 @@ static const struct kv_bytes KEYS[KEY_COUNT + 1] = {
     KEY("b"),  KEY("b\0"),  KEY("\xff"), KEY("\xff\0"), KEY("")};
 
 struct model {
-    unsigned granted[ROLES][KEY_COUNT][KEY_COUNT + 1]; /* the access, by key and end */
+    unsigned granted[ROLES][KEY_COUNT][KEY_COUNT + 1]; /* the access, by role, first key and end */
     bool has_role[ROLES], is_leased[KEY_COUNT];
 };
 

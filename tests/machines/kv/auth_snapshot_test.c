@@ -5,7 +5,8 @@
 #include "snapshot_format.h"
 
 #define PORTION 1000u
-#define PERMISSIONS 3000u /* for several chunks */
+/* This many permissions fill several chunks. */
+#define PERMISSIONS 3000u
 
 static uint8_t bytes[1 << 18];
 
@@ -147,7 +148,7 @@ static void damage_behind_right_checksums_leaves_no_store_without_root(void **st
         kv_free(kv);
         entries[i / 8] ^= (uint8_t)(1u << i % 8);
     }
-    assert_true(loaded > 0); /* any hash is possible */
+    assert_true(loaded > 0); /* a flip in a password's hash cannot be noticed */
 }
 
 int main(void)

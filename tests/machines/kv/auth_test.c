@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* auth_test.c -- stories of users and roles: changes, the judgement of commands, and limits. */
+/* auth_test.c -- tests users and roles: their changes, the check of a command's rights, and
+ * limits. */
 #include "auth_help.h"
 
 #define PUT(name, ...) \

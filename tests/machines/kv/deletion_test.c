@@ -42,7 +42,7 @@ static void delete_all(struct kv *kv, bool by_lease)
     assert_int_equal(apply(kv, &command).deleted, MANY);
 }
 
-/* What readers see at any time after the deletion. */
+/* Checks what readers must see at any time after the deletion. */
 static void check(const struct kv *kv, int64_t deleted_at)
 {
     assert_string_equal(shown_range(kv, "key/", "key0", 0),
@@ -102,7 +102,7 @@ static void put_leased(struct kv *kv, const char *key, int64_t lease)
     assert_int_equal(apply(kv, &command).error, KV_OK);
 }
 
-/* The deletion takes keys from their lease when it writes their tombstones. */
+/* A deletion detaches keys from their lease only later, when it writes their tombstones. */
 static void a_key_that_is_put_again_keeps_its_new_lease(void **state)
 {
     struct command revoke = {.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = LEASE};
@@ -123,7 +123,7 @@ static void a_key_that_is_put_again_keeps_its_new_lease(void **state)
     kv_free(kv);
 }
 
-/* A lease ends while a deletion of its keys is being written, and another of its id begins. */
+/* A lease ends while a deletion of its keys is being written, and a new lease gets the same id. */
 static void a_lease_may_end_before_its_deleted_keys_leave_it(void **state)
 {
     struct command revoke = {.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = LEASE};

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* delta_test.c -- a store that is behind takes a delta: its readers see the old state and then the new one, and it goes on
- * like the sender. The two stores tidy at different times, so their slabs differ. */
+/* delta_test.c -- a store that is behind catches up by a delta, which has the changes that it
+ * lacks. Its readers see the old state and then the new one, and it continues like the sender.
+ * The two stores tidy at different times, so their slabs differ. */
 #include <stdio.h>
 #include <string.h>
 
@@ -51,7 +52,7 @@ static struct kv_bytes draw_key(char *key)
     return text(key);
 }
 
-/* second may be NULL. */
+/* Applies one random command to both stores. `second` may be NULL. */
 static void apply_random(struct kv *first, struct kv *second)
 {
     static const uint8_t value[3000];
@@ -139,7 +140,7 @@ static uint64_t seen(struct kv *kv)
 
 /* ---- deltas ---- */
 
-/* The writer's store gets commands meanwhile, if asked. */
+/* Writes the delta that `receiver` needs. If is_busy is set, `kv` applies commands meanwhile. */
 static void write_delta(struct kv *kv, const struct kv *receiver, bool is_busy,
                         struct byte_buffer *out)
 {
@@ -158,7 +159,8 @@ static void write_delta(struct kv *kv, const struct kv *receiver, bool is_busy,
     delta_writer_free(writer);
 }
 
-/* Returns the fault, or NULL. With `watches`, the readers must see the old state after each slice. */
+/* Applies a delta in slices, and returns the reason for its refusal, or NULL. If `watches` is
+ * set, it checks after each slice that readers still see the old state. */
 static const char *take_delta(struct kv *kv, const uint8_t *data, size_t size, bool watches)
 {
     struct delta_taker *taker = delta_taker_new(kv);
@@ -278,7 +280,8 @@ static void a_store_with_another_past_refuses_a_delta(void **state)
     }
 }
 
-/* The reader's first slice falls between the new records and their switch. */
+/* The reader's first slice runs after the delta's records were added, but before they become
+ * visible. */
 static void a_reader_in_slices_keeps_its_moment(void **state)
 {
     struct kv *sender = store_new(0), *receiver = store_new(2);

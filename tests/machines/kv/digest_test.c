@@ -15,7 +15,7 @@ static uint64_t settled_digest(struct kv *kv)
     return kv_digest(kv);
 }
 
-/* Returns what a whole pass finds. */
+/* Runs a whole pass of the scrub. Returns the damage that it finds, or NULL. */
 static const char *scrub_all(struct kv *kv)
 {
     struct scrub_slice slice;
@@ -40,7 +40,7 @@ static bool image_is_written(const struct kv *kv)
     return works;
 }
 
-/* Several slabs. */
+/* Returns a store that fills several slabs. */
 static struct kv *filled_store(void)
 {
     struct kv *kv = kv_new(NULL);
@@ -51,7 +51,8 @@ static struct kv *filled_store(void)
     return kv;
 }
 
-/* The last command of a store: one of two that differ in one detail. */
+/* Applies the command of this kind. `other` selects one of two variants, which differ in one
+ * detail. */
 static void differ(struct kv *kv, unsigned kind, bool other)
 {
     struct command put = {.op = COMMAND_PUT, .u.put = {.key = text("k"), .value = text("v")}};

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* image_damage_test.c -- a store with damaged values gives its state, and these values stay damaged until they are mended. */
+/* image_damage_test.c -- a store with damaged values can still send its image. In the copy,
+ * these values stay marked as damaged until they are repaired. */
 #include "slab_member.h"
 
-/* Returns false if the flip is not in a live value. */
+/* Restarts the member with one flipped bit in its slab file. Returns false if that bit is not in
+ * a live value. */
 static bool restart_with_flip(struct member *member, uint64_t at)
 {
     cut_power(member);
@@ -22,8 +24,8 @@ static enum snapshot_error pass_state(struct member *sender, struct image_loader
     while (!image_writer_is_done(writer)) {
         assert_true(image_writer_read(writer, data, sizeof(data), &size));
         (void)image_loader_add(loader, data, size);
-        (void)hash_of(
-            sender->kv); /* a client that reads the damaged value does not end the image */
+        /* A client that reads the damaged value must not make the image fail. */
+        (void)hash_of(sender->kv);
     }
     error = image_loader_finish(loader, ret_kv);
     image_writer_free(writer);

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* image_test.c -- what random histories (kv_history_image.c) do not reach: stores much larger than a
- * slice and a slab, changed and compacted while their image is written; stores at their edges; the
- * bounds of size, memory and files; and the name of each kind of damage.
- */
+/* image_test.c -- tests images of a store in the cases that random histories
+ * (kv_history_image.c) do not reach.
+ *
+ * Some stores are much larger than a slice and a slab, and are changed and compacted while their
+ * image is written. Other tests cover edge cases, the bounds of size, memory and files, and the
+ * message for each kind of damage. */
 #include <inttypes.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -146,7 +148,7 @@ static void grant(struct kv *kv, int64_t id)
     assert_int_equal(apply(kv, &command).error, KV_OK);
 }
 
-/* ---- edges ---- */
+/* ---- edge cases ---- */
 
 static void an_empty_store(void **state)
 {
@@ -246,7 +248,8 @@ static void keys_of_all_kinds(void **state)
 
 /* ---- large stores ---- */
 
-/* Its image is as large as what is left of the store, though nothing was tidied yet. */
+/* The image is only as large as what the compaction has left, although the store has not freed
+ * the rest yet. */
 static void it_has_nothing_that_compaction_gave_up(void **state)
 {
     struct kv *kv = not_null(kv_new(NULL));
@@ -321,7 +324,8 @@ static void it_is_of_one_moment_whatever_happens_meanwhile(void **state)
     free(expected.data);
 }
 
-/* Its tombstones are written after the image has begun, and belong to it. */
+/* The deletion's tombstones are written after the image has begun, and must still be in the
+ * image. */
 static void it_begins_amid_a_large_deletion(void **state)
 {
     struct kv *kv = kv_new(NULL), *twin = kv_new(NULL), *copy;
@@ -362,7 +366,8 @@ static uint64_t count_of(const struct kv *kv, const char *key, const char *range
     return result.count;
 }
 
-/* The index counts the keys of a range without visiting them. */
+/* Compares the numbers of keys in several ranges. The index counts them without visiting the
+ * keys, so its counts must have been loaded right. */
 static void assert_same_counts(const struct kv *a, const struct kv *b)
 {
     static const char *const keys[] = {"0", "1f", "3", "77", "9abc", "d", "leased/4", "z"};
@@ -548,7 +553,7 @@ static void contradictions_are_found_though_the_checksums_are_right(void **state
     struct bytes bytes;
 
     (void)state;
-    (void)put(kv, "a", "1"); /* 02, 01 'a', 02, 01 '1': six bytes with the flags */
+    (void)put(kv, "a", "1"); /* its record is six bytes: the flags, 02, 01 'a', 02, 01 '1' */
     (void)put(kv, "b", "2");
     bytes = write_image(kv);
     kv_free(kv);

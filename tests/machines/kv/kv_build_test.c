@@ -48,7 +48,8 @@ static void spoil(struct kv_change *change, struct prng *prng)
     }
 }
 
-/* Some keys are longer than the sort's copies. Some compacted ones have versions around the highest that the bulk takes. */
+/* Makes a random list of changes. Some keys are longer than the copies that the bulk sort keeps.
+ * Some compacted keys have versions near the highest that the bulk path accepts. */
 static void make_story(struct story *story, struct prng *prng)
 {
     struct kv_pair pairs[KEYS] = {0};
@@ -95,7 +96,8 @@ static struct kv *begun(const struct story *story)
     return kv;
 }
 
-/* Both return the revision of a refused change, or 0. */
+/* This function and the next add the story's changes to a store. They return the revision of a
+ * refused change, or 0. */
 static int64_t add_singly(struct kv *kv, const struct story *story, size_t first)
 {
     for (size_t i = first; i < story->count; i++)

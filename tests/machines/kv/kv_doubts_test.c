@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_doubts_test.c -- a store without replicas gives up damage, and repeats its journal. Each key then has the value that it had
- * before the damage, or it was named. The store can be saved in all its forms. */
+/* kv_doubts_test.c -- a store without replicas drops its damaged records, and replays its
+ * journal. Each key must then have its value from before the damage, or be named in a report.
+ * The store can still be saved in all its forms. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -31,7 +32,7 @@ static const uint8_t NAMES[KEYS] = {'a', 'b', 'c', 'd', 'e', 'f', 'g', 'h', 'i',
 struct story {
     struct prng prng;
     struct slab_bed bed;
-    struct kv *kv, *whole; /* the second has no files, and so no damage */
+    struct kv *kv, *whole; /* `whole` has no files, and so no damage */
     uint8_t list[SAVED_BYTES];
     size_t list_size;
     struct {
@@ -39,7 +40,7 @@ struct story {
         size_t size;
     } journal[JOURNAL_MAX];
     unsigned journal_count;
-    unsigned key_of[FILED_WRITES + 2]; /* by revision */
+    unsigned key_of[FILED_WRITES + 2]; /* the key that each revision has changed */
     bool is_named[KEYS];
     uint64_t reported;
 };
@@ -108,7 +109,8 @@ static void write_history(struct story *story)
     }
 }
 
-/* Clients compare what they have seen, or what was there just before. */
+/* Adds a random command to the journal, often a txn. That compares a key's present revision, or
+ * the one just before. */
 static void write_to_journal(struct story *story)
 {
     uint8_t values[3][LARGE_BYTES];
@@ -189,7 +191,8 @@ static void harm(struct story *story, bool is_one_byte)
 
 /* ---- afterwards ---- */
 
-/* A record whose revision or key is damaged has a wrong name, so either may name the key. */
+/* Notes the keys that a reported loss names. The damage may be in a record's revision or in its
+ * key, so both count. */
 static void note_loss(void *context, const struct kv_loss *loss)
 {
     struct story *story = context;
@@ -229,7 +232,8 @@ static uint64_t give_up_and_replay(struct story *story)
     return lost;
 }
 
-/* A value that is still damaged fails its reads. Returns the number of named keys. */
+/* Checks that each key has its old value, or was named in a report. A value that is still
+ * damaged fails its reads. Returns the number of named keys. */
 static unsigned assert_same_or_named(struct story *story)
 {
     unsigned named = 0;
@@ -291,7 +295,8 @@ static void each_key_is_as_before_or_named(void **state)
         start(&story);
         lost = give_up_and_replay(&story);
         named = assert_same_or_named(&story);
-        assert_true(!is_one_byte || lost <= 2); /* an offset belongs to two items */
+        assert_true(!is_one_byte ||
+                    lost <= 2); /* a damaged offset affects the two records beside it */
         assert_true(!is_one_byte || lost > 0 || has_copy || named == 0);
         if (lost > 0) {
             assert_copies_load(&story);

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_history_image.c -- images in random histories. One is written in slices while commands and
- * compactions go on, and must load as the store of its first moment: both have the same snapshot.
- * Others are written at once; what is loaded takes the place of the store or of its twin, so that all
- * that comes after compares it with the model.
- */
+/* kv_history_image.c -- tests images of the store in random histories.
+ *
+ * One image is written in slices while commands and compactions continue. It must load as the
+ * store was when the image began, which their snapshots show. Other images are written at once.
+ * The loaded copy then replaces the store or its twin, so that all later steps compare it with
+ * the model. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -65,7 +66,7 @@ static enum snapshot_error load(struct history *history, const struct bytes *byt
 
 /* ---- damage ---- */
 
-/* Sums every chunk anew, as far as they can be found. */
+/* Recomputes the checksums of all chunks that can still be found. */
 static void sum_again(struct bytes *bytes)
 {
     uint64_t sum = checksum(bytes->data, IMAGE_HEADER_SUMMED, 0);
@@ -84,7 +85,8 @@ static void sum_again(struct bytes *bytes)
     }
 }
 
-/* Without right checksums, all damage is found. With them, loading still ends well. */
+/* Loads a damaged copy of an image. All damage must be found, unless the checksums were
+ * recomputed. Even then, loading must end cleanly. */
 static void load_damaged(struct history *history, const struct bytes *whole)
 {
     struct bytes bytes = {not_null(malloc(whole->size)), whole->size};
@@ -115,7 +117,8 @@ static void check_same(struct history *history, struct kv *kv, const struct byte
     free(bytes.data);
 }
 
-/* What the image has, and no more: nothing that compaction has given up. */
+/* Checks that a loaded store has only the records of its snapshot, and none that a compaction
+ * has discarded. */
 static void check_records(struct history *history, const struct kv *kv)
 {
     struct kv_stats stats;

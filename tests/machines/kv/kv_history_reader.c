@@ -9,7 +9,7 @@
 
 struct slow_reader {
     struct kv_reader reader;
-    struct model_change *expected; /* a copy: the model's changes move */
+    struct model_change *expected; /* a copy, because the model's array may move */
     size_t expected_count, count;
     uint8_t key[MODEL_KEY_BYTES_MAX], range_end[MODEL_KEY_BYTES_MAX];
     const struct history *history;

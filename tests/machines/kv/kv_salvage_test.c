@@ -62,7 +62,7 @@ static void save_snapshot(const struct kv *kv, struct byte_buffer *out)
     snapshot_writer_free(writer);
 }
 
-/* A member starts from the snapshot of the salvaged store. */
+/* Checks that a member could start from a snapshot of the salvaged store. */
 static void assert_restorable(const struct kv *kv)
 {
     struct snapshot_loader *loader = snapshot_loader_new(NULL);
@@ -77,7 +77,7 @@ static void assert_restorable(const struct kv *kv)
     kv_free(restored);
 }
 
-/* Returns the number of keys that differ from the model. */
+/* Salvages a store from saved bytes. Returns the number of keys that differ from the model. */
 static unsigned salvage(struct member *member, struct kv_bytes saved, bool is_snapshot,
                         struct report *ret_report)
 {
@@ -112,7 +112,8 @@ static unsigned salvage(struct member *member, struct kv_bytes saved, bool is_sn
     return differing;
 }
 
-/* The file keeps the put of key0003, but the compaction has removed its tombstone. */
+/* Returns a member whose slab file still has the put of key0003, although a compaction has
+ * removed that key's tombstone. */
 static struct member *member_with_a_dead_put(void)
 {
     struct member *member = member_new(1, LIMITS);
@@ -138,7 +139,8 @@ static void end(struct member *member)
     member_free(member);
 }
 
-/* Returns the most keys that a flip has cost. */
+/* Flips a bit in each byte in turn, and salvages the store. Returns the most keys that one flip
+ * has cost. */
 static unsigned damage_each_byte(struct member *member, struct byte_buffer *saved, bool is_snapshot)
 {
     struct report report;

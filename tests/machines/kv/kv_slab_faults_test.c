@@ -5,11 +5,13 @@
 #include "slab_member.h"
 
 static struct {
-    uint8_t *bytes; /* of a mapping, which show zeros; NULL: none */
+    /* These bytes of a mapping could not be read, and show zeros. It is NULL if all are
+     * readable. */
+    uint8_t *bytes;
     uint8_t lost[16];
-    int error; /* with which the disk fails to read them again */
+    int error; /* a second read of these bytes fails with this errno */
     unsigned rereads;
-    struct slab_event event; /* the last one */
+    struct slab_event event; /* the last event that was reported */
 } unread;
 
 static void fail_to_read(const uint8_t *bytes, int error)
@@ -80,7 +82,7 @@ static void a_read_error_keeps_its_errno_and_ends_with_its_cause(void **state)
         for (unsigned round = 1; round <= 3; round++) {
             assert_true(hash_of(member->kv) != hash_of(member->plain));
             assert_true(kv_is_unreadable(member->kv));
-            assert_int_equal(unread.rereads, round); /* readers leave that to the job */
+            assert_int_equal(unread.rereads, round); /* only the background job reads them again */
             kv_retry_files(member->kv);
             rest(member);
         }
@@ -122,9 +124,10 @@ static void what_the_disk_cannot_read_is_not_given_up(void **state)
 
 static int (*create_plainly)(void *context, uint64_t number, uint64_t size, bool frees_space,
                              int *ret_file);
-static uint8_t *byte_to_rot; /* NULL: none */
+static uint8_t *byte_to_rot; /* create_and_rot() flips a bit of it, unless it is NULL */
 
-/* A rewrite has checked its sources by now, and copies them next. */
+/* Creates a slab file, and damages byte_to_rot. At this time a rewrite has checked its sources,
+ * and is about to copy them. */
 static int create_and_rot(void *context, uint64_t number, uint64_t size, bool frees_space,
                           int *ret_file)
 {
@@ -157,7 +160,7 @@ static void a_rewrite_checks_what_it_copies(void **state)
     member_free(member);
 }
 
-/* Its checksums would make the zeros look right to the peer. */
+/* The image's own checksums would make the zeros look right to the peer. */
 static void an_image_fails_if_a_page_has_turned_into_zeros_meanwhile(void **state)
 {
     struct member *member = member_with_a_file();
@@ -175,7 +178,7 @@ static void an_image_fails_if_a_page_has_turned_into_zeros_meanwhile(void **stat
     member_free(member);
 }
 
-/* ---- a tight disk ---- */
+/* ---- a disk that is nearly full ---- */
 
 static void a_tight_disk_frees_small_values_with_the_room_that_it_has(void **state)
 {

@@ -93,7 +93,8 @@ static void no_answer_depends_on_files_or_power_cuts(void **state)
 
 /* ---- the index after a start ---- */
 
-/* Keys that begin each other, have zeros, and differ only near the end of their copies (key_merge.h) or far behind it. */
+/* Changes an unusual key. Such keys are prefixes of each other, contain zeros, and differ only
+ * near the end of the copy that key_merge.h keeps, or far behind it. */
 static void change_odd_key(struct member *member)
 {
     static const size_t STEMS[] = {0, 3, 11, 250, 253, 600};
@@ -152,7 +153,7 @@ static void a_start_sorts_any_keys(void **state)
 
 /* ---- costs ---- */
 
-/* Without holes, so that all space comes from rewrites. */
+/* No holes are punched into files here, so only rewrites free space. */
 static void random_updates_are_written_little_more_than_once(void **state)
 {
     struct member *member = member_new(1, LIMITS);
@@ -180,7 +181,8 @@ static void random_updates_are_written_little_more_than_once(void **state)
     member_free(member);
 }
 
-/* Half of the values of many files die. Returns the most chores at a time, beside so many puts for each chore that ends. */
+/* Overwrites half of the values in many files. Returns the most background jobs that run at a
+ * time, if `puts` puts come for each job that ends. */
 static uint32_t most_chores(unsigned puts)
 {
     struct member *member = member_new(
@@ -445,8 +447,8 @@ static enum kv_mend_result mend(struct kv *kv, const struct kv *giver)
 
     assert_true(kv_damage_next(kv, 0, &damage));
     mender = kv_mender_new(&damage);
-    assert_true(
-        kv_mender_add(mender, (const uint8_t *)"\0\7ke", 4)); /* of a giver that has ended early */
+    assert_true(kv_mender_add(mender, (const uint8_t *)"\0\7ke",
+                              4)); /* from a sender that has stopped early */
     kv_mender_next_giver(mender);
     for (size_t most = 1; kv_mend_give(giver, &damage.range, most, &bytes);)
         most = bytes.size + 1;
@@ -574,7 +576,8 @@ static void a_missing_file_leaves_the_store_incomplete_until_it_is_mended(void *
     member_free(peer);
 }
 
-/* A mended slab gives its records new positions, which the sorted batches would not know. */
+/* Repairing a slab gives its records new positions, which the index's sorted batches would not
+ * know. */
 static void no_slab_is_mended_while_the_index_is_built(void **state)
 {
     struct member *member = member_new(1, LIMITS);
@@ -604,7 +607,8 @@ static void no_slab_is_mended_while_the_index_is_built(void **state)
     member_free(member);
 }
 
-/* The checksums of the chunks are made right again, so the entries themselves are judged. */
+/* The checksums of the chunks are recomputed, so that the loader has to check the entries
+ * themselves. */
 static void a_list_of_any_bytes_is_refused_or_loaded(void **state)
 {
     struct member *member = member_with_a_file();

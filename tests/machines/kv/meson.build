@@ -7,7 +7,7 @@ foreach name : ['auth_model', 'auth_snapshot', 'command', 'compaction', 'deletio
 endforeach
 delta_test = executable('delta_test', 'delta_test.c', dependencies: [kv_help_dep, cmocka_dep])
 test('delta', delta_test, suite: 'kv', timeout: 60)
-# These have slab files on the simulator's disk.
+# These tests keep slab files on the simulator's disk.
 test('image', executable('image_test', 'image_test.c', dependencies: [kv_help_dep, sim_etcd_dep, cmocka_dep]), suite: 'kv', timeout: 60)
 slab_files_test = executable('kv_slab_files_test', 'kv_slab_files_test.c', dependencies: [kv_help_dep, sim_etcd_dep, cmocka_dep])
 test('kv_slab_files', slab_files_test, suite: 'kv', timeout: 120)

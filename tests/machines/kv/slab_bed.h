@@ -14,7 +14,8 @@ struct slab_bed {
     uint64_t lives;
 };
 
-/* Begins the life of a process. The bed is all zero at first. */
+/* Opens the folder, as a process does at its start. Before the first call, the bed must be all
+ * zero. */
 static inline struct slab_folder *slab_bed_start(struct slab_bed *bed, struct slab_limits limits)
 {
     if (bed->disk == NULL && disk_new(&bed->disk, bed->lives) == 0) {
@@ -29,7 +30,7 @@ static inline struct slab_folder *slab_bed_start(struct slab_bed *bed, struct sl
     return &bed->folder;
 }
 
-/* After all stores are freed. */
+/* Frees the bed. Call it after all its stores are freed. */
 static inline void slab_bed_release(struct slab_bed *bed)
 {
     slab_folder_release(&bed->folder);

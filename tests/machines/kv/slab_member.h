@@ -40,7 +40,7 @@ struct member {
     struct byte_buffer log[LOG_MAX], durable, saved;
     size_t count, durable_count, saved_count;
     struct image_writer *writer;
-    bool is_saved; /* and may have its name */
+    bool is_saved; /* a checkpoint is written, and may already have its final name */
 };
 
 static inline struct kv_options options_of(struct member *member)
@@ -110,7 +110,7 @@ static inline void compact(struct member *member, int64_t revision)
     apply_both(member, &(struct command){.op = COMMAND_COMPACT, .u.compact = (uint64_t)revision});
 }
 
-/* Until the store and its workers have nothing to do. */
+/* Runs the store and its workers until they have nothing to do. */
 static inline void rest(struct member *member)
 {
     do
@@ -266,7 +266,8 @@ static inline void copy_by_image(struct member *member)
     kv_free(copy);
 }
 
-/* One file, with small and large values, tombstones and dead records. */
+/* Returns a member with one slab file, which has small and large values, tombstones and dead
+ * records. */
 static inline struct member *member_with_a_file(void)
 {
     struct member *member = member_new(1, LIMITS);

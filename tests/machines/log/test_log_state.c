@@ -50,7 +50,8 @@ static struct ordered_log_result apply(struct ordered_log *log, uint64_t run, ui
     }
     if (kind == 1)
         return ordered_log_apply(log, (const uint8_t *)"other", 5);
-    command.origin = (decree_node_id)(1 + (prng_below(&prng, 3) << 29)); /* of one seat */
+    command.origin = (decree_node_id)(1 + (prng_below(&prng, 3)
+                                           << 29)); /* three ids that have the same seat */
     command.request_id = prng_below(&prng, 4) == 0 ? 0 : 1 + prng_below(&prng, 5000);
     value.size = kind == 2 ? 300000 : prng_below(&prng, 100);
     memset(data + 1000, (int)(command.request_id % 100 + (kind == 3)), value.size);
@@ -235,14 +236,15 @@ static void test_limits_drop_the_oldest_and_ids_stay(void **state)
     assert_int_equal(enter(log, 2, "text"), 2);
     assert_int_equal(enter(log, 2, "other"), (uint64_t)DECREE_CONFLICT);
     limit(log, 0, 1);
-    assert_int_equal(ordered_log_first(log), 10); /* the last one always stays */
+    assert_int_equal(ordered_log_first(log), 10); /* the last item always stays */
     limit(log, UINT64_MAX, UINT64_MAX);
     enter(log, 11, "text");
     assert_int_equal(ordered_log_first(log), 10);
     ordered_log_free(log);
 }
 
-/* More items than request ids are remembered: the memory stays bounded, and so does the state. */
+/* The log gets more items than it remembers request ids. Its memory stays bounded, and so does
+ * its state. */
 static void test_memory_is_freed(void **state)
 {
     struct ordered_log *log = ordered_log_new(), *loaded;
