@@ -101,7 +101,7 @@ static struct transport transport = {&transport_ops};
 
 /* ---- the machine ---- */
 
-/* Each command has its number. */
+/* Each command consists of its own number, so this checks their order. */
 static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
 {
     struct node *node = context;

@@ -34,13 +34,13 @@ struct stream {
 };
 
 struct node {
-    struct journal journal; /* first: the port is cast to the node */
+    struct journal journal; /* must be first: its address is cast to the node */
     struct engine *engine;
     struct standing standing;
     decree_lsn records;
     uint64_t commands, tail_bytes;
     bool is_cut_off, is_released, is_damaged, can_mend, refuses, waits;
-    bool has_rot;        /* in a record that no command needs */
+    bool has_rot;        /* it has damage in a record that no command needs */
     bool has_lost_value; /* It gives its state only to a peer whose hint accepts damage. */
     bool accepts_damage;
     unsigned abstentions;
@@ -67,18 +67,19 @@ void deliver(const struct decree_message *message);
 void run(uint64_t duration_ns);
 void on_done(void *argument, int error, decree_slot slot, void *result);
 
-/* Returns the outcome. */
+/* Proposes a command at this node, and returns the outcome. */
 int propose_at(struct node *node);
 
 void propose(unsigned count);
 void open_engine(struct node *node);
 
-/* The state says how n5 differs, if it does. */
+/* The setup for cmocka. *state may point to n5's field is_released or machine_slot, to make n5
+ * differ in that. */
 int start_all(void **state);
 
 int stop_all(void **state);
 
-/* Returns the node that sends to n5, when a part of the stream has come. */
+/* Starts a stream to n5, and returns its sender as soon as a part of it has arrived. */
 struct node *begin_stream(void);
 
 bool has_caught_up(const struct node *node);

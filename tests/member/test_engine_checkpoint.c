@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_engine_checkpoint.c -- when an engine saves its state, and peers' checkpoints that load only half. */
+/* test_engine_checkpoint.c -- tests when an engine saves its state, and what it does if only
+ * half of a peer's checkpoint is loaded. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -15,18 +16,19 @@
 
 #define SECOND UINT64_C(1000000000)
 #define LOADED_SLOT 5u
-#define SLOT_AT 8u /* see src/paxos/save.h */
+/* The offset of the slot in the core's saved state; see src/paxos/save.h. */
+#define SLOT_AT 8u
 
 struct bed {
-    struct journal journal; /* first: the ports are cast to the bed */
+    struct journal journal; /* must be first: its address is cast to the bed */
     struct transport transport;
     struct engine *engine;
     uint64_t now_ns;
     decree_lsn appended;
     bool wants_checkpoint;
     decree_slot proposed;
-    uint64_t state_bytes; /* as noted for the journal */
-    decree_node_id asked; /* for the last piece */
+    uint64_t state_bytes; /* the state's size, as the engine has reported it to the journal */
+    decree_node_id asked; /* the peer that was last asked for a piece */
     unsigned saves, loads, pieces, finishes;
 };
 
@@ -211,7 +213,7 @@ static void report(struct bed *bed, int error)
     run(bed, SECOND / 100);
 }
 
-/* The contents of a peer's checkpoint, which has all slots up to LOADED_SLOT. */
+/* Returns the contents of a peer's checkpoint, which has all slots up to LOADED_SLOT. */
 static struct decree_value *peer_state(void)
 {
     struct decree_config config = core;
@@ -237,7 +239,7 @@ static struct decree_value *peer_state(void)
     return value;
 }
 
-/* Sends the first piece of a checkpoint that has so many more bytes. */
+/* Sends the first piece of a checkpoint, of which `more_bytes` are still to come. */
 static void send_state(struct bed *bed, decree_node_id from, uint64_t more_bytes)
 {
     const struct transport_sink *sink = engine_transport_sink(bed->engine);
@@ -293,7 +295,8 @@ static void test_registers_count_as_state(void **state)
     sink->message(sink->context, &wrapped);
     decree_value_unref(accept.value);
     run(bed, SECOND);
-    assert_in_range(bed->state_bytes, sizeof(bytes), sizeof(bytes) + 600); /* a key's cell */
+    /* The register's value counts as state, with some overhead for its key. */
+    assert_in_range(bed->state_bytes, sizeof(bytes), sizeof(bytes) + 600);
     close_bed(bed);
 }
 

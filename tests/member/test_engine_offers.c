@@ -25,8 +25,8 @@
 #define PVALUES_MAX 16u
 
 struct node {
-    struct journal journal; /* first: the port is cast to the node */
-    struct engine *engine;  /* NULL: down */
+    struct journal journal; /* must be first: its address is cast to the node */
+    struct engine *engine;  /* NULL while the node is down */
     struct standing standing;
     uint64_t digest;
     unsigned starts, pieces_read, warnings;

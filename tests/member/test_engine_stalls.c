@@ -9,7 +9,7 @@ static void lose_one_type(struct letter *letter)
     letter->is_lost = letter->message.type == lost_type;
 }
 
-/* Bit 0 stands for the first node. */
+/* Returns the set of the nodes that report a stall. Bit 0 stands for the first node. */
 static unsigned stalled_nodes(void)
 {
     unsigned set = 0;

@@ -80,7 +80,8 @@ static void a_refused_stream_is_followed_by_a_whole_one(void **state)
     assert_int_equal(n5->whole_takes, 1);
 }
 
-/* Before some pieces comes a copy with a flipped bit, and one of another making with other bytes. */
+/* Sends two forged copies before some pieces: one with a flipped bit, and one from another
+ * stream with other bytes. */
 static void forge_piece(struct letter *letter)
 {
     static uint8_t body[PORTION_BYTES];
@@ -189,7 +190,8 @@ static void a_leader_whose_commands_wait_passes_the_lead_on(void **state)
     RUN_UNTIL(leader_of(&nodes[0]) != n5->standing.self);
 }
 
-/* The nodes from this one on miss some commands, and then cannot get them, while all stores have damage. */
+/* Checks that the cluster serves although the nodes from `first` on are stuck. They miss some
+ * commands, and cannot get them, because all stores have damage. */
 static void expect_service_beside_stuck_nodes(struct node *first)
 {
     for (struct node *node = first; node < nodes + NODES; node++)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_lineage.c -- which marks a folder has. */
+/* test_lineage.c -- tests which marks a data directory recognises as its own (lineage.h), which
+ * is how an old copy of it is noticed. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

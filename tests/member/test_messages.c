@@ -14,7 +14,7 @@
 #define FROM 2u
 #define TO 3u
 
-/* Compares all fields but the pvalues themselves. Returns the sealed message. */
+/* Seals a message, compares all its fields except the pvalues themselves, and returns it. */
 static const struct decree_message *expect(struct packed *packed, struct decree_message expected)
 {
     const struct decree_message *message = packed_seal(packed, FROM);
@@ -49,7 +49,7 @@ static void expect_carrier(const struct decree_message *message, const void *byt
     assert_memory_equal(carrier->command.value->data, bytes, size);
 }
 
-/* Takes over the reference on note. */
+/* Checks that a note has these bytes. Takes over the reference to `note`. */
 static void expect_note(struct decree_value *note, const uint8_t *bytes, size_t size)
 {
     struct packed packed = note_pack(TO, note);
@@ -150,8 +150,9 @@ static void flags_and_levels_keep_their_bits(void **state)
         assert_int_equal(flags_of(&decoded), cases[i].flags);
     }
     assert_int_equal(greeting_with(64 + 512).level,
-                     FEATURES_USERS); /* a level needs those before it */
-    assert_int_equal(greeting_with(UINT64_MAX).level, FEATURES_OWN); /* of a later release */
+                     FEATURES_USERS); /* a level counts only with all levels before it */
+    assert_int_equal(greeting_with(UINT64_MAX).level,
+                     FEATURES_OWN); /* a later release has more levels */
 }
 
 static void samples_have_varints_and_whole_digests(void **state)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_roster.c -- changes of a roster, and the bytes of rosters, standings and greetings. */
+/* test_roster.c -- tests changes of the list of members (the roster), and the encodings of
+ * rosters, standings and greetings. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdint.h>
@@ -40,7 +41,8 @@ static void found(uint32_t count, uint32_t prepare, uint32_t vote)
     start_all();
 }
 
-/* The founders 1 to down do not run. An accepted change passes through its bytes, as in the log. */
+/* Asks for a change while the founders 1 to `down` do not run. An accepted change is encoded and
+ * decoded, as in the log. */
 static enum roster_refusal ask(struct roster_change change, uint32_t down)
 {
     struct roster_health health = {UINT32_MAX << (down + 1), UINT32_MAX << (down + 1)};
@@ -57,7 +59,7 @@ static enum roster_refusal ask(struct roster_change change, uint32_t down)
     return ROSTER_ACCEPTED;
 }
 
-/* number: of the contact; 0: none. */
+/* Returns a change with the contact of this number, or without a contact if it is 0. */
 static struct roster_change change_of(enum roster_change_kind kind, uint64_t target,
                                       unsigned number)
 {
@@ -176,7 +178,7 @@ static void limits_are_named(void **state)
     assert_int_equal(ask(change_of(ROSTER_SET, 0, 0), 0), ROSTER_REFUSED_LAST_VOTER);
 }
 
-/* Folders and peers of other releases have these bytes. */
+/* The data directories and the peers of other releases have these very bytes. */
 static void a_standing_has_fixed_bytes(void **state)
 {
     static const char bytes[] = "\1\1\1\x80\x08\0"

@@ -52,7 +52,8 @@ static int salvage(void *context, const struct decree_record *record)
     return engine_salvage(bed.engine, record);
 }
 
-/* The machine has no load_begin, and the engine answers like this when it comes to the machine's state. */
+/* Fails unless bed.can_load is set, as the engine does when it reaches the state of a machine
+ * without load_begin. */
 static int load(void *context, const uint8_t *data, size_t size, uint64_t bytes)
 {
     (void)context, (void)data, (void)size, (void)bytes;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* start_bed.h -- starts a member on a simulated disk, with made-up peers, and prepares its folder. */
+/* start_bed.h -- a test fixture that prepares a member's folder on a simulated disk, and starts
+ * the member with fake peers. */
 #ifndef DECREE_TESTS_START_BED_H
 #define DECREE_TESTS_START_BED_H
 
@@ -25,20 +26,20 @@
 
 struct bed {
     struct disk *disk;
-    struct fs_ops ops; /* of the disk; a case may replace some */
+    struct fs_ops ops; /* the disk's operations; a test may replace some */
     struct cluster_spec cluster;
     struct start_settings settings;
     struct start_port port;
     bool can_load, lacks_base;
-    struct roster running;    /* the peers' answer; count 0: none */
-    struct start_peers heard; /* the rest of what asking yields */
+    struct roster running;    /* the members that the peers report; count 0: no answer */
+    struct start_peers heard; /* all else that the start learns from its peers */
     struct disk_journal *journal, *rival;
     struct engine *engine;
     struct start run;
 };
 
 extern struct bed bed;
-extern struct start_refusal *const refusal; /* of the last start */
+extern struct start_refusal *const refusal; /* why the last start was refused */
 extern struct store_error failure;
 extern char sentence[SENTENCE_BYTES];
 
@@ -50,7 +51,7 @@ int tear_down(void **state);
 int start(void);
 void start_well(void);
 
-/* Like a first start that has ended before it wrote its standing. */
+/* Leaves the folder as a first start would that has ended before it wrote the file "members". */
 void make_unused(const char *token, decree_node_id id);
 
 void spoil(const char *name);
@@ -59,7 +60,8 @@ void edit_identity(uint32_t version, uint64_t incarnation);
 void keep_standing(void);
 void add_checkpoint(void);
 
-/* The founders run, and n1 has no data. Returns its place in their roster. */
+/* Makes the founders appear to run, while n1 has no data. Returns n1's entry in their list of
+ * members. */
 struct roster_member *run_founders(void);
 
 #endif

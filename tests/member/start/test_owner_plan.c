@@ -71,7 +71,8 @@ static void test_a_folder_with_members_joins_them_and_needs_no_list(void **state
     assert_int_equal(owner_plan_make(&plan, &flags, &folder), OWNER_LACKS_LIST);
 }
 
-/* A member that joins is not compared with its folder, so this is what exposes the wrong folder. */
+/* The flags of a member that joins are not compared with its folder. So this check is what
+ * exposes a wrong folder. */
 static void test_own_options_must_fit_until_the_members_change(void **state)
 {
     (void)state;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_start_plan.c -- which member a node without data becomes, and what a stored standing leads to. */
+/* test_start_plan.c -- tests which member a node without data becomes, and what a start makes of
+ * the stored list of members. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -56,7 +57,8 @@ static struct start_settings settings_of(const char *list, decree_node_id self)
         .can_change = true};
 }
 
-/* Returns the id in the running cluster, 0 for a founder as its settings describe, or an error. */
+/* Returns the node's id in the running cluster, or 0 if it becomes a founder as its settings
+ * describe, or an error. */
 static int decide(const char *list, decree_node_id self, bool join)
 {
     struct start_settings settings = settings_of(list, self);
@@ -85,7 +87,8 @@ static void a_founder_starts_once(void **state)
     (void)state;
     expect_refusal(decide(FOUNDERS, 3, false), DECREE_IDENTITY, "has already been bootstrapped");
     expect_refusal(decide(FOUNDERS, 3, true), DECREE_IDENTITY, "decree member replace n3");
-    assert_int_equal(decide("n1=a:1,n3=a:3", 2, false), 0); /* of another cluster */
+    assert_int_equal(decide("n1=a:1,n3=a:3", 2, false),
+                     0); /* these founders form another cluster */
     roster.members[2].flags = ROSTER_VOTER;
     assert_int_equal(decide(FOUNDERS, 3, false), 0);
     assert_int_equal(decide(FOUNDERS, 3, true), 3);

@@ -63,7 +63,7 @@ static int stray_journal(void)
     return start_check_place(refusal, &(struct start_place){.has_stray_journal = true});
 }
 
-/* The claims are of the members 1 and 2. */
+/* Decides on a takeover from etcd, given the claims of the members 1 and 2. `other` may be NULL. */
 static int take_over(const struct takeover_claim *own, const struct takeover_claim *other)
 {
     const struct takeover_claim *claims[] = {own, other};
@@ -443,7 +443,8 @@ static int foreign(void)
     return start_refuse_fate(refusal, ENGINE_FATE_FOREIGN, false);
 }
 
-/* tests/api/test_disk_machine.c brings these four about. */
+/* Makes a refusal for a machine on disk directly. tests/api/test_disk_machine.c causes the four
+ * real troubles. */
 static int machine_trouble(enum machine_trouble_kind kind)
 {
     static struct machine_trouble trouble = {
@@ -468,7 +469,8 @@ static int machine_forked(void)
     return machine_trouble(MACHINE_FORKED);
 }
 
-/* tests/api/test_versions.c brings the first two about. */
+/* Makes the refusal of a version directly. tests/api/test_versions.c really causes it, for a
+ * version that is too new and one that is too old. */
 static int version_unfit(uint32_t version)
 {
     struct machine_trouble trouble = {.kind = MACHINE_UNFIT, .version = version, .range = {2, 2}};
@@ -715,7 +717,8 @@ static void long_data_are_cut(void **state)
     assert_int_equal(strlen(sentence), SENTENCE_BYTES - 1);
 }
 
-/* Such a member must not hear that its folder is of another cluster, with a status after which nobody tries again. */
+/* A member with an unused folder on a failing disk must not be told that the folder is of
+ * another cluster. After that exit status, nobody would start it again. */
 static void a_failing_disk_does_not_hide_that_a_folder_is_unused(void **state)
 {
     int (*list)(struct fs *, const char *, int (*)(void *, const char *), void *) = bed.ops.list;
