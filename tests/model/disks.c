@@ -20,7 +20,7 @@ struct member_disk {
     decree_node_id id;
     struct written *written; /* the records that are not known to be durable, oldest first */
     size_t count;
-    decree_slot snapshot; /* that the restart has loaded */
+    decree_slot snapshot; /* the slot of the snapshot that the restart has loaded */
     struct decree_ballot snapshot_ballot;
 };
 
@@ -103,7 +103,8 @@ void disks_put_vote(const struct decree_paxos *paxos, decree_slot slot)
     events_put("has_vote", "nb#c", paxos->config.self, vote->ballot, slot, &vote->command);
 }
 
-/* The model crashes and restarts in one step, so it first needs all that has reached the disk. */
+/* Reports a restart. The model crashes and restarts in one step, so it first gets all records
+ * that have reached the disk. */
 static void disks_on_start(struct member_disk *disk, const struct decree_paxos *paxos)
 {
     if (disk->snapshot != 0)

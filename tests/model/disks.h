@@ -8,10 +8,10 @@
 
 #include "core.h"
 
-/* A core is opened, and may be restored. */
+/* Call this when a core is opened, before it is restored. */
 void disks_on_open(const struct decree_paxos *paxos);
 
-/* Before the core takes the event; after it has taken it. */
+/* Call the first before the core takes an event, and the second afterwards. */
 void disks_before_step(const struct decree_paxos *paxos, const struct decree_event *event);
 void disks_after_step(const struct decree_paxos *paxos, const struct decree_event *event);
 

@@ -8,12 +8,12 @@
 
 #include "checksum.h"
 
-static FILE *events; /* NULL after a cut */
+static FILE *events; /* NULL after events_cut() */
 
 void events_open(FILE *out)
 {
     events = out;
-    setvbuf(out, NULL, _IOLBF, 0); /* a broken core may abort */
+    setvbuf(out, NULL, _IOLBF, 0); /* a broken core may abort, so write each line at once */
 }
 
 static uint64_t events_digest(const struct decree_message *p1b)

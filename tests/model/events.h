@@ -19,11 +19,12 @@
 
 void events_open(FILE *out);
 
-/* Each letter of kinds stands for one argument: n a decree_node_id, b a struct decree_ballot, # a uint64_t, and pointers
- * to c a command, v a membership (its voters and both quorums), m a message. */
+/* Writes one event. Each letter of `kinds` describes one argument: n is a decree_node_id, b a
+ * struct decree_ballot, and # a uint64_t. The others are pointers: c to a command, v to a
+ * membership (its voters and both quorums), and m to a message. */
 void events_put(const char *name, const char *kinds, ...);
 
-/* The run leaves the model here: this is the last event. */
+/* Ends the trace, because the run does something that the model does not cover. */
 void events_cut(decree_node_id member, const char *reason);
 
 #endif

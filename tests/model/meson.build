@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-# The model of the protocol, and the simulator's traces against it: docs/internals/model.md.
+# These tests check the model of the protocol, and the simulator's traces against it. See docs/internals/model.md.
 model_wraps = []
 foreach name : ['paxos_open_in', 'decree_paxos_step', 'decree_paxos_take', 'acceptor_on_p2a',
     'acceptor_answer', 'acceptor_learn', 'scout_on_p1b', 'replica_decide', 'log_decide', 'outbox_trace']

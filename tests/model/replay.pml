@@ -34,7 +34,8 @@ mtype = {
 
 #define on(name) :: event == is_##name ->
 
-/* Most events have these fields. */
+/* Most events begin with these fields: a node, a ballot, a slot and a command. The comment at an
+ * event names its further fields. */
 #define N field[0]
 #define B field[1]
 #define S field[2]

@@ -18,9 +18,9 @@ import spin
 
 BOUNDS = {"NODES": 30, "BALLOTS": 5000, "SLOTS": 20000, "CELLS": 1_000_000, "COMMANDS": 30000, "P1BS": 40}
 FIELDS = 9
-NOOP, FIRST = 1, 2  # as in rules.pml
+NOOP, FIRST = 1, 2  # the numbers of these two commands in rules.pml
 
-# Each event in words, with its fields as the trace has them.
+# For each event, the sentence that describes it in a report. {0}, {1} and so on are its fields in the trace.
 EVENTS = {
     "first": "the first voters are {0}, with quorums of {1} promises and {2} votes",
     "change": "{0} is a change to epoch {1}: voters {2}, with quorums of {3} promises and {4} votes",
@@ -67,7 +67,8 @@ class TooLarge(Exception):
 
 
 class Numbering:
-    """Ballots get their rank. A p1b has a buffer from its first event to its last one; buffer 0 stays empty."""
+    """Turns the words of a trace into the model's small numbers. A ballot gets its rank. A p1b holds a buffer from its
+    first event to its last one, and buffer 0 stays empty."""
 
     def __init__(self, events: list[list[str]]):
         self.last_use = {word: line for line, event in enumerate(events) for word in event[1:]}
@@ -123,7 +124,7 @@ def translate(events: list[list[str]], names: dict[str, int]) -> str:
 
 @dataclass
 class Verdict:
-    events: int = 0  # that the model has allowed
+    events: int = 0  # the number of events that the model has allowed
     cut: str = ""  # why the rest of the run is outside the model
     refusal: list[str] = field(default_factory=list)  # the lines of the report; empty if the model allows the trace
     reached: set[str] = field(default_factory=set)

@@ -19,9 +19,10 @@
 /* ---- commands ---- */
 
 #define NOOP 1
-#define FIRST 2 /* not proposed: the first configuration */
+#define FIRST 2 /* stands for the first configuration, and is never proposed */
 
-/* All zero unless the command is a change of members. */
+/* The configuration that each command sets. It is all zero unless the command is a change of
+ * members. */
 hidden NUMBER epoch_of[COMMANDS + 1];
 hidden SET voters[COMMANDS + 1];
 hidden byte prepare_quorum[COMMANDS + 1], vote_quorum[COMMANDS + 1];
@@ -33,21 +34,21 @@ hidden byte prepare_quorum[COMMANDS + 1], vote_quorum[COMMANDS + 1];
 #define LEADS 2
 
 typedef Node {
-    /* In memory. */
+    /* The acceptor's state in memory. */
     NUMBER promised;
     NUMBER vote[SLOTS + 1];
     NUMBER decided; /* the watermark: all slots up to it are decided */
 
-    /* On disk. */
+    /* The acceptor's state on disk. */
     NUMBER synced_promise;
     NUMBER synced_vote[SLOTS + 1];
     NUMBER synced_decided;
-    NUMBER snapshot;        /* replaces the votes up to this slot */
-    NUMBER snapshot_ballot; /* has chosen the snapshot's configuration */
+    NUMBER snapshot;        /* the slot up to which a snapshot replaces the votes */
+    NUMBER snapshot_ballot; /* the ballot that has chosen the snapshot's configuration */
 
-    /* Scout and leader, in memory. */
+    /* The state of the scout and the leader, in memory. */
     byte role;
-    NUMBER own;              /* the ballot */
+    NUMBER own;              /* the node's own ballot */
     NUMBER own_config;       /* the configuration of this ballot */
     NUMBER next;             /* the slot of the next proposal */
     NUMBER last;             /* the highest slot that phase 1 has reported */
@@ -59,8 +60,8 @@ STATE Node node[NODES];
 
 /* ---- messages ---- */
 
-STATE byte owner[BALLOTS + 1];       /* the node's number + 1 */
-STATE NUMBER announced[BALLOTS + 1]; /* the leader's watermark */
+STATE byte owner[BALLOTS + 1];       /* 1 + the number of the node that owns each ballot */
+STATE NUMBER announced[BALLOTS + 1]; /* the watermark that each ballot's leader has announced */
 
 /* Tables with a cell for each ballot and slot. */
 STATE NUMBER proposals[CELLS];
@@ -83,10 +84,10 @@ STATE P1b p1b[P1BS];
 /* The first decision of each slot. By R1 each node has a prefix of it, so it also stands for the contents of snapshots. */
 STATE NUMBER chosen[SLOTS + 1];
 STATE NUMBER config_after[SLOTS + 1];
-STATE NUMBER last_change[SLOTS + 1]; /* the slot of that configuration */
+STATE NUMBER last_change[SLOTS + 1]; /* the slot of the latest change up to each slot */
 
-hidden int nodes, ballots, slots; /* the part of the bounds that is in use */
-hidden int i, slot, choice;       /* scratch of the actions */
+hidden int nodes, ballots, slots; /* how many of NODES, BALLOTS and SLOTS are in use */
+hidden int i, slot, choice;       /* temporary variables of the actions */
 
 #define only(n) (1 << (n))
 #define raise(x, y) x = ((y) > x -> (y) : x)
@@ -94,7 +95,8 @@ hidden int i, slot, choice;       /* scratch of the actions */
 #define epoch_at(n) epoch_of[config(n)]
 #define undecided(n) (node[n].decided + 1)
 
-/* A change that was made from another configuration than the one in force is an ordinary command. */
+/* Is true if command c replaces the configuration `old`. A change that was made from another
+ * configuration is an ordinary command. */
 #define replaces(c, old) \
     (voters[c] != 0 && (epoch_of[c] == epoch_of[old] + 1 || !obeys(stale_change_is_void)))
 
@@ -125,7 +127,8 @@ inline promise(n, b)
     given(node[n].promised == b, "a p1b answers for the promised ballot") \
     rule(promise_is_durable, node[n].synced_promise >= b, "a p1b waits until its promise is on disk")
 
-/* Votes up to the watermark are left out. */
+/* Node n sends p1b m, with its votes in the slots `from` to `to`. Votes up to the watermark are
+ * left out. */
 inline send_p1b(n, m, from, to)
 {
     p1b[m].sender = n;
@@ -149,7 +152,8 @@ inline send_p1b(n, m, from, to)
     given(proposal(b, s) != 0, "a vote answers a p2a") \
     rule(vote_keeps_promise, node[n].promised == b, "A2: an acceptor votes only in the promised ballot")
 
-/* In a decided slot it votes, but stores nothing. */
+/* Node n votes in ballot b for slot s. If it has decided that slot, it votes too, but stores
+ * nothing. */
 inline cast_vote(n, b, s)
 {
     printf("n%d votes in ballot %d for slot %d\n", n + 1, b, s);
@@ -274,7 +278,7 @@ inline propose(n, c)
     fi
 }
 
-/* Each message of a leader has its watermark. */
+/* A leader announces its watermark, as each of its messages does in the real protocol. */
 #define may_announce(n) \
     given(node[n].role != FOLLOWS, "only the owner of a ballot announces its decisions") \
     rule(preempted_is_silent, node[n].promised == node[n].own, "a preempted leader announces no decisions")

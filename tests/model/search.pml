@@ -8,15 +8,15 @@
  *     docs/internals/model.md has the argument.
  */
 #define NODES 3
-#define P1BS NODES /* with slow_p1b, the latest one of each acceptor is under way */
-#define CHANGE 3   /* and CHANGE + 1: the changes of members that leaders may propose */
-#define OTHER 10   /* and above: ordinary commands */
+#define P1BS NODES /* buffers: with slow_p1b, each acceptor's latest p1b is under way */
+#define CHANGE 3   /* this command and the next are changes of members that leaders may propose */
+#define OTHER 10   /* ordinary commands have this number and higher ones */
 #define COMMANDS (OTHER + BALLOTS)
 #define CELLS ((BALLOTS + 1) * (SLOTS + 1))
 #define STATE
 #define NUMBER byte
 #define SET byte
-#define size(set) ((59796 >> 2 * (set)) & 3) /* a table, with two bits for each set */
+#define size(set) ((59796 >> 2 * (set)) & 3) /* counts the nodes of a set, by a table with two bits for each set */
 
 /* Commands are only compared, so it is enough that a new one differs from all others in its slot. */
 #define new_command(me) (proposal(node[me].own, node[me].next) == 0 -> OTHER + node[me].own : OTHER)
@@ -31,7 +31,7 @@ mtype = {
 }
 
 hidden int without;            /* the rule that is left out; 0: none */
-hidden int crashes, snapshots; /* the nodes that may crash; that may load snapshots */
+hidden int crashes, snapshots; /* the sets of nodes that may crash, and that may load snapshots */
 hidden int slow_disk, slow_p1b;
 
 #define obeys(name) (without != name)
@@ -59,7 +59,7 @@ hidden int slow_disk, slow_p1b;
 #define CRASH 12
 
 hidden int step, x, y; /* the next step, and its arguments */
-hidden int a, j, k;    /* scratch */
+hidden int a, j, k;    /* temporary variables */
 
 inline sync_all(me)
 {
@@ -76,7 +76,7 @@ inline forget_p1b(m)
     skip
 }
 
-/* A p1a or a p2a arrives. */
+/* Node `me` raises its promise, as when a p1a or a p2a arrives. */
 inline raise_promise(me, b)
 {
     if
@@ -85,7 +85,7 @@ inline raise_promise(me, b)
     fi
 }
 
-/* The promise, the sync and a complete p1b in one step. */
+/* Node `me` answers a scout: it promises, syncs and sends a complete p1b, all in one step. */
 inline answer(me, leader)
 {
     raise_promise(me, node[leader].own);
@@ -113,7 +113,8 @@ inline receive_p2a(me, b, s)
     fi
 }
 
-/* The watermark on disk is a variable only here: a crash may lead back to any earlier one. */
+/* Crashes a node, which restarts with the watermark s. The watermark on disk is set only here,
+ * because a crash may lead back to any earlier one. */
 inline crash_back_to(me, s)
 {
     do
@@ -256,7 +257,8 @@ inline take_step(me)
 #define has_voted(b, s) ((voted(b, s) & only(me)) != 0 && (node[me].vote[s] == b || s <= node[me].decided))
 #define is_asked(leader) (node[leader].role == SCOUTS && (node[leader].answered & only(me)) == 0)
 
-/* A page is a complete answer, slot 1, or the rest. Its two slots are the digits of one argument. */
+/* The choice to send a page of a p1b: the complete answer, slot 1, or the rest. Its first and
+ * last slot are the two digits of one argument. */
 #define page(leader, from, to) option(slow_p1b && to <= slots && is_asked(leader) &&, SEND_PAGE, leader, 10 * from + to)
 #define with_node(peer) \
     option(!slow_p1b && is_asked(peer) &&, ANSWER, 0, peer) \

@@ -8,7 +8,7 @@ from verifier import Bounds, Members
 @dataclass(frozen=True)
 class Search:
     name: str
-    bounds: list[Bounds]  # each must keep all invariants
+    bounds: list[Bounds]  # the invariants must hold within each of these
     reaches: str = ""  # situations of rules.pml that must occur
     needs: str = ""  # rules of rules.pml: without any one of them, the first bounds must give a counterexample
 

@@ -48,7 +48,7 @@ MUTANTS = {
 
 
 def build_mutant(name, folder):
-    """As tests/mutants/run.py does, but with the program `trace`."""
+    """Builds a mutant as tests/mutants/run.py does, but with the program `trace`."""
     mutant = next(each for table in ("mutants.txt", "members.txt") for each in parse(ROOT / "tests/mutants" / table)
                   if each.name == name)
     objects, flags = mutants.compile_mutant(BUILD, ROOT, mutant, mutants.compile_commands(BUILD), folder)

@@ -24,9 +24,11 @@
     result __wrap_##name(__VA_ARGS__)
 /* NOLINTEND(clang-diagnostic-reserved-identifier) */
 
-static struct decree_paxos *core;        /* in a step or a take, after its start; else NULL */
-static const struct decree_message *p2a; /* that its acceptor handles */
-static const char *decides_by = "count"; /* the event for its next decision */
+/* The core that is in a step, or whose effects are being taken. It is NULL at other times, and
+ * before the core's start. */
+static struct decree_paxos *core;
+static const struct decree_message *p2a; /* the p2a that its acceptor is handling */
+static const char *decides_by = "count"; /* the name of the event for its next decision */
 static struct decree_ballot decides_in;  /* the ballot of that event, unless it is the leader's */
 
 /* ---- what the host calls ---- */
@@ -63,13 +65,14 @@ WRAP(int, paxos_open_in, struct decree_paxos **ret_paxos, const struct decree_co
 }
 
 struct state {
-    uint32_t messages; /* that wait for the next take */
+    uint32_t messages; /* messages that the host has not taken yet */
     struct decree_ballot promised;
     decree_slot decided;
     uint64_t epoch;
 };
 
-/* A change counts from its decision on, as in a p1b. */
+/* Summarises the state of a core. A change of members raises the epoch as soon as it is decided,
+ * as in a p1b. */
 static struct state trace_state(const struct decree_paxos *paxos)
 {
     return (struct state){paxos->outbox.taken ? 0 : paxos->outbox.message_count,
@@ -86,7 +89,7 @@ static void trace_put_state(const struct decree_paxos *paxos, const struct state
         events_put("has_state", "nb##", paxos->config.self, now.promised, now.decided, now.epoch);
 }
 
-/* Receivers take the watermark of these messages for that of the ballot's leader. */
+/* Returns true if the receivers take this message's watermark for that of the ballot's leader. */
 static bool trace_announces(const struct decree_message *message)
 {
     return message->ballot.node == message->from &&
@@ -94,7 +97,7 @@ static bool trace_announces(const struct decree_message *message)
             message->type == DECREE_HEARTBEAT || message->type == DECREE_READ_OK);
 }
 
-/* Reports the messages from index first on, without repeats. */
+/* Reports the watermarks of the outgoing messages from index `first` on, without repeats. */
 static void trace_put_watermarks(const struct outbox *outbox, uint32_t first)
 {
     const struct decree_message *before = NULL;
@@ -183,7 +186,7 @@ static void trace_put_p1b(const struct decree_message *p1b)
                    &p1b->pvalues[i].command, p1b);
 }
 
-/* A refusal has no slots, and is no event. */
+/* Reports the p1b and p2b that an acceptor sends. A refusal has no slots, and is not reported. */
 WRAP(bool, acceptor_answer, const struct acceptor *acceptor, const struct held *held,
      const struct outbox *outbox, struct decree_message *ret_message)
 {

@@ -22,7 +22,7 @@ class Members:
     voters: str  # such as "13" for n1 and n3; the other nodes are learners
     prepare_quorum: int = 0  # 0: a majority
     vote_quorum: int = 0
-    epoch: int = 1  # of a change
+    epoch: int = 1  # used if this is a change of members
 
     def quorums(self) -> tuple[int, int]:
         majority = len(self.voters) // 2 + 1
@@ -70,7 +70,7 @@ class Bounds:
 @dataclass
 class Outcome:
     states: int = 0
-    seconds: float = 0  # of CPU
+    seconds: float = 0  # processor time
     megabytes: float = 0
     reached: set[str] = field(default_factory=set)
     story: list[str] = field(default_factory=list)  # the steps to a violation, and the invariant; empty if there is none
