@@ -54,7 +54,8 @@ def closing(code: str, start: int) -> int:
 
 
 def find_changes(source: str) -> Iterator[Change]:
-    """Leaves alone the comments, strings and asserts, and all that is outside of functions."""
+    """Yields all possible changes of a source. It skips comments, strings and asserts, and all that is outside of
+    functions."""
     code = ASSERT.sub(lambda match: blank(match)[:-1] + ";", COMMENT_OR_TEXT.sub(blank, source))
     code = re.sub(r" +$", lambda match: "\n" * len(match[0]), code, flags=re.M)
     for body in BODY.finditer(code):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The changes that `make mutation` draws from."""
+"""Tests which changes of a source `make mutation` can draw."""
 import unittest
 
 from changes import find_changes

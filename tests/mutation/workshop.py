@@ -41,7 +41,8 @@ class Workshop:
         self.tests = self.read_tests(suites)
 
     def copy_sources(self) -> None:
-        """The counts of lines belong to one state of the sources, so they are dropped when a file differs."""
+        """Updates the copy of the sources. The counts of lines belong to one state of the sources, so they are dropped
+        when a file differs."""
         listing = subprocess.check_output(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"], cwd=SOURCE)
         for copy in list(self.tree.glob("src/**/*.[ch]")):
             if not (SOURCE / copy.relative_to(self.tree)).exists():
@@ -108,7 +109,8 @@ class Workshop:
         return float(text) if text else None
 
     def lines_entered(self, test: Test, source: str, notes: list[Path]) -> set[int]:
-        """gcov needs a test's counts beside the compiler's notes on the source."""
+        """Returns the lines of a source that a test has run. gcov needs the test's counts (.gcda) beside the compiler's
+        notes (.gcno)."""
         lines: set[int] = set()
         for note in notes:
             counts = self.counts / test.name / note.with_suffix(".gcda").relative_to("/")
@@ -129,7 +131,8 @@ class Workshop:
         return [(test, lines) for test in passing if (lines := self.lines_entered(test, source, notes))]
 
     def first_to_fail(self, source: str, changed: str, tests: list[Test]) -> str | None:
-        """Runs the tests with the changed text in place of the source. Raises SyntaxError if that does not build."""
+        """Runs the tests with the changed text in place of the source, and returns the name of the first that fails.
+        Raises SyntaxError if the text does not build."""
         (self.tree / source).write_text(changed)
         try:
             for test in tests:
