@@ -27,7 +27,8 @@ static inline void need(bool is_there, const char *reason)
     skip();
 }
 
-/* A kernel may have IPv6 and still give the loopback interface no address. */
+/* Skips the test unless ::1 can be used. A kernel may have IPv6 and still give the loopback
+ * interface no address. */
 static inline void need_ipv6(void)
 {
     struct sockaddr_in6 address = {.sin6_family = AF_INET6, .sin6_addr = IN6ADDR_LOOPBACK_INIT};
