@@ -15,7 +15,7 @@ EXIT_SKIPPED = 77
 
 
 def has_ipv6():
-    """A kernel may have IPv6 and still give the loopback interface no address."""
+    """Returns True if ::1 can be used. A kernel may have IPv6 and still give the loopback interface no address."""
     try:
         socket.create_server(("::1", 0), family=socket.AF_INET6).close()
     except OSError:
@@ -38,7 +38,8 @@ def need_descriptors(count):
 
 
 def need_sandbox():
-    """Outside of it, a fixed port may belong to a real cluster, and a mount would change the machine."""
+    """Skips the test unless it runs under sandbox.py. Elsewhere a fixed port may belong to a real cluster, and a mount
+    would change the machine."""
     if IN_SANDBOX not in os.environ:
         raise unittest.SkipTest("this test needs ports and mounts of its own; run it under tests/e2e/sandbox.py")
 
