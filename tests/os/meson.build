@@ -5,7 +5,8 @@ foreach name : ['cpu_quota', 'memory_limit']
     suite: 'os', timeout: 180)
 endforeach
 
-# Some tests once more, over the POSIX form. It is linked whole, so the linker takes nothing from the build's own form.
+# Some tests run once more, with the plain POSIX implementation of src/os/. That is linked whole, so the linker takes nothing
+# from the implementation that the build has chosen.
 if os_form != 'posix'
   posix_lib = static_library('os_posix', os_forms['posix'], dependencies: thread_dep)
   foreach name, source : {'os': 'test_os.c', 'node': '../api/test_node.c', 'spill_heap': '../io/host/test_spill_heap.c'}

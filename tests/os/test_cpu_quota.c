@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_cpu_quota.c -- the quotas of systemd and of containers, in both versions of control groups. */
+/* test_cpu_quota.c -- reads the CPU quotas of systemd and of containers, in both versions of
+ * control groups. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_memory_limit.c -- the limits of systemd and of containers, in both versions of control groups. */
+/* test_memory_limit.c -- reads the memory limits of systemd and of containers, in both versions
+ * of control groups. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

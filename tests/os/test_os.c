@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_os.c -- what os.h promises. Both forms pass these tests. */
+/* test_os.c -- tests what os.h promises. Its implementations for Linux and for plain POSIX both
+ * pass these tests. */
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
@@ -75,7 +76,7 @@ static void test_a_lock_excludes_its_own_process(void **state)
     close(second);
 }
 
-/* A pipe is full after 8,192 raises. */
+/* An event that uses a pipe would fill it after 8,192 raises. */
 static void test_an_event_takes_any_number_of_raises(void **state)
 {
     struct os_event event;
