@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
-"""test_table.py ROOT -- the table at the head of src/paxos/paxos.c names a place for each part of the paper, and it is there."""
+"""test_table.py ROOT -- the table at the head of src/paxos/paxos.c names a place in the code for each part of the paper,
+and each such place exists."""
 import os
 import re
 import sys
@@ -23,7 +24,7 @@ def read(root, path):
 
 
 def rows(head):
-    """(process, part, place) for each line of the table."""
+    """Yields (process, part, place) for each line of the table."""
     process = None
     for line in head.split("\n"):
         if re.match(r" \*   [A-Z]\w+( \(|$)", line):
@@ -34,14 +35,14 @@ def rows(head):
 
 
 def places(text):
-    """(file, name) for "file.c: name, name" and "file.c: name; file.h: name"."""
+    """Yields (file, name) for each name in a text such as "file.c: name, name" or "file.c: name; file.h: name"."""
     for path, names in re.findall(r"([\w/]+\.[ch]): (\w+(?:, \w+)*)", text):
         for name in names.split(", "):
             yield "src/" + path if "/" in path else "src/paxos/" + path, name
 
 
 def is_there(root, path, name):
-    """A .c file defines the function, a .h file declares the field."""
+    """Returns whether the .c file defines this function, or the .h file declares this field."""
     code = re.sub(r"/\*.*?\*/", " ", read(root, path), flags=re.DOTALL)
     if path.endswith(".h"):
         return re.search(r"^    [^(]*\b" + name + r"\b[^(]*;", code, re.MULTILINE) is not None
