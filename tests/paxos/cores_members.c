@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* cores_members.c -- the configurations of the cores: who begins, changes, and which one governs a
- * slot; see cores.h. */
+/* cores_members.c -- manages the members of the test's Paxos cores: the first configuration, its
+ * changes, and the one that governs a slot. See cores.h. */
 #include <assert.h>
 #include <string.h>
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_numbers.c -- rounds that outlast their range, and the commands and answers of a twin. */
+/* test_numbers.c -- tests a core that uses up its range of rounds, and one that meets the
+ * commands and answers of another process with its id. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -33,7 +34,8 @@ static struct decree_effects take(struct decree_paxos *paxos)
     return effects;
 }
 
-/* Member 1 of 3 in its first incarnation. */
+/* Starts member 1 of 3 in its first incarnation, and skips this many sequence numbers and
+ * rounds. */
 static struct decree_paxos *start(uint64_t sequences, uint64_t rounds)
 {
     static const decree_node_id members[] = {1, 2, 3};

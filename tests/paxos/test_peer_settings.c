@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_peer_settings.c -- cores with different settings work together, or say which one is in the way. */
+/* test_peer_settings.c -- cores with different settings work together, or report the setting
+ * that prevents it. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -8,7 +9,7 @@
 
 #include "cores.h"
 
-static struct decree_trace refusals[CORES_MAX + 1]; /* the last one of each node */
+static struct decree_trace refusals[CORES_MAX + 1]; /* each node's last refusal */
 
 static void note_refusal(void *context, decree_node_id node, const struct decree_trace *trace)
 {
@@ -18,7 +19,7 @@ static void note_refusal(void *context, decree_node_id node, const struct decree
         refusals[node] = *trace;
 }
 
-/* Nodes 1 and 2 have the usual settings. */
+/* Starts three cores. Nodes 1 and 2 have the usual settings, and node 3 has `third`. */
 static void start(struct cores *cores, const struct decree_config *third)
 {
     struct decree_config usual = {.seed = 1, .proposals_max = 64, .log_slots_max = 64};
