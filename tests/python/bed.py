@@ -12,12 +12,12 @@ NAMES = ["a", "b", "c"]
 QUICK = dict(heartbeat=0.02, election_timeout=0.2)
 WAIT = 60
 LARGE_ONE = b"1".ljust(300_000)
-# Python warns of such a fork since version 3.12. Other warnings still fail a test.
+# Since version 3.12, Python warns of a fork in a process with threads. This hides that warning; others still fail a test.
 FORKS_WITH_THREADS = dict(PYTHONWARNINGS="ignore:This process:DeprecationWarning")
 
 
 class Counter:
-    """Its saved state takes several calls of save_next."""
+    """A state machine that adds up its commands. Its saved state takes several calls of save_next."""
 
     def __init__(self):
         self.value = self.loads = 0
@@ -45,7 +45,7 @@ def value_of(node):
 
 
 def fill_until_saved(send, *folders):
-    """Returns the number of commands."""
+    """Sends large commands until each folder has a checkpoint. Returns the number of commands."""
     for count in range(1, 1000):
         send(LARGE_ONE, timeout=WAIT)
         if all(any(folder.glob("*.checkpoint")) for folder in folders):
@@ -54,7 +54,7 @@ def fill_until_saved(send, *folders):
 
 
 def run_python(program, **environment):
-    """Returns what the program prints. It must end well, and without a word on standard error."""
+    """Runs a program, and returns what it prints. It must succeed, and print nothing to standard error."""
     done = subprocess.run([sys.executable, "-S", "-c", textwrap.dedent(program)], capture_output=True, text=True, timeout=WAIT,
                           env={**os.environ, "PYTHONMALLOC": "debug", **environment})
     assert (done.returncode, done.stderr) == (0, ""), done

@@ -19,7 +19,7 @@ def pytest_configure(config):
 
 @pytest.fixture
 def on_hub():
-    """The options of a cluster of three. A node that is opened alone has no quorum."""
+    """Yields the options for a cluster of three on a hub. A node that is opened alone has no quorum."""
     with decree.Hub() as hub:
         yield dict(hub=hub, cluster=NAMES, **QUICK)
 

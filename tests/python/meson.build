@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
-# The Python package over the library of this build. An interpreter cannot load a library that has sanitizers.
+# These tests run the Python package with the library of this build. An interpreter cannot load a library that has
+# sanitizers.
 if with_python
   python_environment = e2e_environment + {'DECREE_LIBRARY': decree_shared.full_path(), 'FAILING_DISK': failing_disk.full_path(),
     'PYTHONPATH': meson.project_source_root() / 'python', 'CC': ' '.join(cc.cmd_array())}

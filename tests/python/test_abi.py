@@ -22,7 +22,8 @@ def compile_c(text, *flags):
 
 
 def same_type(in_c, kind):
-    """Yields conditions. A pointer to void stands for any pointer."""
+    """Yields conditions in C that hold if the C type `in_c` matches the ctypes type `kind`. A pointer to void matches any
+    pointer."""
     if kind is None:
         yield f"__builtin_types_compatible_p({in_c}, void)"
     elif issubclass(kind, ctypes.Structure):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""test_changes.py -- what a state means stays the same when the program around a Replicated changes."""
+"""test_changes.py -- a saved state keeps its meaning when the program around a Replicated object changes."""
 import dataclasses
 import decimal
 import enum
@@ -21,7 +21,7 @@ from decree._code import survey_program
 from decree._values import Codec, Unknown
 from e2e.wait import wait_until
 
-FEES = [  # the head of the module, and the expression for the fee
+FEES = [  # Each case has the head of the module, and the expression for the fee.
     ("import types; C = types.SimpleNamespace(fee=FEE)", "C.fee"),
     ("import configparser; C = configparser.ConfigParser(); C.read_string('[a]\\nfee=FEE')", "C.getint('a', 'fee')"),
     ("import pathlib; C = pathlib.PurePath('/a/FEE')", "C.name"),
@@ -69,7 +69,7 @@ class Bank:
         self.balance = 0
 
     def book(self):
-        self.balance += 100 - int(os.environ["BANK_FEE"])  # No fingerprint sees this.
+        self.balance += 100 - int(os.environ["BANK_FEE"])  # The fingerprint of the class's code cannot see this.
         return self.balance
 
     def choose(self, _plan=None):
@@ -84,7 +84,7 @@ class Bank:
 
 
 def killed_copy(data_dir, folder):
-    """Returns the data as a kill would leave them."""
+    """Copies a data directory as a kill would leave it, and returns the copy."""
     return shutil.copytree(data_dir, folder)
 
 
@@ -132,7 +132,8 @@ def test_the_note_catches_up_after_a_load(tmp_path, monkeypatch):
 
 
 class Pool:
-    """The two numbers have the same place in the set's table, so the earlier one comes first. A copy has another order."""
+    """8 and 0 collide in the set's hash table, so pop() depends on which was added first. A copy of the set has another
+    order."""
 
     def fill(self):
         self.free = set()
@@ -164,7 +165,7 @@ def test_a_wrong_replay_gives_way_to_the_state_of_a_peer(on_hub, tmp_path, monke
 
 
 class Odd:
-    """The objects that the environment names give another result, also in a replay."""
+    """The objects whose ids are in ODD_ONES compute another result than the others, also in a replay."""
 
     def __init__(self):
         self.total = 0

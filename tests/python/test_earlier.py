@@ -21,7 +21,7 @@ WITH_OFFSET, WITH_ZONE = "2026-10-27 12:00:00+02:00", "2026-10-27 12:00:00+01:00
 
 @pytest.fixture(scope="module")
 def released(tmp_path_factory):
-    """Returns the folder that has the package."""
+    """Unpacks the package of release 0.3.0 from git, and returns its folder."""
     archive = subprocess.run(["git", "-C", SOURCE, "archive", RELEASE, "python/decree"], capture_output=True)
     if archive.returncode != 0:
         pytest.skip(f"commit {RELEASE} is missing; fetch the whole history: git fetch --unshallow")

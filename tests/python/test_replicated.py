@@ -70,7 +70,7 @@ def test_an_object_on_three_members(on_hub, tmp_path):
 
     leaders, tea = [], Order("tea", Colour.RED)
     a, b, c = map(open_shop, NAMES)
-    a.place(tea).clear()  # a copy
+    a.place(tea).clear()  # clears only a copy
     with pytest.raises(ValueError, match="no order"):
         b.place(None)
     with pytest.raises(TypeError):
@@ -85,7 +85,7 @@ def test_an_object_on_three_members(on_hub, tmp_path):
     a.close()
     a = open_shop("a")
     assert asyncio.run(use(a)) == (len(b.orders), 7)
-    assert len(a.place(2)) == a.count()  # both names still mean one list
+    assert len(a.place(2)) == a.count()  # after the restart, orders and same_orders are still one list
 
 
 def test_the_methods_of_a_container(tmp_path):
@@ -173,7 +173,7 @@ def test_no_command_names_other_code(tmp_path):
 
 
 def damaged(data):
-    """Yields the bytes with other values in the place of some."""
+    """Yields damaged variants of encoded data: with one value replaced, or cut short."""
     pieces = [b"null", b"-1", b"1e999", b'""', b"{}", b"[]", b'["ref",0]', b'["ref",-1]', b'["Decimal","sNaN"]', b'["dict",1,2]',
               b'["int","0x' + b"f" * 5000 + b'"]', b'["tuple"]', b'["bytearray",99999999999]', b"[" * 5000, b"\xff"]
     places = re.finditer(rb'"[^"]*"|\d+|\[[^][]*\]', data)
@@ -212,7 +212,7 @@ def test_hostile_bytes_are_refused():
 
 
 def test_a_newer_class_stops_the_member():
-    """To refuse the call would let it differ from the members that are upgraded."""
+    """A member that only refused the call would come to differ from the members that are upgraded."""
     newer = enum.Enum("Colour", "RED GREEN BLUE")
     with pytest.raises(Unknown, match="another version of the class Colour"):
         Objects(Shop(), Codec([Colour]), None).apply(Codec([newer]).encode(("object", "place", (newer.BLUE,), {}, None)))

@@ -209,7 +209,7 @@ def test_upgrades_under_kills(tmp_path):
 
 
 class Bank:
-    """Version 2 counts cents, and takes a fee."""
+    """A state machine with two versions. Version 2 counts cents, and takes a fee."""
 
     balance = 0
 

@@ -69,7 +69,7 @@ def new_key(draw, depth):
 
 
 def new_value(draw, depth, made):
-    """made has the mutable values so far, which later ones may share."""
+    """Returns a random value. `made` collects the mutable values so far, which later ones may share."""
     if depth == 0 or draw.random() < 0.2:
         odd = [float("nan"), -float("nan"), decimal.Decimal("-sNaN7"), bytearray(b"x")]
         return draw.choice([new_key(draw, 2), new_key(draw, 0), draw.choice(made + odd)])
@@ -90,7 +90,8 @@ def new_value(draw, depth, made):
 
 
 def behaviour(value, seen):
-    """All that a program can observe, apart from the order of a set and the identity of an immutable value."""
+    """Returns all that a program can observe of a value, apart from the order of a set and the identity of an immutable
+    value."""
     if isinstance(value, (set, frozenset)):
         return type(value), sorted(repr(behaviour(each, seen)) for each in value), all(each in value for each in value)
     if isinstance(value, (tuple, Frozen)):
