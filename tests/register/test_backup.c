@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_backup.c -- what a backup holds of a member's registers, and damaged bytes of one. */
+/* test_backup.c -- tests what a backup holds of a member's registers, and that a damaged backup
+ * is refused. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -39,7 +40,7 @@ static void set_versions(struct bed *bed, const char *key, unsigned count)
     }
 }
 
-/* Frees the backup. */
+/* Returns the bytes of a backup, and frees it. */
 static struct byte_buffer bytes_of(struct register_backup *backup,
                                    const struct decree_registers *core)
 {
@@ -53,7 +54,7 @@ static struct byte_buffer bytes_of(struct register_backup *backup,
     return bytes;
 }
 
-/* Returns NULL if the bytes are refused. */
+/* Returns a new core that is restored from a backup, or NULL if the bytes are refused. */
 static struct decree_registers *seeded(struct byte_buffer bytes, struct register_totals *ret_totals)
 {
     static const decree_node_id self = 1;

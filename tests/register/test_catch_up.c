@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_catch_up.c -- what a catch-up costs, and bad notes; the simulator checks that it converges. */
+/* test_catch_up.c -- tests what the catch-up of registers costs, and malformed messages of it.
+ * The simulator checks that it converges. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -15,7 +16,7 @@
 #define KEYS 1000u
 #define RUN 1u
 
-/* Carries the notes of one tick. Returns their bytes. */
+/* Delivers the catch-up's messages (notes) of one tick. Returns their size in bytes. */
 static size_t carry_notes(struct bed *bed)
 {
     size_t bytes = 0;
@@ -119,7 +120,8 @@ static void test_dropped_changes_are_found_by_a_scan(void **state)
     assert_caught_up(bed);
 }
 
-/* At their restart, nodes 1 and 2 drop the versions by their number before they read the compaction. */
+/* At their restart, nodes 1 and 2 drop old versions because they keep only so many. They do that
+ * before they read the record of the compaction. */
 static void test_a_compaction_reaches_a_node_that_keeps_more_after_restarts(void **state)
 {
     struct bed *bed = *state;

@@ -22,8 +22,8 @@ enum { NODES = 3, MANY = 60, RUNS = 4, HOPS_MAX = 2000 };
 
 struct story {
     struct bed bed;
-    uint32_t prepares;  /* messages between nodes */
-    bool repeats_early; /* each question is repeated before its answer comes */
+    uint32_t prepares;  /* prepare messages between nodes */
+    bool repeats_early; /* each request is sent again before its answer comes */
 };
 
 static void count_prepares(void *context, decree_node_id node,
@@ -110,7 +110,7 @@ static void set_runs(struct bed *bed, uint32_t runs)
     }
     bed_run(bed, 10 * HOP_NS);
     cut_off(bed, 1, false);
-    bed_crash(bed, 1); /* its own decisions have no records */
+    bed_crash(bed, 1); /* it has no records of its own decisions, so it forgets them */
 }
 
 static void move_to_the_others(struct bed *bed)
@@ -125,7 +125,8 @@ static void move_to_the_others(struct bed *bed)
     assert_true(registers_have_moved(bed->nodes[3].registers));
 }
 
-/* A resolution for each version would prepare all those below it, and defeat the others. */
+/* If each version were resolved by itself, its prepare would also cover the versions below it,
+ * and defeat their ballots. */
 static void test_two_new_voters_resolve_runs_as_a_whole(void **state)
 {
     struct story *story = *state;
@@ -180,8 +181,8 @@ static void test_sets_of_many_versions_take_turns(void **state)
     }
 }
 
-/* Each node sets the key again and again. A pause that is short beside a round trip would only make
- * its node interrupt the rival that has refused it. */
+/* Each node sets the key again and again. If a refused node paused for much less than a round
+ * trip, it would only interrupt the rival that has defeated it. */
 static void test_a_refused_set_leaves_its_rival_time_for_slow_rounds(void **state)
 {
     struct story *story = *state;
@@ -194,7 +195,8 @@ static void test_a_refused_set_leaves_its_rival_time_for_slow_rounds(void **stat
         for (decree_node_id id = 1; id <= NODES; id++)
             expect_answer(bed, id, names[id], until_ns);
     }
-    assert_in_range(story->prepares, 2 * MANY, 8 * MANY); /* short pauses need 10 for each turn */
+    assert_in_range(story->prepares, 2 * MANY,
+                    8 * MANY); /* short pauses would need 10 prepares for each turn */
 }
 
 static void test_also_for_rounds_that_outlast_the_retransmission_interval(void **state)

@@ -71,7 +71,7 @@ static unsigned count_in_history(struct bed *bed, decree_node_id id, const char 
     return count;
 }
 
-/* A proposer outside has this value chosen by nodes 2 and 3. */
+/* A proposer from outside the cluster gets this value chosen by nodes 2 and 3. */
 static void set_from_outside(struct bed *bed, uint64_t version, const char *text)
 {
     struct decree_register_message message = {
@@ -187,7 +187,8 @@ static void test_absent_keys_leave_nothing(void **state)
     }
 }
 
-/* Returns the type of node 1's answer to an outsider. */
+/* Sends node 1 a prepare from a proposer outside the cluster, and returns the type of its
+ * answer. */
 static enum decree_register_message_type prepare_from_outside(struct bed *bed, unsigned number,
                                                               uint64_t round)
 {
@@ -317,7 +318,8 @@ static void lose_everywhere(struct bed *bed, uint64_t version)
     }
 }
 
-/* Node 1 has no record of the decision, and counts again before the others have begun. */
+/* Node 1 has no record of the decision. It is repaired, and votes again, before the others have
+ * begun their repairs. */
 static void test_a_version_that_is_damaged_everywhere_gets_no_second_value(void **state)
 {
     struct bed *bed = *state;

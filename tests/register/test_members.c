@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_members.c -- moves and repairs: the pages of a copy, the fence, and salvaged records. */
+/* test_members.c -- tests how registers move to other voters, and how a node is repaired: the
+ * pages of a copy, the fence, and salvaged records. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -66,7 +67,7 @@ static void pull_pages(struct bed *bed, uint32_t count)
     }
 }
 
-/* Afterwards only the journal of node 2 is left. */
+/* Completes the move, and crashes both nodes. Only node 2 restarts, so only its journal is left. */
 static void end_move(struct bed *bed)
 {
     bed_run(bed, 1000 * BED_MS);

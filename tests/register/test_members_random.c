@@ -27,16 +27,16 @@
 #define CONFIGURATIONS_MAX 64u
 
 struct key {
-    uint64_t latest;               /* in an answer */
-    uint64_t values[REQUESTS_MAX]; /* by version: the name of the set; 0: not seen */
+    uint64_t latest;               /* the highest version that an answer has had */
+    uint64_t values[REQUESTS_MAX]; /* for each version, the request that has set it; 0: not seen */
     bool has_holes;
-    decree_node_id loser; /* of its records */
+    decree_node_id loser; /* the only node that may lose this key's records */
 };
 
 struct asked {
     struct key *key;
-    uint64_t version_min; /* of the answer */
-    uint64_t version;     /* where the value of this set was seen */
+    uint64_t version_min; /* the answer must have at least this version */
+    uint64_t version;     /* the version in which this set's value was seen */
 };
 
 struct run {
@@ -44,12 +44,14 @@ struct run {
     struct prng prng;
     uint64_t seed;
     struct key keys[KEYS];
-    struct asked asked[REQUESTS_MAX]; /* by name */
+    struct asked asked[REQUESTS_MAX]; /* indexed by the request's name */
     struct register_members configurations[CONFIGURATIONS_MAX];
-    uint32_t latest, known[NODES + 1]; /* indexes of configurations */
-    decree_node_id slow; /* its messages are late, and it hears of no configuration; 0: none */
+    /* Indexes into `configurations`: the latest one, and the one that each node knows. */
+    uint32_t latest, known[NODES + 1];
+    /* This node's messages are late, and it hears of no configuration. 0 means no node. */
+    decree_node_id slow;
     uint64_t doubt_era[NODES + 1];
-    uint32_t moved, doubted; /* sets */
+    uint32_t moved, doubted; /* sets of nodes, as bits */
 };
 
 static const char *const key_names[KEYS] = {"0", "1", "2", "3"};
@@ -134,14 +136,15 @@ static void ask_anything(struct run *run, decree_node_id id)
         ask(run, id, key, kind < 6 ? DECREE_REGISTER_SET : DECREE_REGISTER_GET, version);
 }
 
-/* --- the part of the engine --- */
+/* --- what the engine would do --- */
 
 static uint32_t rotate(uint32_t set, uint32_t by)
 {
     return (set << by | set >> (NODES - by)) & ((1u << NODES) - 1);
 }
 
-/* Each configuration has the members at other indexes. */
+/* Adds the next configuration. Its members are rotated, so that their indexes differ between
+ * configurations. */
 static void add_configuration(struct run *run)
 {
     struct register_members members = run->bed.latest;
@@ -229,7 +232,8 @@ static void restart(struct run *run, decree_node_id id)
     check(run, bed_start(&run->bed, id) == 0, "a node restores its journal");
 }
 
-/* Lost accepts and decisions leave undecided votes at few nodes, which is the hard case for a copy. */
+/* Draws whether a message is lost. Lost accepts and decisions leave undecided votes at few
+ * nodes, which is the hard case for a copy. */
 static bool is_lost(struct run *run, enum decree_register_message_type type)
 {
     if (type == DECREE_REGISTER_ACCEPT && run->bed.runs)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_numbers.c -- numbers of requests that outlast their range, and the ballots of an old copy. */
+/* test_numbers.c -- tests a node that uses up its range of request numbers, and the ballots of a
+ * node that starts from an old copy of its data. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -27,7 +28,8 @@ static int teardown(void **state)
     return 0;
 }
 
-/* The first request of a set at node 1. No node receives it, and node 1 syncs nothing. */
+/* Begins a set at node 1, and returns its first request. No node receives it, and node 1 syncs
+ * nothing. */
 static struct decree_register_message first_request(struct bed *bed, const char *key)
 {
     const struct bed_link *link = &bed->links[1][2];

@@ -18,13 +18,14 @@
 #include "register_bed.h"
 #include "registers_core.h"
 
-#define LARGE_BYTES 90000u /* three of them fill a slice */
+/* Three values of this size fill a slice of the rewrite. */
+#define LARGE_BYTES 90000u
 #define KEYS 2u
 #define TURNS 4000u
 
-struct rewriting { /* of node 1 */
+struct rewriting { /* The state of node 1's rewrite. */
     bool under_way;
-    uint64_t first; /* record */
+    uint64_t first; /* the number of the rewrite's first record */
 };
 
 static struct bed *open_bed(uint32_t count, uint64_t keep_versions)
@@ -74,7 +75,8 @@ static bool last_vote(const struct bed_node *node, const struct cell *cell, uint
     return false;
 }
 
-/* Either the version is compacted, and the node never votes there again, or it has its last vote. */
+/* Checks a restored version. Either it is compacted, and the node never votes there again, or it
+ * has its last vote. */
 static void check_version(const struct bed_node *node, const struct cell *now,
                           const struct cell *restored, uint64_t version)
 {
@@ -158,7 +160,7 @@ static void end_rewrite(struct bed *bed, struct rewriting *rewriting)
     rewriting->under_way = false;
 }
 
-/* Node 2 reports or asks something, and node 1 takes it in. */
+/* Delivers a message of this type from node 2 to node 1. */
 static void tell(struct bed *bed, enum decree_register_message_type type, uint64_t version,
                  struct decree_value *value)
 {
@@ -176,8 +178,8 @@ static void tell(struct bed *bed, enum decree_register_message_type type, uint64
     assert_int_equal(bed_deliver(bed, 2, 1, 0), 0);
 }
 
-/* Version 13 is chosen, and those before it are compacted, while a part of them is appended again. The
- * records of that refer to a vote that is appended later. */
+/* While the rewrite has copied only some of a key's versions, version 13 is chosen and those
+ * before it are compacted. The records of this refer to a vote that the rewrite appends later. */
 static void test_a_compaction_between_two_slices_is_kept(void **state)
 {
     static uint8_t bytes[LARGE_BYTES];
@@ -299,7 +301,7 @@ static void random_turn(struct bed *bed, struct prng *prng)
         pass_time(bed, prng);
 }
 
-/* Returns whether node 1 will be asked to drop versions soon, which is the hard case. */
+/* Returns true if a compaction is on its way to node 1, which is the hard case for a rewrite. */
 static bool has_compaction(const struct bed *bed)
 {
     for (decree_node_id from = 1; from <= bed->count; from++)
@@ -309,8 +311,8 @@ static bool has_compaction(const struct bed *bed)
     return false;
 }
 
-/* Once the rewrite is complete, the journal must do without its beginning; sometimes the node really
- * starts from there. */
+/* Sometimes begins a rewrite, or ends a complete one. It then checks that the journal restores
+ * without its beginning, and sometimes really restarts the node from there. */
 static void turn_of_rewrite(struct bed *bed, struct rewriting *rewriting, struct prng *prng,
                             uint32_t *cuts)
 {

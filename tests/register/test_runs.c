@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* test_runs.c -- sets that wait for one key are proposed together; see src/register/run.h.
  *
- * In most stories node 1 has set "a" as version 1, and has just sent the run "b", "c", "d".
+ * In most tests node 1 has set "a" as version 1, and has just sent the run "b", "c", "d".
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -16,7 +16,9 @@
 #include "register_record.h"
 #include "run.h"
 
-enum { B = 2, C, D }; /* the names of the sets, and the versions that they try */
+/* These are the names of the requests that set "b", "c" and "d", and also the versions that they
+ * try. */
+enum { B = 2, C, D };
 
 static int open_bed(void **state)
 {
@@ -50,7 +52,7 @@ static void drop_all(struct bed *bed, decree_node_id from, decree_node_id to)
         bed_drop(bed, from, to, 0);
 }
 
-/* The two others answer the question that node 1 has sent. */
+/* Delivers node 1's request to the two other nodes, and their answers to node 1. */
 static void round_trip(struct bed *bed)
 {
     for (decree_node_id id = 2; id <= 3; id++) {
@@ -73,7 +75,7 @@ static void set_until(struct bed *bed, const void *data, uint32_t size, uint64_t
     decree_value_unref(request.value);
 }
 
-/* Afterwards "a" is under way alone, and later sets wait for it. */
+/* Begins to set "a". It is then under way alone, and later sets wait for it. */
 static void propose_a(struct bed *bed)
 {
     bed_set(bed, 1, "k", "a", 0);
@@ -99,7 +101,7 @@ static void isolate(struct bed *bed, decree_node_id id, bool cut)
     }
 }
 
-/* values: one letter for each version. */
+/* Checks the key's history at this node. `values` has one letter for each version. */
 static void expect_history(struct bed *bed, decree_node_id id, const char *values)
 {
     const struct bed_answer *answer = bed_await(bed, id, bed_history(bed, id, "k", 0, 0));
@@ -175,7 +177,7 @@ static void test_a_run_is_bounded_by_bytes(void **state)
     for (uint32_t i = 0; i < 4; i++)
         set_until(bed, large, sizeof(large), 0);
     round_trip(bed);
-    assert_int_equal(bed->links[1][2].count, 2); /* the keys count too */
+    assert_int_equal(bed->links[1][2].count, 2); /* the keys count towards the size of a run too */
 }
 
 static void test_a_compare_and_set_ends_a_run_and_sees_it(void **state)
@@ -259,7 +261,7 @@ static void test_a_set_of_a_version_inside_a_run_meets_its_value(void **state)
     expect_history(bed, 2, "abcd");
 }
 
-/* Only node 1 has the votes, and "x" takes the version of "b". */
+/* Makes "x" take the version that "b" has tried. Only node 1 has the votes for "b", "c" and "d". */
 static void lose_b(struct bed *bed)
 {
     isolate(bed, 1, true);
@@ -319,7 +321,7 @@ static void test_the_outcome_in_a_hole_is_unknown(void **state)
         assert_int_equal(bed_await(bed, 1, name)->error, DECREE_LOST);
 }
 
-/* Only node 1 has the votes, and its disk loses that for "b". */
+/* Only node 1 votes for "b", "c" and "d", and its disk then loses the vote for "b". */
 static void make_orphans(struct bed *bed)
 {
     const struct bed_node *node = &bed->nodes[1];
