@@ -42,7 +42,7 @@ class InstallTest(unittest.TestCase):
             (self.tree / name).write_text(f'#!/bin/sh\ncall="{Path(name).name} $*"\necho "$call" >>"$CALLS"\n{work}\n'
                                           'case $call in "$FAILS"*) exit 1 ;; esac\n')
             (self.tree / name).chmod(0o755)
-        # make-deb prefers the system's tools.
+        # make-deb puts /usr/bin first in PATH, which would hide the stand-ins.
         script = self.tree / "scripts/make-deb"
         self.assertIn('PATH="/usr/bin:$PATH"', script.read_text())
         script.write_text(script.read_text().replace('PATH="/usr/bin:$PATH"', ""))
@@ -50,7 +50,7 @@ class InstallTest(unittest.TestCase):
             subprocess.run(["chown", "-R", str(OWNER), self.tree], check=True)
 
     def make(self, *words, fails="nothing", succeeds=True):
-        """Returns the calls of the tools, and the last lines of the output."""
+        """Runs make. Returns the calls of the tools, and the last lines of the output."""
         calls = self.folder / "calls"
         calls.write_text("")
         environment = {"PATH": f"{self.tree}/bin:{os.environ['PATH']}", "CALLS": str(calls), "FAILS": fails}

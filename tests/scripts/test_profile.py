@@ -47,7 +47,8 @@ class ProfileTest(unittest.TestCase):
         self.write(name, f"#!/bin/sh\n{work}\n")
 
     def run_script(self, status=0, **variables):
-        """Returns the values that b_pgo has got in turn, and the output. No member and no data may remain."""
+        """Runs the script, and returns the values that it has given to Meson's option b_pgo, and its output. No member and
+        no data may remain."""
         self.calls.write_text("")
         done = subprocess.run([sys.executable, self.tree / "scripts/profile-build", self.build], text=True,
                               env={"PATH": f"{self.tree}/bin:{os.environ['PATH']}", "ETCD_NAME": "mine", **variables},
