@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""test_auth.py -- the Auth service beside etcd's; passwords, simple tokens, limits and the audit log."""
+"""test_auth.py -- compares the Auth service with etcd's, and tests passwords, simple tokens, limits and the audit log."""
 import base64
 import random
 
@@ -10,7 +10,7 @@ from callers import BAD_TOKEN, LOGIN_FAILED, NO_USER, OK, PASSWORD, Caller, audi
 from test_like_etcd import etcd  # noqa: F401 (a fixture)
 from wait import wait_until
 
-KNOWN_HASH = "$2a$10$XajjQvNhvvRt5GSeFk1xFeyqRrsxkhBkUiQeg0dt.wU1qD4aFDcga"  # of "allmine", by the bcrypt that etcd uses
+KNOWN_HASH = "$2a$10$XajjQvNhvvRt5GSeFk1xFeyqRrsxkhBkUiQeg0dt.wU1qD4aFDcga"  # the hash of "allmine", by etcd's bcrypt
 UNKNOWN_TOKEN = "0" * 48 + "." + "0" * 16
 
 

@@ -18,7 +18,7 @@ def compressed(data):
 
 
 def padded(message, size):
-    """Appends a field that no request has, which is Compare's number 64."""
+    """Pads a request with `size` bytes in field 64, which no request has. Compare is only used to encode that field."""
     return message + messages.Compare(range_end=bytes(size)).SerializeToString()
 
 

@@ -40,7 +40,7 @@ class Sender:
         self.connection.send(h2.PREFACE + frame(h2.SETTINGS, 0, 0))
         self.body, self.head, self.count = memoryview(body), head, count
         self.initial, self.window = 65535, 65535
-        self.sent, self.credit = {}, {}  # of the streams that are not whole yet
+        self.sent, self.credit = {}, {}  # for each stream that is not completely sent
         self.ends, self.out, self.is_narrow = {}, bytearray(), False
 
     def take(self, kind, flags, stream, payload):
@@ -84,7 +84,8 @@ class Sender:
 
 
 def run(senders, until=None):
-    """Returns the ends of all streams, as a set."""
+    """Runs the senders until all their streams have ended, or until until() is true. Returns the set of the ways in which
+    they ended."""
     with selectors.DefaultSelector() as selector:
         for sender in senders:
             selector.register(sender.connection.socket, selectors.EVENT_READ, sender)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_gateway_large.c -- large answers leave room in libuv's pool, which handshakes need too. */
+/* test_gateway_large.c -- the gateway's large answers leave threads of libuv's pool free,
+ * because TLS handshakes need them too. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -15,7 +15,7 @@ from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption,
 from callers import BAD_TOKEN, OK, PASSWORD, Caller, outcome
 from wait import wait_until
 
-REVISION = 3  # after serve()
+REVISION = 3  # the revision of the auth store after serve()
 OLD_REVISION = ("INVALID_ARGUMENT", "etcdserver: revision of auth store is old")
 KEYS = {"RSA": rsa.generate_private_key(65537, 2048), "EdDSA": ed25519.Ed25519PrivateKey.generate(),
         "ES256": ec.generate_private_key(ec.SECP256R1()), "ES384": ec.generate_private_key(ec.SECP384R1()),

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* test_kv_stores.c -- the state of one member is saved and loaded by another, which has readers at
- * work: a hash, a snapshot, an image, watches. Each goes on as if nothing had happened, or ends with
- * a reason.
- */
+/* test_kv_stores.c -- one member loads the state that another has saved, while its old store has
+ * readers: a hash, a snapshot, an image, watches. Each reader continues as if nothing had
+ * happened, or ends with a reason. */
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -37,15 +36,15 @@ struct member {
 
 struct fixture {
     char directory[64];
-    struct member ahead, behind; /* the second one loads the state of the first */
+    struct member ahead, behind; /* `behind` loads the state of `ahead` */
     struct tasks tasks;
     uint64_t now_ms;
-    struct watch_hub *hub; /* of the second one */
+    struct watch_hub *hub; /* serves the watches of `behind` */
     struct watch_stream stream;
     int64_t seen[EVENTS_MAX]; /* revisions of the first events */
     size_t seen_count;
     int64_t compact_revision; /* of the watch that was cancelled; 0: none was */
-    size_t room;              /* for so many responses; then the stream is full */
+    size_t room;              /* the stream takes this many responses, and is then full */
     unsigned notified;        /* a bit for each watch that got a response without events */
 };
 
@@ -212,7 +211,8 @@ static void note_bus_error(int number, siginfo_t *info, void *context)
     siglongjmp(after_bus_error, 1);
 }
 
-/* Reads behind the end of an empty file. */
+/* Returns true if this system reports the address of a SIGBUS. To find out, it reads beyond the
+ * end of an empty file. */
 static bool sigbus_names_its_address(void)
 {
     struct sigaction earlier, action = {.sa_sigaction = note_bus_error, .sa_flags = SA_SIGINFO};
@@ -260,7 +260,7 @@ static void a_file_that_is_cut_short_under_its_reader_is_damage(void **state)
     assert_true(kv_spoiled_reads(kv) > spoiled);
 }
 
-/* ---- readers of the store before ---- */
+/* ---- readers of the old store ---- */
 
 static void a_hash_and_a_snapshot_go_on_with_the_old_store(void **state)
 {
@@ -397,7 +397,8 @@ static void turn(struct fixture *fixture)
         tasks_turn(&fixture->tasks);
 }
 
-/* Events from before the load, of the history that came with it, and from after it. */
+/* The watch gets events from before the load, from the history that the load has brought, and
+ * from after the load. */
 static void a_watch_gets_each_event_once(void **state)
 {
     struct fixture *fixture = *state;
@@ -487,7 +488,7 @@ static void a_watch_resumes_at_a_large_deletion_that_is_not_settled(void **state
     close_watch(fixture);
 }
 
-/* Makes a large revision the last one, and settles it. */
+/* Deletes many keys in one revision, and writes all their tombstones. */
 static void delete_many(struct member *member)
 {
     struct command deletion = {.op = COMMAND_DELETE_RANGE};

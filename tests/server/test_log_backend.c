@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_log_backend.c -- an item is judged when it is applied, whatever its member knew when it proposed it. */
+/* test_log_backend.c -- the right to append an item is checked when it is applied, whatever its
+ * member knew when it proposed it. */
 #include "auth_help.h"
 #include "log_backend.h"
 
@@ -11,7 +12,7 @@ static const struct kv *get_users(struct backend *store)
     return users;
 }
 
-/* Applies the first bytes of the command; returns the error. */
+/* Applies the first `size` bytes of the command, and returns the error. */
 static int decide(struct machines *machines, const struct decree_value *command, uint32_t size)
 {
     struct decree_machine all = machines_all(machines);

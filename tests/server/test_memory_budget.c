@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_memory_budget.c -- the parts fit into every limit, and a full member says so. */
+/* test_memory_budget.c -- the shares of the memory budget fit into every limit, and a member
+ * whose memory is full says so. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_method_table.c -- each method of the .proto files has a row, and each row is complete. */
+/* test_method_table.c -- each method of the .proto files has a row in the method table, and each
+ * row is complete. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -59,7 +60,7 @@ static void test_a_path_of_the_gateway_has_one_method(void **state)
                 fail_msg("method_table.h: two rows have the path %s", row->json[i]);
 }
 
-/* Operators and probes need these most when the member is damaged. */
+/* Operators and probes need these methods most when the member is damaged. */
 static void test_what_answers_without_a_quorum_answers_without_a_slab_file(void **state)
 {
     (void)state;

@@ -35,7 +35,7 @@ def ending(call):
 
 @pytest.fixture
 def caller(server):
-    """With a window that does not grow, so that a client which stops reading soon stops the server."""
+    """Returns a client whose window does not grow, so that the server soon has to wait when it stops reading."""
     endpoint = f"127.0.0.1:{server.port}"
     return Caller(endpoint, channel=grpc.insecure_channel(endpoint, options=[("grpc.http2.bdp_probe", 0)]))
 

@@ -33,7 +33,8 @@ def root(nobody):
 
 @contextlib.contextmanager
 def lagging(server, root, method, **fields):
-    """The member applies a change of users only afterwards, in one turn with all that has come behind it."""
+    """Makes a change of users that is decided, but not applied until the `with` block ends. The member then applies it in
+    one turn with all later commands."""
     def is_behind():
         status = root.call("Maintenance/Status")
         return status.raftIndex > status.raftAppliedIndex
@@ -62,7 +63,7 @@ FOR_USERS = {"Lease/LeaseGrant", "Cluster/MemberList", "Maintenance/Status", "Ma
              "Members/Observe", "Insight/Probe"}
 KEY, LEASE = (b"\x0a\x01k", {"key": "aw=="}), (b"\x08\x07", {"ID": 7})
 LEADER = (b"\x0a\x03\x12\x01k", {"leader": {"key": "aw=="}})
-REQUESTS = {  # by method or service, as bytes and as JSON; all others are empty
+REQUESTS = {  # The request for a method or service, as bytes and as JSON. Others are empty.
     "KV": KEY, "Register": KEY, "Lock/Unlock": KEY, "KV/Compact": (b"", {}),
     "KV/Txn": (b"\x0a\x03\x1a\x01k", {"compare": [{"key": "aw=="}]}), "Watch": (b"\x0a\x00", {"create_request": {}}),
     "Lease/LeaseRevoke": LEASE, "Lease/LeaseKeepAlive": LEASE, "Election/Proclaim": LEADER, "Election/Resign": LEADER,
@@ -96,7 +97,7 @@ def request_of(method):
 
 
 def refusal_of(method, error):
-    """None: the method serves the caller."""
+    """Returns the error with which this method refuses a caller, or None if it serves the caller."""
     if method in OPEN or (error == DENIED and method in FOR_USERS):
         return None
     if method == "Maintenance/Snapshot" and error == DENIED:
@@ -212,7 +213,7 @@ def test_refused_writes_reach_neither_log_nor_quota(start):
     root = Caller(f"127.0.0.1:{start('quota=10000').port}").enable()
     eve, large = root.user("eve", (WRITE, b"e/", b"e0")), b"x" * 20000
     root.call("Lease/LeaseGrant", ID=7, TTL=600)
-    root.call("Lease/LeaseTimeToLive", ID=7)  # waits for the entry with which the lessor begins
+    root.call("Lease/LeaseTimeToLive", ID=7)  # waits for the log entry with which the keeping of leases begins
     root.call("Lease/LeaseRevoke", ID=7)
     before = root.call("Maintenance/Status").raftIndex
     for caller, error in ((eve, DENIED), (root.with_token(None), NO_USER)):
@@ -293,7 +294,7 @@ def test_authentication_comes_on_while_calls_wait(server, nobody):
 
 
 def test_a_member_that_rebuilds_its_store_shows_no_early_state(start):
-    """Its log passes through the time before authentication came on."""
+    """While the member replays the log, its store passes through the time before authentication was enabled."""
     behind, calls = ("UNAVAILABLE", "decree: this member has not caught up with the cluster; ask another member"), []
     for options, wanted in [("held=1", OK), ("held=1 repairing=1", behind), ("held=1 joining=1", behind), ("joining=1", OK)]:
         nobody = Caller(f"127.0.0.1:{start('cut_off=1', 'timeout=60000', *options.split()).port}")
@@ -359,7 +360,7 @@ def test_the_server_deletes_no_key_that_a_waiter_has_only_joined(root):
     root.revoke("alice")
     root.call("Lock/Unlock", key=held)
     assert outcome(waiter) == bare(DENIED)
-    root.call("Lock/Lock", name=b"m")  # takes as many turns as a clean-up
+    root.call("Lock/Lock", name=b"m")  # waits as many turns as the removal of the waiter's key takes
     assert root.keys(b"l/", b"l0") == [b"l/7"]
 
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_safe_map.c -- the files that continue the heap, on a disk that cannot write or read their pages. */
+/* test_safe_map.c -- tests the mapped files that extend the heap, on a disk that cannot write or
+ * read their pages. */
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -31,7 +32,8 @@ static uint8_t *map_new_file(FILE **ret_file)
     return bytes;
 }
 
-/* Only a file system that never overwrites a block raises this signal for a page that it can read. So the test calls the handler. */
+/* Only a file system that never overwrites a block raises SIGBUS for a page that it can read. So
+ * the test calls the signal handler itself. */
 static void a_page_without_space_continues_in_memory(void **state)
 {
     (void)state;

@@ -69,7 +69,7 @@ def test_previous_pairs_of_a_large_deletion(client):
 
 
 def test_only_the_clients_deadline_ends_what_may_take_long(server, client):
-    """A snapshot that is not read holds the compaction up for longer than the server's own limit of a request."""
+    """A snapshot that nobody reads delays the compaction for longer than the server's own time limit for a request."""
     for number in range(4):
         client.put(b"large%d" % number, b"x" * 1000000)
     revision = client.put(b"k", b"").header.revision
@@ -82,7 +82,7 @@ def test_only_the_clients_deadline_ends_what_may_take_long(server, client):
 
 
 def test_readers_do_not_hold_up_compaction_for_ever(server, client):
-    """They follow each other without a gap, and the compaction is done all the same."""
+    """The readers follow each other without a gap, and the compaction still completes."""
     for first in range(0, 20000, 100):
         puts = [messages.RequestOp(request_put=messages.PutRequest(key=b"kk%05d" % number))
                 for number in range(first, first + 100)]

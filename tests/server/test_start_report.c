@@ -24,7 +24,7 @@ static int open_manager(void)
     int manager = socket(AF_UNIX, SOCK_DGRAM, 0);
 
     assert_int_equal(bind(manager, (struct sockaddr *)&address, sizeof(sa_family_t)),
-                     0); /* any free name */
+                     0); /* the kernel chooses a free name */
     assert_int_equal(getsockname(manager, (struct sockaddr *)&address, &size), 0);
     address.sun_path[0] = '@';
     assert_int_equal(setenv("NOTIFY_SOCKET", address.sun_path, 1), 0);
@@ -50,7 +50,9 @@ static void any_work_extends_the_timeout_and_a_hang_does_not(void **state)
     start_report_begin(&report, 5);
     for (int i = 0; i < 3; i++)
         work_until_report(manager, REPORT);
-    do { /* a hang of ten intervals; the work around it may cause two reports */
+    /* Hang for ten intervals, which must cause no reports. The work before and after may cause
+     * two. */
+    do {
         (void)poll(NULL, 0, 50);
         for (count = 0; recv(manager, &byte, 1, MSG_DONTWAIT) > 0; count++) {}
     } while (count > 2);

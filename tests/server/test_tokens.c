@@ -73,9 +73,11 @@ static void test_old_logins_revive_no_token(void **state)
 
     (void)state;
     assert_int_equal(token_table_init(&table, 8, 1), 0);
-    simple_token_note(&table, &login, WALL_MS + 20, 10, LIFE_MS); /* a replay */
-    simple_token_note(&table, &login, 5, 10, LIFE_MS);            /* ... before the clock is set */
-    simple_token_note(&table, &login, WALL_MS + 2000, 9000, LIFE_MS); /* a catch-up */
+    simple_token_note(&table, &login, WALL_MS + 20, 10,
+                      LIFE_MS);                        /* a login that is replayed at a start */
+    simple_token_note(&table, &login, 5, 10, LIFE_MS); /* the same, before the clock is set */
+    simple_token_note(&table, &login, WALL_MS + 2000, 9000,
+                      LIFE_MS); /* an old login, while the member catches up */
     assert_int_equal(table.count, 0);
     simple_token_note(&table, &login, WALL_MS - 500, 10,
                       LIFE_MS); /* a clock that is a little slow */
@@ -110,7 +112,7 @@ static struct {
     uint64_t wall_ms;
     struct services services;
     struct grpc_server *grpc;
-    struct caller seen; /* by the handler */
+    struct caller seen; /* the caller, as the handler has seen it */
     bool is_answered;
 } member;
 
@@ -188,7 +190,7 @@ static void on_applied(void *argument, int error, decree_slot slot, void *result
     assert_int_equal(((const struct kv_result *)result)->error, KV_OK);
 }
 
-/* The member applies the command when the loop runs. */
+/* Proposes a command, which the member applies when the loop next runs. */
 static void decide(struct command command)
 {
     assert_int_equal(kv_offer(&member.backend.base, &command, on_applied, NULL), 0);
