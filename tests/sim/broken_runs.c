@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* broken_runs.c -- linked around sim_run(): some seeds fail an assertion, crash or hang behind their run. */
+/* broken_runs.c -- wraps sim_run(), so that some seeds fail an assertion, crash or hang after
+ * their run. */
 #include <assert.h>
 #include <signal.h>
 

@@ -11,7 +11,8 @@
 #include "checksum.h"
 
 #define CELLS 4u
-#define FILLERS 3u /* portions after the records of a large state */
+/* A large state has this many more portions after its records. */
+#define FILLERS 3u
 
 #define HAS(owner, name) ((owner)->test->flaw == (name))
 #define EXPECT(test, condition) \
@@ -21,9 +22,9 @@ struct machine {
     struct flawed_test *test;
     uint32_t node;
     uint64_t cells[CELLS];
-    uint64_t cache; /* of cell 0 */
+    uint64_t cache; /* a copy of cell 0 */
     uint64_t last_checksum;
-    bool busy; /* with a save or a load */
+    bool busy; /* a save or a load is under way */
 };
 
 struct record {
@@ -31,8 +32,8 @@ struct record {
 };
 
 struct transfer {
-    uint64_t cells[CELLS];        /* of a save */
-    struct record records[CELLS]; /* of a load */
+    uint64_t cells[CELLS];        /* the cells that are being saved */
+    struct record records[CELLS]; /* the records that are being loaded */
     size_t at;
 };
 

@@ -7,7 +7,7 @@
 
 enum flaw {
     FLAW_NONE = 0,
-    /* node.h allows these. */
+    /* A quirk is unusual behaviour that node.h allows. */
     QUIRK_NO_SAVES,
     QUIRK_ANY_ORDER,
     QUIRK_SOMETIMES_REFUSES,
@@ -53,13 +53,13 @@ struct flawed_test {
     int64_t objects; /* machines, saves and loads that are not freed */
     struct decree_sim *sim;
     void *first_state;
-    /* The clients of a run. */
+    /* The state of the simulated clients in one run. */
     uint64_t confirmed, unknown, highest;
     struct {
         bool waits;
-        uint64_t highest, checksum; /* at the request */
+        uint64_t highest, checksum; /* as they were when the request was made */
     } clients[DECREE_SIM_CLIENTS_MAX];
-    /* The log. */
+    /* The lines that the run has logged. */
     uint64_t lines, lines_checksum;
     const char *wanted;
     bool found;

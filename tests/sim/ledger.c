@@ -33,7 +33,7 @@ static int append(struct ledger *ledger, int file, struct record record)
     return io(write(file, &record, sizeof(record)) == sizeof(record));
 }
 
-/* Returns the last of the whole records. */
+/* Reads the ledger's file, and returns its last complete record. */
 static struct record scan(struct ledger *ledger, int file)
 {
     struct record last = {.count = 0}, next;

@@ -25,14 +25,15 @@ enum ledger_flaw {
 };
 
 struct ledger {
-    const char *path; /* of its folder */
+    const char *path; /* the path of its folder */
     enum ledger_flaw flaw;
     int folder, file, incoming;
     off_t end, saved, save_end;
-    uint64_t count, sum; /* of the commands; the result of each is the address of count */
+    /* The number of commands, and their sum. Each command's result is the address of `count`. */
+    uint64_t count, sum;
 };
 
-extern const struct decree_disk_machine ledger_machine; /* without a context */
+extern const struct decree_disk_machine ledger_machine; /* the user sets its context */
 
 uint64_t ledger_digest(void *context);
 

@@ -29,7 +29,8 @@ uint64_t purse_after_switch(uint64_t sum, uint32_t from, uint32_t to)
 
 /* ---- both kinds ---- */
 
-/* A program with versions must have been told one that it has. */
+/* Returns the version under which the purse acts, which is the newest one if it has this flaw. A
+ * program with versions must have been given one that it supports. */
 static uint32_t version_of(const struct purse *purse, enum purse_flaw flaw)
 {
     if (purse->newest == 0)

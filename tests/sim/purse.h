@@ -14,12 +14,12 @@ enum purse_flaw {
     PURSE_SAVES_AS_NEWEST,
     PURSE_LOADS_AS_PRESENT,
     PURSE_CONVERTS_BY_ADDRESS,
-    PURSE_CONVERTS_IN_TWO_STEPS, /* on disk */
+    PURSE_CONVERTS_IN_TWO_STEPS, /* only for the machine on disk */
     PURSE_CANNOT_CONVERT
 };
 
 struct purse {
-    uint32_t newest; /* of its program; 0: the program names no versions */
+    uint32_t newest; /* the newest version of its program; 0: that names no versions */
     enum purse_flaw flaw;
     const char *folder; /* NULL: it is in memory */
     uint32_t version, loading;
@@ -31,10 +31,11 @@ struct purse {
 };
 
 struct decree_machine purse_in_memory(struct purse *purse);
-extern const struct decree_disk_machine purse_on_disk;      /* without a context */
-extern const struct decree_machine_versions purse_versions; /* without oldest and newest */
+extern const struct decree_disk_machine purse_on_disk; /* the user sets its context */
+extern const struct decree_machine_versions
+    purse_versions; /* the user sets `oldest` and `newest` */
 
-/* The rules of the versions. */
+/* These compute the right sum after a command, and after a switch of the version. */
 uint64_t purse_after_command(uint64_t sum, uint32_t version, uint8_t first_byte);
 uint64_t purse_after_switch(uint64_t sum, uint32_t from, uint32_t to);
 

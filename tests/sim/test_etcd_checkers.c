@@ -16,7 +16,7 @@
 static struct world world;
 static struct verdict verdict;
 static struct etcd_checks checks;
-static struct kv *kv; /* applies the same commands */
+static struct kv *kv; /* a real store that applies the same commands */
 static struct kv_result result;
 
 static int setup(void **state)
@@ -38,7 +38,8 @@ static int teardown(void **state)
     return verdict.failed ? -1 : 0;
 }
 
-/* The calls before the last one were right, and the last one has failed this checker. */
+/* Asserts that no checker has failed so far, and that `call` makes the checker with this name
+ * fail. */
 #define assert_fails(name, call)                     \
     do {                                             \
         assert_string_equal(verdict.text, "");       \
@@ -119,7 +120,7 @@ static void change_auth(enum auth_action action, const char *user, const char *r
     assert_int_equal(model_now(&checks.model)->error, KV_OK);
 }
 
-/* u1 may use k1. */
+/* Enables authentication, with a user u1 who may use the key k1. */
 static void enable_auth(void)
 {
     change_auth(AUTH_USER_ADD, "root", "", "");

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
-"""test_soak.py SIMULATE_BROKEN -- a soak covers the seeds that it names, keeps its findings, and they replay."""
+"""test_soak.py SIMULATE_BROKEN -- a long simulation (a soak) covers the seeds that it names, and keeps its failures so
+that they can be replayed."""
 import json
 import os
 import pty
@@ -17,7 +18,7 @@ from wait import pass_time, wait_until
 PROGRAM = os.path.abspath(sys.argv.pop(1))
 SHORT = "--calm --seconds 100ms --election 100ms --operations 5".split()
 HOPELESS = [*SHORT, "--delay", "60s"]
-ASSERTION, CRASH, HANG = 1001, 1003, 1005  # in broken_runs.c
+ASSERTION, CRASH, HANG = 1001, 1003, 1005  # the seeds that broken_runs.c breaks
 
 
 def state_of(pid):

@@ -198,7 +198,8 @@ static void faults_can_be_left_out(void **state)
     attempt.options.nodes = 2;
     attempt.options.without = DECREE_SIM_CRASHES | DECREE_SIM_NETWORK | DECREE_SIM_DISKS |
                               DECREE_SIM_MEMBERS;
-    attempt_expect(&attempt, 0, " 8 crashes, 0 partitions, 0 disk faults"); /* the last restarts */
+    /* The end of each run still restarts all nodes, which counts as crashes. */
+    attempt_expect(&attempt, 0, " 8 crashes, 0 partitions, 0 disk faults");
     assert_int_equal(attempt.result.member_changes, 0);
 }
 

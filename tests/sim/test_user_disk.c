@@ -100,7 +100,8 @@ static void count_commands(void *context, struct runner_job *job)
     *(uint32_t *)context = ((struct machine_job *)job)->count;
 }
 
-/* Decides slots 1 to 40, whose votes have these lsns too. Returns the size of the first batch. */
+/* Decides the slots 1 to 40, whose votes are the journal's records 1 to 40. Returns the size of
+ * the first batch that is applied when the records up to `persisted` are durable. */
 static uint32_t first_batch(decree_lsn persisted)
 {
     struct decree_disk_machine machine = {.open = open_empty};

@@ -15,8 +15,9 @@
 
 struct plan {
     bool is_on_disk, switches_by_itself;
-    uint32_t oldest, old_newest, newest; /* old_newest 0: that program names no versions */
-    enum purse_flaw flaw;                /* of the new program */
+    /* If old_newest is 0, the old program names no versions. */
+    uint32_t oldest, old_newest, newest;
+    enum purse_flaw flaw; /* the flaw of the new program */
     uint64_t seed, seeds;
 };
 
