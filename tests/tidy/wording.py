@@ -8,8 +8,8 @@ import re
 from typing import Callable, Iterator, NamedTuple, Optional
 
 # A blank in a pattern stands for any white space, so a phrase may go over the end of a line.
-START = r"(?:\A\W*|(?<=[.:;]\s))"  # of a sentence
-REST = r"(?:[^?.:;]|[.:](?=\S))*"  # of it, up to its last sign
+START = r"(?:\A\W*|(?<=[.:;]\s))"  # the start of a sentence
+REST = r"(?:[^?.:;]|[.:](?=\S))*"  # the rest of a sentence, before its final punctuation
 PHRASES = [(re.compile(pattern.replace(" ", r"\s+")), plain) for pattern, plain in (
     (r"\b(?:[Ff]or|[Oo]f|[Tt]o|[Bb]y|[Ww]ith|[Ff]rom|[Tt]han) who(?:ever)?\b",
      "use a noun: 'for metrics readers', not 'for who reads metrics'"),
@@ -43,7 +43,7 @@ def blank(match: "re.Match[str]") -> str:
 
 
 def parts(text: str, separator: str) -> Iterator[tuple[int, str]]:
-    """Each part of a text, with the number of its first line."""
+    """Splits a text, and yields each part with the number of its first line."""
     start = 0
     for match in [*re.finditer(separator, text, re.MULTILINE), None]:
         yield text.count("\n", 0, start) + 1, text[start:match.start() if match else len(text)]
@@ -51,7 +51,8 @@ def parts(text: str, separator: str) -> Iterator[tuple[int, str]]:
 
 
 def read_markdown(text: str) -> Iterator[tuple[int, str]]:
-    """Paragraphs, items and cells, without code; a name in a sentence stays a word."""
+    """Yields the paragraphs, list items and cells of a page. Code blocks are left out, and inline code becomes the word
+    "x"."""
     text = re.sub(r"^```.*?^```$|\]\([^)\n]*\)", blank, text, flags=re.MULTILINE | re.DOTALL)
     return parts(re.sub(r"`[^`]+`", lambda match: re.sub(r"[^\n]+", "x", match.group()), text), r"^\s*$|^\s*(?:[-*#]+|\d+\.) |\|")
 
@@ -62,7 +63,7 @@ def read_manual(text: str) -> Iterator[tuple[int, str]]:
 
 
 def read_comments(text: str) -> Iterator[tuple[int, str]]:
-    """Paragraphs of comments; what is indented by five blanks is an example."""
+    """Yields the paragraphs of C comments. Lines that are indented by five blanks are examples, and are left out."""
     for match in TOKENS.finditer(text):
         if match.group().startswith("/"):
             comment = re.sub(r"^\s*\*(?: {5}.*)?$|^\s*\*(?!/)|^/\*|\*/$", "", match.group(), flags=re.MULTILINE)
@@ -71,7 +72,7 @@ def read_comments(text: str) -> Iterator[tuple[int, str]]:
 
 
 def read_strings(text: str) -> Iterator[tuple[int, str]]:
-    """Strings with blanks in them, those that the compiler joins as one."""
+    """Yields the string literals that contain a blank. Literals that the compiler joins count as one."""
     code = TOKENS.sub(lambda match: match.group() if match.group().startswith('"') else blank(match), text)
     for match in re.finditer(r'"(?:\\.|[^"\\\n])*"(?:\s*"(?:\\.|[^"\\\n])*")*', code):
         if " " in match.group():
@@ -80,7 +81,7 @@ def read_strings(text: str) -> Iterator[tuple[int, str]]:
 
 
 def read_table(text: str) -> Iterator[tuple[int, str]]:
-    """The values of a flat JSON object; a variable part or a piece of code stays a word."""
+    """Yields the values of a flat JSON object. A placeholder or a piece of code becomes the word "x"."""
     for match in re.finditer(r'":\s*"((?:\\.|[^"\\])*)"', text):
         yield text.count("\n", 0, match.start()) + 1, re.sub(r"\{\w+\}|`[^`]+`", "x", match[1]).replace("\\n", " ")
 
@@ -98,7 +99,7 @@ def reader_of(path: str) -> Optional[Callable[[str], Iterator[tuple[int, str]]]]
 
 
 def phrases(path: str, text: str) -> Iterator[Phrase]:
-    """All phrases of a file, line by line."""
+    """Yields the hard phrases of a file, in the order of its lines."""
     reader = reader_of(path)
     found = [Phrase(line + part.count("\n", 0, match.start()), " ".join(match.group().split()), plain)
              for line, part in (reader(text) if reader else ()) for pattern, plain in PHRASES for match in pattern.finditer(part)]
