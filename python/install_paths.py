@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""install_paths.py PREFIX LIBDIR PURELIBDIR -- prints the package's folder, and the way from there to the library.
+"""install_paths.py PREFIX LIBDIR PURELIBDIR -- prints the package's folder, and the relative path to the library.
 
 Without PURELIBDIR, the folder is one that this interpreter searches if the prefix has one. Meson's own choice differs
 between its versions, and Debian's python3 does not search all of them.

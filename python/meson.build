@@ -7,7 +7,8 @@ python_paths = run_command(python_for_package, files('install_paths.py'), get_op
 install_subdir('decree', install_dir: python_paths[0], strip_directory: true, exclude_directories: '__pycache__',
   install_tag: 'python-runtime')
 
-# The dynamic linker finds a library in /usr, and without this file the package is the same for all architectures.
+# libdir.txt tells the package where the library is. In /usr the dynamic linker finds the library by itself, and without that file
+# the package is the same for all architectures.
 if get_option('prefix') != '/usr'
   configure_file(input: 'libdir.txt.in', output: 'libdir.txt', configuration: {'WAY': python_paths[1]},
     install_dir: python_paths[0], install_tag: 'python-runtime')

@@ -48,6 +48,6 @@ __all__ = [
     "VersionError",
 ]
 
-# Tracebacks show the names by which programs catch the exceptions.
+# Tracebacks then show decree.Error and the like, which are the names by which programs catch the exceptions.
 for _kind in (Error, EndedError, *Error.__subclasses__()):
     _kind.__module__ = __name__

@@ -190,7 +190,7 @@ decree_machine_done = CFUNCTYPE(None, c_void_p, c_int, c_char_p)
 decree_log_done = CFUNCTYPE(None, c_void_p, c_int, c_uint64)
 decree_delivered = CFUNCTYPE(None, c_void_p, c_int)
 
-# The symbol of each function, with its result and arguments.
+# Maps the symbol of each C function to the types of its result and its arguments.
 FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "decree_error_text": (c_char_p, c_int),
     "decree_hub_new": (c_int, POINTER(c_void_p)),
@@ -235,5 +235,5 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "decree_broadcast_send": (c_int, c_void_p, c_void_p, c_size_t, decree_delivered, c_void_p),
     "decree_broadcast_read": (c_int, c_void_p, decree_done, c_void_p),
     "decree_sim_run_sized": (c_int, POINTER(decree_sim_options), c_size_t, POINTER(decree_sim_result), c_size_t),
-    "decree_sim_fail": (None, c_void_p, c_char_p),  # and the arguments of the format
+    "decree_sim_fail": (None, c_void_p, c_char_p),  # The arguments of the format follow these two.
 }

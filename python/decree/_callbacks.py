@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: MIT
-"""Python functions that C calls. ctypes would print their exceptions and return an undefined value."""
+"""Wraps Python functions as callbacks for C, and catches their exceptions.
+
+ctypes alone would print such an exception, and return an undefined value to C.
+"""
 import ctypes
 import os
 import threading
@@ -17,7 +20,7 @@ def describe(error: BaseException) -> str:
 
 
 class Callbacks:
-    """Makes callbacks and keeps them alive. The first exception of any of them is kept as failure."""
+    """Makes callbacks for C and keeps them alive. The attribute `failure` has the first exception that any of them raised."""
 
     def __init__(self, on_failure: Callable[[BaseException], None]) -> None:
         self.failure: BaseException | None = None
@@ -38,7 +41,7 @@ class Callbacks:
             self._on_failure(error)
 
     def wrap(self, prototype: Any, function: Callable[..., object], on_error: object = None) -> Any:
-        """Returns a pointer to function, which returns on_error to C after an exception."""
+        """Returns a C function pointer that calls `function`. If that raises an exception, C receives `on_error`."""
         def guarded(*arguments: object) -> object:
             try:
                 self.mark_thread()
@@ -58,6 +61,6 @@ class Callbacks:
         setattr(struct, field, self.wrap(type(getattr(struct, field)), function, on_error))
 
     def release(self) -> None:
-        """Call this when C makes no further callback."""
+        """Frees the callbacks, and lets their threads block again. Call it when C makes no further callback."""
         callback_threads.difference_update(self._threads)
         self._alive.clear()

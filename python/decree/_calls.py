@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: MIT
-"""Carries encoded calls to the node of a Replicated, also from the processes that its own has forked.
+"""Carries encoded calls to the node of a Replicated, from the node's own process and from its forked children.
 
     child:  send --> Wire ==== socket pair ==== Wire --> the parent's node
 
-A child makes its socket pair at its first call, and passes one end through the door, which it has inherited. No other
-process can reach that. Each frame is the number of a call, a flag and a size, then the call or its outcome. The flag marks
-a call that only reads, or an outcome that is an exception.
+A child makes its socket pair at its first call, and passes one end to the parent through `door`, a socket that it has
+inherited. No other process can reach that socket. Each frame is the number of a call, a flag and a size, then the call or
+its outcome. The flag marks a call that only reads, or an outcome that is an exception.
 """
 import _queue
 import _socket
@@ -37,7 +37,8 @@ HEAD = struct.Struct("=Q?Q")
 NO_SIGNAL = getattr(_socket, "MSG_NOSIGNAL", 0)
 GONE = "the process that has opened the node has closed it, or has ended"
 
-private_sockets: set[Any] = set()  # A child closes them, so each side notices the end of the other.
+# A forked child closes these sockets. Otherwise its copies would keep a connection open after one side has ended.
+private_sockets: set[Any] = set()
 
 
 def after_fork() -> None:
@@ -67,7 +68,7 @@ def encode_error(codec: Codec, error: BaseException) -> bytes:
 
 
 def decode_error(codec: Codec, data: bytes) -> Exception:
-    """Returns an exception of the nearest class that this process has loaded."""
+    """Rebuilds an exception from encode_error(). If this process has not loaded its class, the nearest base class is used."""
     kinds, arguments, attributes = codec.decode(data)
     for module, name in kinds:
         kind: Any = sys.modules.get(module)
@@ -82,7 +83,10 @@ def decode_error(codec: Codec, data: bytes) -> Exception:
 
 
 class Wire:
-    """Two real threads read and write frames, so no caller and no node waits for the other process."""
+    """One end of a connection between a parent and a child process.
+
+    Two system threads read and write its frames, so no caller and no node waits for the other process.
+    """
 
     def __init__(self, end: Any, on_frame: Callable[["Wire", int, bool, bytes], None], on_end: Callable[["Wire"], None]) -> None:
         self.end, self.is_open = end, True
@@ -97,7 +101,7 @@ class Wire:
 
     def _write(self) -> None:
         while (frame := self._outbox.get()) is not None:
-            with contextlib.suppress(OSError):  # The reader notices the end too.
+            with contextlib.suppress(OSError):  # The reading thread also notices that the connection has ended.
                 self.end.sendall(frame, NO_SIGNAL)
         close_private(self.end)
 
@@ -122,7 +126,10 @@ class Wire:
 
 
 class Parent:
-    """The side of the node. It has no reference to the Node, so that closes when the program forgets it."""
+    """Passes calls to the node, in the process that has opened it.
+
+    It keeps no reference to the Node, so the Node closes when the program drops its own references.
+    """
 
     def __init__(self, node: Node[Upgrades]) -> None:
         self.session, self._adapter, self._objects = node._session, node._adapter, node.machine
@@ -139,7 +146,7 @@ class Parent:
 
     def request(self, is_read: bool, call: bytes, convert: Callable[[bytes], T],
                 deadline: Deadline = Deadline(None)) -> Request[T]:
-        """The result is encoded before the next command can change it."""
+        """Makes the request for a call. It encodes the call's result at once, before the next command can change that."""
         def conclude(result: Any, error: Exception | None) -> T:
             if error is not None:
                 raise RuntimeError("the method raised StopIteration") if isinstance(error, StopIteration) else error
@@ -238,13 +245,13 @@ class Child:
 
 
 class Caller:
-    """Sends calls from any process."""
+    """Sends calls to the node of a Replicated: directly in the node's process, and through a socket in a forked child."""
 
     def __init__(self, node: Node[Upgrades]) -> None:
         self.node, self.codec = node, node.machine.codec
         self._parent = Parent(node)
         self.upgrader = self._parent.upgrader
-        self._children: dict[int, Child] = {}  # by process, as are the locks
+        self._children: dict[int, Child] = {}  # The key is the process id, here and in _locks.
         self._locks: dict[int, Any] = {}
 
     def _child(self) -> Child | None:

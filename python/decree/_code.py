@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The fingerprint of a replicated class: a short text that changes when the class may behave differently.
+"""Computes the fingerprint of a replicated class: a short text that changes when the class may behave differently.
 
 It covers the class, its bases and the classes of its values. From their functions it follows the global names, closures and
 defaults, to the program's other functions, classes and constants. The code of Python's library and of installed packages counts
@@ -36,7 +36,7 @@ IGNORED_FIELDS = {"annotation", "returns", "type_comment", "type_params", "kind"
 DEFINITIONS = (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda)
 WRAPPED = ("__wrapped__", "__func__", "func", "args", "keywords", "fget", "fset", "fdel", "__self__")
 ATTRIBUTE_LOADS = ("LOAD_ATTR", "LOAD_METHOD")
-# The objects of these modules belong to a process or to a release of Python, so their contents do not count.
+# The objects of these modules differ between processes or releases of Python, so the fingerprint ignores their contents.
 OPAQUE_MODULES = {"asyncio", "builtins", "concurrent", "contextvars", "dataclasses", "functools", "io", "itertools", "logging",
                   "multiprocessing", "os", "queue", "random", "socket", "subprocess", "tempfile", "threading", "typing",
                   "weakref"}
@@ -71,7 +71,7 @@ def outline(node: Any) -> Any:
 
 @functools.lru_cache(16)
 def parse(source: str) -> tuple[set[types.CodeType], dict[int, list[ast.AST]]]:
-    """Returns all code of a file, and its definitions by their first line."""
+    """Returns the code objects of a source file, and the syntax trees of its functions by their first line."""
     definitions = collections.defaultdict(list)
     try:
         with warnings.catch_warnings(action="ignore"):
@@ -96,13 +96,17 @@ class Survey:
     def __init__(self, classes: Iterable[type]) -> None:
         self._packages = {kind.__module__.partition(".")[0] for kind in classes} - {"decree", *sys.stdlib_module_names}
         self._seen: dict[int, tuple[int, object]] = {}
-        self._waiting: collections.deque[Any] = collections.deque()  # functions and classes
+        self._waiting: collections.deque[Any] = collections.deque()  # functions and classes that are still to be visited
         self._needs_subclasses = False
-        self.classes: list[type] = []  # of the program, as far as they were reached
-        self.named: list[tuple[str, object]] = []  # the global variables and attributes of classes that were reached
+        self.classes: list[type] = []  # the program's own classes that were visited so far
+        # The global variables and class attributes that were visited, as pairs of name and value.
+        self.named: list[tuple[str, object]] = []
 
     def run(self, classes: Iterable[type]) -> list[Any]:
-        """A class that an earlier one reaches adds nothing. So it makes no difference whether types lists it."""
+        """Returns a description of these classes and of all that they reach.
+
+        A class that an earlier one reaches adds nothing. So it makes no difference whether the option `types` lists it.
+        """
         found = []
         for kind in classes:
             if kind not in self.classes:
@@ -124,7 +128,10 @@ class Survey:
                 and not {"site-packages", "dist-packages"} & set(path.split(os.sep)))
 
     def _is_own_function(self, value: object) -> bool:
-        """The methods that dataclasses generates differ between the releases of Python."""
+        """Returns True for a function of the program itself.
+
+        The methods that dataclasses generates are left out, because they differ between the releases of Python.
+        """
         return (type(value) is FunctionType and self._is_own(value.__globals__.get("__name__"))
                 and not value.__code__.co_qualname.startswith("__create_fn__"))
 
@@ -149,7 +156,8 @@ class Survey:
                   and step.opname != "LOAD_CONST" and (after.opname not in ATTRIBUTE_LOADS or after.argval == "__dict__")}
         self._needs_subclasses = self._needs_subclasses or "__subclasses__" in attributes
         if {"globals", "eval"} & set(names):
-            # The other variables of the module, such as the member's name, may differ at each start.
+            # This function can reach any global, so all constants, classes and functions of its module count. Other variables,
+            # such as the member's name, may differ at each start.
             names = sorted({*names, *(name for name, value in function.__globals__.items()
                                       if name.isupper() or isinstance(value, (type, FunctionType)))})
         reached = {name: function.__globals__[name] for name in names if name in function.__globals__ and not is_special(name)}
@@ -161,7 +169,11 @@ class Survey:
                 self._wrapped(function, 0), self._variables(function, 0))
 
     def _through_modules(self, name: str, value: Any, attributes: list[str], passed: set[str], way: tuple[object, ...]) -> Any:
-        """Of a module of the program, only those names count that the function mentions, unless it passes the module on."""
+        """Describes a value that a function uses by name.
+
+        If it is a module of the program, only the attributes that the function mentions count. The whole module counts if the
+        function passes it on.
+        """
         if type(value) is not ModuleType or not self._is_own(value.__name__) or value in way or name in passed:
             self.named.append((name, value))
             return self._value(value, 0)
@@ -257,7 +269,7 @@ class Survey:
 
 
 def sort_key(value: Any) -> str:
-    """Orders the items of a set alike in all processes."""
+    """Returns a key that sorts the items of a set in the same order in all processes."""
     if isinstance(value, frozenset):
         return ascii(sorted(map(sort_key, value)))
     return ascii(list(map(sort_key, value))) if isinstance(value, tuple) else re.sub(" at 0x[0-9a-f]+", "", ascii(value))
@@ -276,14 +288,17 @@ def unwrap(value: Any) -> Any:
 
 
 def constants_in(named: Iterable[tuple[str, Any]], kinds: set[type]) -> dict[str, object]:
-    """Returns the objects of these classes that have a name of their own, or are in a dict, list or tuple that has one."""
+    """Returns the program's constants whose class is in `kinds`, by name.
+
+    A constant is a value in `named`, or an item of such a value that is a dict, list or tuple.
+    """
     found: dict[str, dict[int, object]] = {}
     for name, value in named:
         items = value.items() if type(value) is dict else enumerate(value) if type(value) in (list, tuple) else ()
         for path, each in [(name, value), *((f"{name}[{sort_key(key)}]", item) for key, item in items if type(item) in kinds)]:
             if type(each) in kinds:
                 found.setdefault(path, {})[id(each)] = each
-    # The plain names come last, so an object with several names is written with one of them.
+    # Names without [...] come last. So if an object has several names, the saved state uses such a plain one.
     return {path: each for path in sorted(found, key=lambda path: ("[" not in path, path)) if len(found[path]) == 1
             for each in found[path].values()}
 
@@ -292,10 +307,10 @@ def constants_in(named: Iterable[tuple[str, Any]], kinds: set[type]) -> dict[str
 class Program:
     """What the package knows of the program around a replicated class."""
 
-    code: str  # the fingerprint
-    context: decimal.Context  # in which methods run
-    class_names: set[str]  # of the classes that the fingerprint covers, whether types lists them or not
-    constants: dict[str, object]  # the objects of listed classes, by their names in the program
+    code: str  # the fingerprint of the class
+    context: decimal.Context  # the decimal context in which the methods run
+    class_names: set[str]  # the names of all classes that the fingerprint covers, even if the option `types` lacks them
+    constants: dict[str, object]  # the program's constants whose class is in the option `types`, by name
 
 
 def survey_program(kind: type, value_classes: Iterable[type]) -> Program:

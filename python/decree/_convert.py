@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Checks arguments on their way to C, where ctypes would cut integers and strings without a word."""
+"""Checks and converts arguments for C. ctypes alone would silently truncate integers and strings."""
 import ctypes
 import math
 import operator
@@ -52,7 +52,7 @@ def to_optional(name: str, value: int | None, highest: int = U64_MAX) -> int:
 
 
 def to_flag(name: str, value: bool) -> bool:
-    """Refuses other types, because a setting such as "false" would be true."""
+    """Returns the value if it is a bool. Other types are refused, because a setting such as "false" would count as true."""
     if not isinstance(value, bool):
         raise wrong_type(name, "True or False", value)
     return value
@@ -97,7 +97,7 @@ def to_path(name: str, value: Path) -> bytes:
 
 
 def to_list(name: str, value: str | Iterable[str]) -> bytes:
-    """Returns a list with commas."""
+    """Returns a str as bytes, or a list of str joined by commas."""
     if isinstance(value, str):
         return to_text(name, value)
     if isinstance(value, bytes) or not isinstance(value, Iterable):
@@ -109,7 +109,7 @@ def to_list(name: str, value: str | Iterable[str]) -> bytes:
 
 
 def to_cluster(name: str, value: Cluster) -> bytes:
-    if isinstance(value, (set, frozenset)):  # Its order differs between processes, and the order gives the ids.
+    if isinstance(value, (set, frozenset)):  # A set's order differs between processes, and the order gives the members their ids.
         raise wrong_type(name, "ordered, as a list or dict is", value)
     if isinstance(value, Mapping):
         for address in value.values():

@@ -13,7 +13,10 @@ NO_DEFAULT: Any = object()
 
 
 def check_key(key: object) -> None:
-    """Equal keys must have equal bytes, which 1, 1.0 and True have not."""
+    """Refuses a key that is not a str, bytes, an int or a tuple of these.
+
+    Keys are compared by their encoded bytes, and equal values such as 1, 1.0 and True have different bytes.
+    """
     if type(key) is tuple:
         for part in key:
             check_key(part)
@@ -29,7 +32,7 @@ class Dict(MutableMapping[Any, Any]):
     whole dict of one moment, while dict(d) reads each key on its own.
     """
 
-    MISSING: Any = object()  # for compare_and_set()
+    MISSING: Any = object()  # In compare_and_set(), this means that the key has no value.
 
     def __init__(self, cluster: Replicated, name: str = "") -> None:
         if not isinstance(cluster, Replicated) or type(name) is not str:
@@ -116,7 +119,7 @@ class Dict(MutableMapping[Any, Any]):
         return self._perform("add", self._key(key), amount)
 
     def compare_and_set(self, key: Any, expected: Any, value: Any) -> bool:
-        """Sets the value only if it equals expected. Dict.MISSING as either stands for no value."""
+        """Sets the value only if the present one equals `expected`. As either argument, Dict.MISSING means no value."""
         return bool(self._perform("compare_and_set", self._key(key), self._text(expected), self._text(value)))
 
     def get_async(self, key: Any, default: Any = None) -> Future[Any]:

@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: MIT
-"""Keeps members of release 0.3.0 running. They stop at the forms of _exact.py, and at the announcements of _upgrades.py.
+"""Detects members that run release 0.3.0, and converts values to forms that they can read.
 
-The node of a Replicated tells its peers that it can run version 2 of the machine, and one of that release has only version 1.
-The cluster never switches, so a member can go back for as long as no such form was used. A silent member counts as one of
-release 0.3.0 if the cluster has had one, until this member has heard all others with version 2 at the same time.
+Such a member would stop at a value in a form of _exact.py, or at an announcement of _upgrades.py.
+
+The node of a Replicated tells its peers that it can run version 2 of the machine, while a node of 0.3.0 has only version 1. The
+cluster never switches to version 2, so a member can go back to 0.3.0 as long as no such form was used. If the cluster has had a
+member of 0.3.0, a silent member is assumed to be one, until this member hears all others with version 2 at the same time.
 """
 import contextlib
 import datetime
@@ -19,11 +21,12 @@ from ._values import TEXTS, Codec, dump
 
 VERSIONS = range(1, 3)
 EXACT_NAME = b"class:decree."
-EXACT_FORM = b'["' + EXACT_NAME  # In a string, the quote would have a backslash.
+# This matches only a form of _exact.py, and no text of the user: inside a JSON string, the quote would have a backslash.
+EXACT_FORM = b'["' + EXACT_NAME
 
 
 class NoPlainForm(Exception):
-    """Release 0.3.0 has refused this value."""
+    """The value has no form that release 0.3.0 can read."""
 
 
 def plain_tree(tree: Any) -> Any:
@@ -51,7 +54,7 @@ def plain_texts(tree: Any) -> Any:
 
 
 def plain_call(call: bytes) -> bytes:
-    """Works as plain_value(). The keys and values of a Dict are arguments that are encoded twice."""
+    """Works as plain_value(), for an encoded call. It also converts the keys and values of a Dict, which are encoded twice."""
     tree = json.loads(plain_value(call).decode(errors="surrogatepass"))
     _, target, method, arguments, *_ = tree
     if target == "dicts" and method != "add":
@@ -62,10 +65,12 @@ def plain_call(call: bytes) -> bytes:
 class EarlierMembers:
     def __init__(self) -> None:
         self.may_exist = False  # The cluster has had a member of release 0.3.0, which may come back.
-        self.versions: Callable[[], dict[str, int]] | None = None  # gives the newest version of each peer, or 0 if it is silent
+        # This function returns the newest machine version that each peer can run, by name; 0 for a silent peer.
+        self.versions: Callable[[], dict[str, int]] | None = None
 
     def find(self) -> str | None:
-        """Returns a clause that names a member which may be of release 0.3.0. Any thread may call this."""
+        """Returns a text such as "the member n2 runs decree 0.3.0", or None if there is no such member. Any thread may call
+        it."""
         with contextlib.suppress(Error):  # The node may be closing.
             if self.versions is not None:
                 return self._judge(self.versions())

@@ -21,7 +21,7 @@ class Rejected(Error):
 
 
 class MachineError(Error):
-    """The machine raised the exception in __cause__, so its state is in doubt and the node has stopped."""
+    """The machine raised the exception in __cause__, so its state may be wrong, and the node has stopped."""
 
 
 class SimulationError(Error, AssertionError):
@@ -129,7 +129,7 @@ class CompactedError(Error, LookupError):
 
 
 class ConflictError(Error):
-    """Another value is there already. A log sets index; a register sets version, and value if it has one."""
+    """Another value is stored already. From a log, `index` says where; from a register, `version` and perhaps `value`."""
 
     code = -16
     index = 0

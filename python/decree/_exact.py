@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The forms of values that the plain forms of _values.py would change. Each is a name, followed by values.
+"""Encodes the values of which the plain forms of _values.py would lose a detail. Each form is a name, followed by values.
 
     class:decree.time       a date and time, or a time, without a zone; its zone or null; its fold
     class:decree.offset     the timedelta of a datetime.timezone, and its name if it was given one
@@ -22,7 +22,7 @@ PLAIN_NAN = bytes.fromhex("7ff8000000000000")
 
 
 class MissingZone(Exception):
-    """This machine lacks a time zone that another member has."""
+    """This computer lacks a time zone that another member has used."""
 
 
 def read_zone(key: str) -> zoneinfo.ZoneInfo:
@@ -47,7 +47,7 @@ def fits_in_text(zone: Any) -> bool:
 
 
 def parts_of(value: Any) -> tuple[Any, ...] | None:
-    """Returns None if the value has a plain form, or no form at all."""
+    """Returns the name and the parts of the value's exact form, or None if it has a plain form or cannot be encoded at all."""
     kind = type(value)
     if kind in (datetime.datetime, datetime.time) and (value.fold or not fits_in_text(value.tzinfo)):
         if value.tzinfo is not None and type(value.tzinfo) not in (datetime.timezone, zoneinfo.ZoneInfo):
@@ -68,7 +68,10 @@ def parts_of(value: Any) -> tuple[Any, ...] | None:
 
 
 def is_shared(zone: zoneinfo.ZoneInfo) -> bool:
-    """Python subtracts two times differently if their zones are equal, but not the same object."""
+    """Returns True if loading this zone by its key gives the very same object.
+
+    That matters because Python subtracts two times differently if their zones are equal, but not the same object.
+    """
     try:
         return read_zone(zone.key) is zone
     except MissingZone:

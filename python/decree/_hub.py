@@ -38,14 +38,15 @@ class Hub:
         self._pid = os.getpid()
         self._is_closed = False
         self._cluster: object = None
-        self._is_durable: dict[object, bool] = {}  # of each member that has run
-        self._sessions: set[Session] = set()  # open ones, and failed ones, whose exception close() may have to raise
+        self._is_durable: dict[object, bool] = {}  # for each member that has run: whether it had a data directory
+        # The sessions that are open, and those that have failed, because close() may have to raise their exception.
+        self._sessions: set[Session] = set()
         check(library().decree_hub_new(ctypes.byref(self._handle)))
-        # The cleanups of each node refer to the hub, so the memory outlives them all.
+        # Each node's cleanups refer to this object, so the C hub is freed only after all its nodes have closed.
         weakref.finalize(self, free_hub, self._handle, self._pid).atexit = False
 
     def _attach(self, session: Session, options: _abi.decree_node_options) -> None:
-        """Checks a node before it opens. In C, only sockets refuse the members of another cluster."""
+        """Checks that a node fits this hub, before it opens. The C hub itself does not refuse a member of another cluster."""
         check_process(self._pid)
         if self._is_closed:
             raise ClosedError("the hub is closed")
@@ -60,7 +61,7 @@ class Hub:
         options.hub = self._handle
 
     def _adopt(self, session: Session, options: _abi.decree_node_options) -> None:
-        """Takes charge of a node that has opened."""
+        """Registers a node that has opened, so that close() closes it."""
         self._cluster = cluster_of(session, options)
         self._is_durable[member_of(options)] = options.data_dir is not None
         self._sessions.add(session)

@@ -13,14 +13,18 @@ from ._upgrades import Upgrades
 from ._waiting import Deadline
 from ._witness import DIGEST_VERSION, REST_FACTOR
 
-BYTES_PER_SLOT = 64  # Apart from the rests, each command pays for the digest of so many bytes.
+# This limits the digests that are computed even during a pause: on average, they hash this many bytes for each command.
+BYTES_PER_SLOT = 64
 DRAIN_SECONDS = 1.0
 SAVE_MS = 10_000
 
 
 def compare_contents(node: Node[Upgrades]) -> None:
-    """Members that rest at different times might never sum up the same state. So none of them skips a slot that is a multiple
-    of a large power of two, which grows with the state."""
+    """Makes the node compare a digest of its state with those of its peers.
+
+    To save time, a member pauses after each digest. Members that pause at different times might never hash the same state. So
+    none of them skips a slot that is a multiple of a large power of two, which grows with the state.
+    """
     adapter, changes, size, rests_until = node._adapter, -1, 0, 0.0
     known: bytes | None = None
 
@@ -42,7 +46,7 @@ def compare_contents(node: Node[Upgrades]) -> None:
 
 
 def save_before_close(node: Node[Upgrades]) -> None:
-    """After this save, the next start needs no old call, so it may have another class."""
+    """Makes the node save its state before it closes. The next start then replays no call, so it may have another class."""
     def save() -> None:
         deadline = Deadline(DRAIN_SECONDS)
         while session.has_requests and deadline.left() > 0:
@@ -54,7 +58,7 @@ def save_before_close(node: Node[Upgrades]) -> None:
                 session.logger.warning("the state was not saved, so the next start may need the same class: %s", error)
 
     def note_end(error: EndedError) -> None:
-        """A replay might give the same wrong state, so the next start has to ask the peers for theirs."""
+        """Records that the state has diverged. A replay might give the same wrong state, so the next start must ask a peer."""
         if error.fate == Fate.DIVERGED:
             machine.witness.note_wrong()
 

@@ -13,7 +13,7 @@ from ._errors import BY_CODE, Error, LibraryError
 SONAME = "libdecree.so.0"
 PACKAGE = os.path.dirname(os.path.realpath(__file__))
 
-# The library's advice names its interface for C.
+# The library's error texts use the names of its C interface. This table has the Python names that replace them.
 WORDING = {
     "DECREE_CHANGE_REPLACE": "Change.replace()",
     "DECREE_CHANGE_ADD": "Change.add()",
@@ -30,9 +30,9 @@ WORDING = {
 
 
 def library_folders() -> list[str]:
-    """Returns the folders that come before the search of the dynamic linker."""
+    """Returns the folders in which to look for the library before asking the dynamic linker."""
     folders = [PACKAGE]  # pip puts the library there when it installs the whole repository.
-    record = os.path.join(PACKAGE, "libdir.txt")  # Meson writes the way from the package to its library there.
+    record = os.path.join(PACKAGE, "libdir.txt")  # Meson writes the relative path of the library's folder there.
     if os.path.exists(record):
         with open(record, "rb") as file:
             folders.append(os.path.normpath(os.path.join(PACKAGE, os.fsdecode(file.read().rstrip(b"\n")))))
@@ -64,7 +64,7 @@ def decode(text: bytes) -> str:
     """Returns a sentence of the library with the names that Python programs use."""
     decoded = text.decode(errors="backslashreplace")
     for in_c, in_python in WORDING.items():
-        decoded = re.sub(rf"(?<![\w/.-]){re.escape(in_c)}(?![\w/-])", in_python, decoded)  # but not within a path
+        decoded = re.sub(rf"(?<![\w/.-]){re.escape(in_c)}(?![\w/-])", in_python, decoded)  # A name inside a path stays.
     return decoded
 
 
@@ -83,4 +83,4 @@ def call_explained(function: Any, *arguments: object) -> None:
     try:
         check(function(*arguments, ctypes.byref(text)), text.value)
     finally:
-        ctypes.CDLL(None).free(text)  # by the global name, which a preloaded allocator replaces
+        ctypes.CDLL(None).free(text)  # This uses the global symbol free, because a preloaded allocator replaces that one.

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""A lock for a whole cluster, which survives the death of its holder. Locks in _objects.py explains why it is safe."""
+"""A lock for a whole cluster, which survives the death of its holder. The class Locks in _objects.py says why it is safe."""
 import contextlib
 import dataclasses
 import math
@@ -21,7 +21,7 @@ RENEWALS_PER_TTL = 3
 
 
 class Held:
-    """One holding of a Lock. A thread renews it until release().
+    """An acquired Lock. A thread renews it until release().
 
     token is larger than that of each earlier holder. A holder can be paused at any moment, and lose the lock without
     knowing it. So write through guard(), or give the token to the other system, which refuses smaller ones.
@@ -99,11 +99,11 @@ class Lock:
         self._route, self.name, self.ttl = cluster._route, name, to_seconds("ttl", ttl)
         if not 0 < self.ttl < math.inf:
             raise InvalidError(f"ttl must be a positive number of seconds, not {ttl}")
-        self._entered: dict[object, Held] = {}  # by thread or task
-        self._acquired: dict[object, Held] = {}  # by thread
+        self._entered: dict[object, Held] = {}  # the Held of each `with` or `async with`, by thread or task
+        self._acquired: dict[object, Held] = {}  # the Held of each acquire(), by thread
 
     def _give_up(self, owner: str) -> None:
-        """The outcome of a take is unknown. If this fails too, the lock expires."""
+        """Releases the lock after an attempt to take it whose outcome is unknown. If this fails too, the lock expires."""
         with contextlib.suppress(Error):
             self._route.submit("locks", "release", self.name, owner)
 

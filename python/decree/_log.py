@@ -15,8 +15,8 @@ from ._replica import Replica
 from ._session import Request, Session
 from ._waiting import Deadline, Future, Outcome, check_may_block
 
-BATCH_ITEMS = 256  # of a follower
-WATCH_MS = 50  # Nothing interrupts decree_log_wait(), so a follower delays close() by up to this time.
+BATCH_ITEMS = 256  # follow() reads this many items at a time.
+WATCH_MS = 50  # Nothing interrupts decree_log_wait(), so a waiting follow() delays close() by up to this time.
 
 Follower = Outcome[None] | Future[None]
 
@@ -53,7 +53,10 @@ def finish_with_index(code: int, index: int) -> int:
 
 
 class Followers:
-    """Wakes threads and tasks when their item exists or the log closes. The keeper waits in C for all of them."""
+    """Wakes the threads and tasks in follow() when their next item exists, or when the log closes.
+
+    The session's keeper thread (_session.py) waits in C for all of them.
+    """
 
     def __init__(self, session: Session) -> None:
         self._session = session
@@ -70,7 +73,7 @@ class Followers:
             follower.set_result(None)
 
     def watch(self) -> None:
-        """Runs on the keeper, so the handle stays valid."""
+        """Waits for new items while anybody follows the log. It runs on the keeper thread, so the C handle stays valid."""
         session = self._session
         while self._indexes and not session.is_stopping:
             while not session.bell.empty():

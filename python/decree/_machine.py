@@ -19,9 +19,10 @@ from ._library import check
 R_co = TypeVar("R_co", covariant=True)
 T = TypeVar("T")
 
-FAILED = InvalidError.code  # not CORRUPT, because the data directory needs no repair
+FAILED = InvalidError.code  # A failed callback returns this. It is not CORRUPT, because the data directory needs no repair.
 
-# By the id of each machine that a node uses or has changed: its adapter, or a weak reference that removes the entry.
+# The machines that no further node may use, by id(). The value is the Adapter while a node uses the machine. If that node has
+# changed it, the value then becomes a weak reference, which removes the entry when the machine is freed.
 claims: dict[int, object] = {}
 
 
@@ -49,7 +50,10 @@ class Receiver(Protocol):
 
 
 def check_function(name: str, function: object, argument_count: int) -> None:
-    """Finds at once the mistakes that would otherwise stop the node much later, or leave the function's body unrun."""
+    """Checks that a user's callback is a plain function that takes this many arguments.
+
+    Otherwise the mistake would stop the node much later, or the function's body would never run.
+    """
     if not callable(function):
         raise wrong_type(name, "callable", function)
     if inspect.iscoroutinefunction(function) or inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
@@ -67,26 +71,27 @@ def digest_number(value: object) -> int:
 
 
 class Adapter:
-    """Serves C from one machine. After a failure, the machine is neither called nor saved again."""
+    """Implements the C callbacks for one Python machine. After a failure, the machine is neither called nor saved again."""
 
     def __init__(self, machine: Any, callbacks: Callbacks) -> None:
         if isinstance(machine, type):
             raise TypeError(f"the machine must be an object, not a class; write {machine.__name__}()")
         self.machine = machine
         self._callbacks = callbacks
-        self.slot = 0  # of the last command
-        self._after_apply = getattr(machine, "decree_applied", None)  # The machine of Replicated has it.
+        self.slot = 0  # the slot of the last applied command
+        self._after_apply = getattr(machine, "decree_applied", None)  # Only the machine of a Replicated has this hook.
         self._is_changed = False
-        self._coming_version: int | None = None  # of the state that is being loaded
+        self._coming_version: int | None = None  # the machine version of the state that is being loaded
         self._result: object = None
         self._rejection: Rejected | None = None
-        self._streams: dict[int, io.BytesIO] = {}  # states on their way to or from C
+        self._streams: dict[int, io.BytesIO] = {}  # the states that C is saving or loading, by token
         self._tokens = itertools.count(1)
 
     @contextlib.contextmanager
     def claim(self) -> Iterator[None]:
-        """Refuses the machine of another node, which would apply commands twice."""
-        owner = getattr(self.machine, "decree_target", self.machine)  # The machine of Replicated is always new.
+        """Reserves the machine for this node. It refuses one that another node has used, which would apply commands twice."""
+        # A Replicated wraps the user's object in a new machine each time, so it is that object which must be reserved.
+        owner = getattr(self.machine, "decree_target", self.machine)
         if claims.setdefault(id(owner), self) is not self:
             raise MisuseError("another node has used this machine; a node needs a new one, to which it applies all commands")
         yield
@@ -129,7 +134,7 @@ class Adapter:
                 self._after_apply(slot, ctypes.string_at(command, size))
 
     def finish_proposal(self, code: int, _slot: int, _result: int) -> Any:
-        """The completion of a command comes directly after its apply."""
+        """Returns the result of the last apply, or raises its Rejected. C completes a proposal directly after its apply."""
         check(code)
         try:
             if self._rejection is not None:

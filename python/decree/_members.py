@@ -22,19 +22,19 @@ class Ballot:
 class Status:
     """The state of Paxos at one node."""
 
-    leader: int | None  # its id, if it is known
+    leader: int | None  # the leader's id, if it is known
     leader_ballot: Ballot
     promised: Ballot
     leading: bool
     quorum_connected: bool  # the node reaches enough members to lead
-    incarnation: int  # grows with each start
+    incarnation: int  # a number that grows with each start of the node
     decided: int  # all slots up to this one are decided
     accepted: int  # the highest slot with a vote of this node
     log_first: int  # the oldest slot in memory
-    proposals: int  # of this node, undecided
+    proposals: int  # the number of this node's proposals that are undecided
     appended: int  # the position of the journal's last record
-    persisted: int  # that of its last durable record
-    held: int  # replies that wait for the disk
+    persisted: int  # the position of the journal's last durable record
+    held: int  # the number of replies that wait for the disk
     dropped_messages: int
 
 
@@ -74,7 +74,7 @@ class Member:
     address: str | None
     role: Role
     progress: Progress
-    applied: int  # the last slot that it has reported
+    applied: int  # the last slot that the member has reported as applied
 
 
 @dataclass(frozen=True)
@@ -172,11 +172,11 @@ def change_struct(change: Change, members: Members, force: bool) -> _abi.decree_
 
 @dataclass(frozen=True)
 class Recovery:
-    """The findings of recover()."""
+    """What recover() has found in the data directory."""
 
     decided: int  # the member knew all slots up to this one as decided
-    kept: int  # later commands that it had voted for; they are decided now
-    missing: int  # slots between these that it lacks
+    kept: int  # the number of later commands that it had voted for; they are decided now
+    missing: int  # the number of slots between those commands that it lacks
     damaged: bool  # the directory had lost records
 
 

@@ -49,7 +49,7 @@ class Node(Replica, Generic[M_co]):
         self._open(options)
 
     def compare_states(self, digest: Callable[[M_co], object], *, version: int = 0) -> None:
-        """Has the members compare their states, beside their commands. One that differs from a majority ends as DIVERGED.
+        """Makes the members compare their states all the time. A member that differs from a majority ends as DIVERGED.
 
         digest(machine) returns a value whose repr() is equal for equal states. It runs on the node's thread several times
         a second, so it should be quick. Only members with equal versions compare.
@@ -73,7 +73,7 @@ class Node(Replica, Generic[M_co]):
         self._session.perform(Request(function, (self._session.node, *arguments, timeout_ms), finish), None)
 
     def switch(self, version: int | None = None, *, timeout: float | None = 30) -> None:
-        """Puts a version in force at all members; default: the last of this program. There is no way back.
+        """Puts a version in force at all members; by default this program's newest one. There is no way back.
 
         Raises RefusedError if a member is silent or cannot run it.
         """

@@ -23,7 +23,7 @@ from ._values import BUILT_IN, Codec, Unknown, attributes_of, set_attributes
 F = TypeVar("F", bound=Callable[..., Any])
 
 STATE_VERSION = 1
-REPORT_SECONDS = 10.0  # While the state cannot be saved or compared, that is logged so often.
+REPORT_SECONDS = 10.0  # While the state cannot be saved or compared, an error is logged at this interval.
 CONTAINER_METHODS = ("__bool__", "__contains__", "__delitem__", "__getitem__", "__iter__", "__len__", "__setitem__")
 
 
@@ -38,7 +38,10 @@ def is_public(name: str) -> bool:
 
 
 def method_of(target: object, name: str) -> Callable[..., Any] | None:
-    """Returns None for an attribute or property, and for a cached function, whose calls would not all run."""
+    """Returns the bound method with this name.
+
+    Returns None for an attribute or property, and for a cached function, whose calls would not all run.
+    """
     def call(*arguments: object, **keywords: object) -> Any:
         return getattr(target, name)(*arguments, **keywords)
 
@@ -81,7 +84,7 @@ def is_table(table: Any, is_value: Callable[[Any], bool] = lambda value: True) -
 
 
 class Dicts:
-    """Keys and values stay encoded, which makes a save quick. None stands for a missing key."""
+    """The replicated state of all Dicts. Keys and values stay encoded, which makes a save quick. None means a missing key."""
 
     def __init__(self, codec: Codec) -> None:
         self._codec = codec
@@ -144,13 +147,17 @@ class Dicts:
 
 
 class Locks:
-    """No command reads a clock. Each member measures for itself how long a holder has been silent, from the time at which it
-    has applied the last renewal. That is later than the holder has sent it, so the holder's own time ends first."""
+    """The replicated state of all Locks.
+
+    No command's result depends on a clock. Each member measures for itself how long a holder has been silent, from the time at
+    which it has applied the last renewal. The holder counts from the earlier time at which it has sent that renewal, so it
+    regards the lock as expired before anybody else does.
+    """
 
     def __init__(self) -> None:
-        self.last = 0  # numbers all tokens and renewals
-        self.holders: dict[str, tuple[str, int, int, float]] = {}  # owner, token, renewal, ttl
-        self.heard: dict[str, float] = {}  # not replicated
+        self.last = 0  # the last number that was given to a token or a renewal
+        self.holders: dict[str, tuple[str, int, int, float]] = {}  # by the lock's name: owner, token, renewal, ttl
+        self.heard: dict[str, float] = {}  # when this member applied each lock's last renewal; not replicated
 
     def _hold(self, name: str, owner: str, token: int | None, ttl: float) -> int:
         self.holders[str(name)] = str(owner), token or self.last + 1, self.last + 1, float(ttl)
@@ -160,7 +167,7 @@ class Locks:
 
     @reads
     def watch(self, name: str) -> tuple[int, float]:
-        """Returns the last renewal, and the seconds until another owner may take over."""
+        """Returns the number of the lock's last renewal, and the seconds until another owner may take over."""
         if name not in self.holders:
             return 0, 0
         _, _, renewal, ttl = self.holders[name]
@@ -224,7 +231,10 @@ class Objects:
         return list(result) if name == "__iter__" else result  # An iterator would see later commands.
 
     def apply(self, call: bytes) -> tuple[Any, Exception | None]:
-        """A method that only other members have stops this one, because to skip it would let the states differ."""
+        """Runs a call, and returns its result and its exception.
+
+        Raises Unknown if this program lacks the method, because skipping the call would let the members' states differ.
+        """
         try:
             target, name, arguments, keywords = self._parse(call)
         except LockLostError as error:
@@ -236,7 +246,9 @@ class Objects:
         except (MemoryError, Unknown):
             raise
         except Exception as error:
-            if isinstance(error, TypeError):  # The caller has checked the arguments against its own method.
+            # The caller has checked the arguments against its own version of the method. If they do not fit this one, bind()
+            # raises.
+            if isinstance(error, TypeError):
                 inspect.signature(self.methods[target][name]).bind(*arguments, **keywords)
             return None, error
 
@@ -295,7 +307,7 @@ class Objects:
         return attributes, known, last, holders, tables
 
     def load(self, state: bytes) -> None:
-        """An attribute that the saving program did not know yet gets its first value."""
+        """Replaces the state with a saved one. An attribute that the saving program did not know yet gets its initial value."""
         locks, earlier = self._locks, self._locks.holders
         attributes, known, locks.last, locks.holders, self._dicts.tables = self._parse_state(state)
         locks.heard = {name: locks.heard[name] if earlier.get(name) == holder else time.monotonic()
@@ -303,7 +315,7 @@ class Objects:
         if not hasattr(self.target, "__setstate__"):
             first = self.codec.decode(self._first, self.target)
             attributes |= {name: value for name, value in first.items() if name not in known and name not in attributes}
-            for name in attributes_of(self.target):  # All go, so that they get the saved order.
+            for name in attributes_of(self.target):  # All are deleted, so that they come back in the saved order.
                 with contextlib.suppress(AttributeError):
                     object.__delattr__(self.target, name)
         set_attributes(self.target, attributes)

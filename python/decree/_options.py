@@ -15,7 +15,7 @@ from ._machine import check_function
 from ._members import Members, members_of
 from ._session import Session
 
-VALUE_BYTES_MAX = 40 << 20  # Each member accepts so much from its peers, whatever its own limit.
+VALUE_BYTES_MAX = 40 << 20  # Each member accepts commands of this size from its peers, whatever its own limit.
 
 LEVELS = {_abi.DECREE_LOG_DEBUG: logging.DEBUG, _abi.DECREE_LOG_INFO: logging.INFO, _abi.DECREE_LOG_WARN: logging.WARNING,
           _abi.DECREE_LOG_ERROR: logging.ERROR}
@@ -41,7 +41,7 @@ class TLS:
 
 @dataclass(frozen=True, kw_only=True, eq=False, repr=False)
 class Options:
-    """The docstring of Replica describes these."""
+    """The keyword options of a member. The docstring of Replica describes them."""
 
     name: str | None = None
     cluster: Cluster | None = None
@@ -71,7 +71,7 @@ class Options:
 def tls_struct(tls: TLS) -> _abi.decree_tls_options:
     if not isinstance(tls, TLS):
         raise wrong_type("tls", "a decree.TLS", tls)
-    if tls.certs_dir is None and tls.cert_file is None:  # C would take this as a wish for no TLS.
+    if tls.certs_dir is None and tls.cert_file is None:  # The C library would then run without TLS.
         raise InvalidError("tls needs certs_dir, or cert_file, key_file and ca_file")
     struct = _abi.decree_tls_options(allow_plaintext=to_flag("allow_plaintext", tls.allow_plaintext))
     for name in ("certs_dir", "cert_file", "key_file", "ca_file", "crl_file"):

@@ -55,7 +55,7 @@ class Registers:
 
     def __init__(self, session: Session, owner: object) -> None:
         self._session = session
-        self._owner = owner  # An owner without references would close.
+        self._owner = owner  # This reference keeps the node open while its registers are in use.
 
     def _request(self, struct: _abi.decree_register_request, timeout: float | None,
                  pick: Callable[[list[Version]], T]) -> Request[T]:

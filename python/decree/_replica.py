@@ -34,7 +34,7 @@ class Replica(Options):
     """A running member of a cluster: the base of Node, Log and Broadcast, which take these keyword options.
 
     name                this member's name in cluster; default: the first
-    cluster             the founders, on all: "n1=host:port,...", a list, or a dict; default: this member alone
+    cluster             the founders, the same at all members: "n1=host:port,...", a list, or a dict; default: this member alone
     data_dir            created if missing; optional on a hub or alone, but then the member cannot come back
     cluster_token       members with another token are refused
     network             "tcp", "http" or "grpc"
@@ -118,9 +118,9 @@ class Replica(Options):
         return Request(library().decree_node_hand_over, (self._session.node, to_optional("to", to, U32_MAX), timeout_ms), finish)
 
     def hand_over(self, to: int | None = None, *, timeout: float | None = 30) -> int | None:
-        """Makes the voter with the id to the leader; ask at the leader or at that voter. Returns the new leader.
+        """Makes the voter whose id is `to` the leader, and returns the new leader. Call it at the leader or at that voter.
 
-        Without to, this member only gives up the lead if it has it, as before a planned stop. Raises RefusedError.
+        Without `to`, this member only gives up the lead if it has it, as before a planned stop. Raises RefusedError.
         """
         return self._session.perform(self._hand_over(to, timeout), timeout)
 
@@ -129,7 +129,7 @@ class Replica(Options):
         return self._session.submit(self._hand_over(to, timeout))
 
     def spin(self, microseconds: int) -> None:
-        """Lets a busy node poll for so long before it sleeps, which trades CPU time for latency. The default is 0."""
+        """Lets a busy node poll for this long before it sleeps, which trades CPU time for latency. The default is 0."""
         limit = to_integer("microseconds", microseconds, highest=SPIN_US_MAX)
         check(self._session.call(library().decree_node_spin, self._session.node, limit))
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""An ordinary object, replicated."""
+"""The class Replicated, which replicates an ordinary Python object."""
 import contextlib
 import dataclasses
 import functools
@@ -21,7 +21,8 @@ from ._values import Codec
 from ._waiting import Deadline, Future
 from ._witness import Witness
 
-CHECK_SECONDS = 10  # A member that is alone answers a read at once, unless its disk is full.
+# The timeout of the read with which a lone member checks its state at the start. That read takes long only if the disk is full.
+CHECK_SECONDS = 10
 UNCHECKED = ("this start has run %d old call(s) again, and could not check that they gave the same state as before. The class is "
              "the same, so this matters only if a method is not deterministic, or if a package or setting has changed")
 
@@ -32,7 +33,7 @@ class Nothing:
 
 @dataclasses.dataclass(frozen=True)
 class Route:
-    """The way of calls, with the settings of one view."""
+    """Encodes calls and sends them to the node, with the timeout and the guarding lock of one view of a Replicated."""
 
     caller: Caller
     timeout: float | None
@@ -76,7 +77,7 @@ def forward(name: str) -> Callable[..., Any]:
 
 @functools.cache
 def container_class(base: type, names: tuple[str, ...]) -> type:
-    """Python looks for methods such as __len__ only in the class."""
+    """Returns a subclass of `base` that forwards methods such as __len__. Python looks for those only in the class."""
     body: dict[str, Any] = {name: forward(name) for name in names}
     return type(base.__name__, (base,), body | {"__module__": base.__module__})
 

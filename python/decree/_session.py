@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The lifetime of a node in C, and the requests that are under way.
+"""Opens and closes a node of the C library, and tracks the requests that are under way.
 
     any thread                   keeper thread                     loop thread, in C
     open():  start, wait   --->  decree_*_open               --->  replays the journal
@@ -7,7 +7,8 @@
     stop():  ring the bell --->  waits for the running calls
     close(): stop, wait    <---  decree_*_close              --->  ends
 
-Only the keeper opens and closes. So Ctrl-C can interrupt both waits, and finalizers and callbacks can stop a node.
+Each session has a thread of its own, the keeper, which alone opens and closes the node. So Ctrl-C can interrupt the waits
+in open() and close(), and finalizers and callbacks can stop a node.
 No lock is held around a call, since a signal handler or finalizer may enter the package again at any point.
 """
 import _queue
@@ -35,7 +36,7 @@ from ._waiting import Deadline, Future, Latch, Outcome, check_may_block, check_p
 
 T = TypeVar("T")
 
-RETRY_SECONDS = 0.002  # while the node has no room, or a call delays its close
+RETRY_SECONDS = 0.002  # The interval of polling while the node has no room for a request, or while a call delays its close.
 UNANSWERED = "no quorum has answered, and the request may still take effect; check that most members run"
 COMPLETIONS = (_abi.decree_done, _abi.decree_register_done, _abi.decree_change_done, _abi.decree_log_done, _abi.decree_delivered,
                _abi.decree_machine_done)
@@ -46,7 +47,7 @@ exiting = threading.Event()
 
 @dataclass
 class Request(Generic[T]):
-    """A call of a function whose last arguments are a completion and its argument."""
+    """A pending call of a C function whose last two parameters are a completion and that completion's argument."""
 
     function: Any
     arguments: tuple[object, ...]
@@ -54,7 +55,7 @@ class Request(Generic[T]):
 
 
 class Diverted(Exception):
-    """Raised by the finish of a request that goes on elsewhere. Its argument is a function that takes over the waiter."""
+    """Request.finish raises this if the request continues elsewhere. Its argument is a function that takes over the waiter."""
 
 
 class Session:
@@ -65,20 +66,24 @@ class Session:
         self.logger = logger
         self.pid = os.getpid()
         self.id = 0
-        self.handle = ctypes.c_void_p()  # for call() only, as node is
+        self.handle = ctypes.c_void_p()  # Use handle and node only through call().
         self.node = ctypes.c_void_p()
         self.extras = _abi.decree_node_extras(struct_size=ctypes.sizeof(_abi.decree_node_extras))
         self.callbacks = Callbacks(self._on_failure)
-        self.claim: contextlib.AbstractContextManager[None] = contextlib.nullcontext()  # held from open to close
-        self.before_close: Callable[[], None] = lambda: None  # The keeper runs it while the node still works.
-        self.after_end: Callable[[EndedError], None] = lambda error: None  # The keeper runs it in the place of before_close.
-        self.cleanups = contextlib.ExitStack()  # run after the close
+        # The keeper thread holds this context from open to close. It reserves the user's machine for this node.
+        self.claim: contextlib.AbstractContextManager[None] = contextlib.nullcontext()
+        # The keeper thread calls this before it closes a node that still works.
+        self.before_close: Callable[[], None] = lambda: None
+        # The keeper thread calls this instead of before_close if the node has ended by itself.
+        self.after_end: Callable[[EndedError], None] = lambda error: None
+        self.cleanups = contextlib.ExitStack()  # These run after the node has closed.
         self.failure: BaseException | None = None
         self.ended: EndedError | None = None
         self._ending = real.allocate_lock()
         self.is_stopping = False
         self.closed = Latch()
-        self.bell: Any = _queue.SimpleQueue()  # put() is safe in finalizers and signal handlers.
+        # This queue wakes the keeper thread. Its put() is safe in finalizers and signal handlers.
+        self.bell: Any = _queue.SimpleQueue()
         self._is_failure_raised = False
         self._tokens = itertools.count(1)
         self._calls: dict[int, int] = {}  # the thread of each running call
@@ -122,7 +127,7 @@ class Session:
         error.errno = number.value or None
 
     def end(self, error: EndedError) -> None:
-        """The node has ended. If it has not opened yet, the keeper adds the errno."""
+        """Records that the node has ended by itself, and stops it. If the open is still running, that adds the errno later."""
         with self._ending:
             if self.node.value:
                 self._add_errno(error)
@@ -150,7 +155,7 @@ class Session:
     # ---- opening and closing ----
 
     def open(self, options: ctypes.Structure, on_bell: Callable[[], None]) -> None:
-        """Opens the node. The keeper calls on_bell whenever the bell rings."""
+        """Opens the node. The keeper thread calls on_bell whenever something is put into self.bell."""
         if not getattr(sys.modules.get("uwsgi"), "has_threads", True):
             raise MisuseError("a node needs threads, and this uWSGI lets none run; start it with --enable-threads")
         opened: Outcome[None] = Outcome()
@@ -187,7 +192,8 @@ class Session:
             return  # The close has cut a callback short. That is no fault, though the machine is not used or saved again.
         self.failure = error
         self.stop()
-        with contextlib.suppress(BaseException):  # The failure may be that of a handler. Later calls raise it.
+        # The failure may have come from a logging handler, which would fail again here. Later calls raise the failure anyway.
+        with contextlib.suppress(BaseException):
             self.logger.error("the node stops, because its machine or a callback has raised an exception", exc_info=error)
 
     def _machine_error(self, failure: BaseException) -> MachineError:
@@ -205,7 +211,7 @@ class Session:
     # ---- calls ----
 
     def call(self, function: Any, *arguments: object) -> Any:
-        """Calls a function that takes handle or node. The keeper does not free them meanwhile."""
+        """Calls a C function that takes self.handle or self.node. The keeper thread does not free these meanwhile."""
         check_process(self.pid)
         token, thread = next(self._tokens), real.get_ident()
         try:
@@ -217,7 +223,7 @@ class Session:
             del self._calls[token]
 
     def _send(self, token: int, request: Request[T]) -> bool:
-        """Returns False if the node has no room."""
+        """Passes a request to the library. Returns False if the node has no room for it."""
         code = self.call(request.function, *request.arguments, self._completions[request.function.argtypes[-2]], token)
         if code == TooLargeError.code:
             raise TooLargeError(f"{error_of(code)}; the option value_bytes_max sets that")
@@ -284,16 +290,17 @@ class Session:
 
 
 def check_expiry(code: int, deadline: Deadline) -> None:
-    """The library reports its own timeouts as LOST; Python programs expect a TimeoutError."""
+    """Raises TimedOutError if the library returned LOST after the deadline. It reports its own timeouts with that code."""
     if code == LostError.code:
         deadline.check(UNANSWERED)
 
 
 def close_all() -> None:
-    """A callback into an interpreter that has ended would crash, so all nodes close first."""
+    """Closes all nodes when the program exits, because a callback into an interpreter that has ended would crash."""
     try:
         exiting.set()
-        remaining = [session for session in sessions.copy() if session.pid == os.getpid()]  # A fork in C runs no hook.
+        # A fork by C code runs no hook of Python, so `sessions` may still have those of the parent.
+        remaining = [session for session in sessions.copy() if session.pid == os.getpid()]
         for session in remaining:
             session.stop()
         for session in remaining:
@@ -303,7 +310,10 @@ def close_all() -> None:
 
 
 class LastHandler:
-    """atexit frees its handlers when it has run all of them. So the nodes stay open for each, whenever it was registered."""
+    """Closes all nodes after every other atexit handler has run, whenever that was registered.
+
+    atexit frees its handlers only when it has run all of them, so __del__ does the work.
+    """
 
     has_run = False
 

@@ -52,8 +52,9 @@ class Completion:
     client: int
     node: int
     command: Any  # the bytes, or the tuple of a call; None for a query
-    result: Any  # of apply or of the query
-    error: Exception | None  # Rejected or that of a method; LostError: the outcome is unknown; ClosedError: no node took it
+    result: Any  # the result of apply or of the query
+    # Rejected, or the exception of a method. LostError: the outcome is unknown. ClosedError: no node took the request.
+    error: Exception | None
 
 
 @dataclass(frozen=True)
@@ -81,7 +82,10 @@ class Simulation:
 
 
 class SizedAdapter(Adapter):
-    """Puts the size before a state. The simulator also offers cut states, which the checksums of a real node keep from load."""
+    """Writes the size before a saved state, and refuses to load a state of another size.
+
+    The simulator also offers truncated states. In a real node, checksums keep those from the user's load.
+    """
 
     def save(self) -> bytes:
         state = super().save()
@@ -100,11 +104,11 @@ class Simulator:
         self._functions = functions
         self._options = options
         self._is_interrupted = False
-        self._sim: int | None = None  # from begin to end
+        self._sim: int | None = None  # the C simulation, while a run is under way
         self._random = Random()
         self._machines: dict[int, tuple[Adapter, Callbacks]] = {}
         self._states = itertools.count(1)
-        self._queries: dict[int, Callable[[Any], object]] = {}  # by client
+        self._queries: dict[int, Callable[[Any], object]] = {}  # each client's pending query
         for name in {"open", "close", "begin", "end", *functions} - {"machine"}:
             self.callbacks.attach(options, name, getattr(self, f"_{name}"), FAILED if name == "open" else 0)
 
@@ -196,7 +200,8 @@ class Simulator:
 
 class SimulatedObjects(Objects):
     context: decimal.Context
-    outcomes: dict[bool, Exception | None]  # of all machines: the last exception, by whether the call has returned
+    # All machines share this. It has the key True if a call has returned, and under False the last exception of a call.
+    outcomes: dict[bool, Exception | None]
 
     def apply(self, call: bytes) -> tuple[Any, Exception | None]:
         with decimal.localcontext(self.context):
@@ -205,7 +210,7 @@ class SimulatedObjects(Objects):
         return self.codec.decode(self.codec.encode(result)), error
 
     def save(self) -> bytes:
-        """A real member would go on with a growing journal. A test should fail."""
+        """Fails the test if the state cannot be saved. A real member would continue, with a growing journal."""
         try:
             return super().save()
         except NotSaved as error:
@@ -220,7 +225,7 @@ def is_for_replicated(make: Callable[[], object]) -> bool:
 
 
 def for_objects(functions: dict[str, Any], types: tuple[type, ...], outcomes: dict[bool, Exception | None]) -> dict[str, Any]:
-    """Turns the functions for the class of a Replicated into those for a machine."""
+    """Adapts the user's functions, which work on the object of a Replicated, to the machine that wraps this object."""
     def machine() -> Objects:
         objects = SimulatedObjects(functions["machine"](), codec, logging.getLogger("decree"))
         objects.context, objects.outcomes = program.context, outcomes
@@ -241,7 +246,7 @@ def for_objects(functions: dict[str, Any], types: tuple[type, ...], outcomes: di
 
     def digest(objects: Objects) -> bytes | None:
         if (contents := objects.contents()) is None:
-            objects.save()  # It raises if the state is the reason.
+            objects.save()  # This raises TypeError if the state cannot be saved at all.
         return contents
 
     def on_target(function: Callable[[Any], object]) -> Callable[[Objects], object]:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The system's threads and locks, also where gevent or eventlet has replaced those of Python.
+"""Provides the system's threads and locks, also where gevent or eventlet has replaced those of Python.
 
 The threads of a node are real ones, so all that they share with the program needs real locks. A green thread must not
 wait on such a lock for long, because that would stop all others; Latch in _waiting.py has another way for it.
@@ -13,7 +13,7 @@ from typing import Any
 
 
 def unpatched(name: str) -> Any:
-    """Returns a new instance of a built-in module."""
+    """Returns a new instance of a built-in module, which gevent and eventlet have not patched."""
     spec = importlib.machinery.BuiltinImporter.find_spec(name)
     assert spec is not None
     module = importlib.util.module_from_spec(spec)
@@ -37,7 +37,7 @@ def start_thread(name: str, function: Callable[..., object], *arguments: object)
 
 
 def pause(seconds: float) -> None:
-    """Sleeps on a thread of start_thread()."""
+    """Sleeps without time.sleep(), which gevent may have replaced. Use it on the threads of start_thread()."""
     lock = real.allocate_lock()
     lock.acquire()
     lock.acquire(timeout=seconds)

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: MIT
-"""The thread that takes a member through the modes of _upgrades.py, and runs the calls that cannot go into the log as they are.
+"""The thread that carries out a change of the replicated class at one member. _upgrades.py describes the modes and steps.
 
-Each round is a linearizable read, which decides on the next step, and then the proposal of that step.
+It also runs the calls that cannot go into the log while the members' code differs. It works in rounds: a linearizable read
+decides on the next step, and then the thread proposes that step.
 """
 import _queue
 import collections
@@ -24,10 +25,11 @@ from ._upgrades import ANNOUNCEMENT, CALLS, FROZEN, SHARED, Step, Upgrades
 from ._waiting import Deadline
 
 JOBS_MAX = 4096
-STEP_HEAD_BYTES = 256  # at most, before the data
-LOOK_SECONDS = 1.0  # While the members differ, each looks so often whether one of them was removed or upgraded.
-RESUME_SECONDS = 10.0  # A state that could not be saved is asked for again after this time.
-COURTESY_SECONDS = 0.1  # After another member's step has lost, this one waits so much longer than its own round takes.
+STEP_HEAD_BYTES = 256  # The most bytes that a step's command has before its data.
+LOOK_SECONDS = 1.0  # During an upgrade, each member checks at this interval whether another one was removed or upgraded.
+RESUME_SECONDS = 10.0  # If the peers could not save their state for this member, it asks them again after this time.
+# When another member's step has lost a race, this member waits for its retry: for two of its own rounds, plus this time.
+COURTESY_SECONDS = 0.1
 REMEDY = ("Start the earlier program once more, and stop it cleanly when this member has the state; nothing is lost. "
           "If it logs that the state cannot be saved, first add the class that it names to its types, and change nothing else. "
           'If the change cannot alter what any call does, pass code="{code}" to Replicated instead')
@@ -35,26 +37,28 @@ REMEDY = ("Start the earlier program once more, and stop it cleanly when this me
 
 @dataclasses.dataclass
 class Job:
-    """A call that waits for its way."""
+    """A call that waits in the Upgrader, because it cannot go into the log or be read in the present mode."""
 
     is_read: bool
     call: bytes
     waiter: Any  # an Outcome or a Future
     deadline: Deadline
-    conclude: Callable[[Any, Exception | None], Any]  # takes what the method gave, and returns or raises the caller's outcome
-    request: Callable[[], Request[Any]]  # makes the ordinary request
+    # Takes the method's result and exception, and returns or raises what the caller gets.
+    conclude: Callable[[Any, Exception | None], Any]
+    request: Callable[[], Request[Any]]  # makes the request that the call needs outside an upgrade
 
 
 @dataclasses.dataclass
 class Plan:
     step: Step | None = None
     data: bytes = b""
-    outcomes: list[tuple[Any, Exception | None]] = dataclasses.field(default_factory=list)  # of the first jobs, if it counts
+    # The result and exception of each of the first waiting jobs. They are delivered only if the step takes effect.
+    outcomes: list[tuple[Any, Exception | None]] = dataclasses.field(default_factory=list)
     announcement: bytes = b""
 
 
 def common_length(one: bytes, other: bytes) -> int:
-    """Returns the length of the common beginning."""
+    """Returns the length of the common prefix of two byte strings."""
     low, high = 0, min(len(one), len(other))
     while low < high:
         middle = (low + high + 1) // 2
@@ -69,9 +73,9 @@ class Upgrader:
         self._piece_bytes = max(1, min(command_bytes_max, 1 << 20) - STEP_HEAD_BYTES)
         self._bell: Any = _queue.SimpleQueue()
         self._arrived: collections.deque[Job] = collections.deque()
-        self._jobs: list[Job] = []  # Only this thread and its reads use them.
+        self._jobs: list[Job] = []  # Only the upgrader's thread uses this list, and the reads for which that thread waits.
         self._is_closed = self._has_warned = self._runs_singly = False
-        self._warnings: set[str] = set()  # about members of release 0.3.0
+        self._warnings: set[str] = set()  # the warnings about members of release 0.3.0 that were logged already
         self._resumes, self._announces_at = self._machine.resumes, 0.0
         self._machine.member = session.id
         self._machine.on_step = self._ring
@@ -80,7 +84,7 @@ class Upgrader:
         start_thread("decree-upgrader", self._run)
 
     def take(self, job: Job) -> None:
-        """The loop thread calls this."""
+        """Queues a call for the upgrader's thread. The node's loop thread calls this."""
         if len(self._arrived) + len(self._jobs) >= JOBS_MAX:
             job.waiter.set_exception(FullError("too many calls wait for an upgrade; wait for earlier ones, then call again"))
             return
@@ -126,7 +130,7 @@ class Upgrader:
         return plain
 
     def _awaited_upgrade(self) -> str | None:
-        """Says why this member must not announce its code yet."""
+        """Returns the reason why this member must not announce its fingerprint yet, or None."""
         machine, code = self._machine, self._machine.progress.code
         if machine.takes_calls or code is None or (earlier := machine.earlier_member()) is None:
             return None
@@ -135,7 +139,7 @@ class Upgrader:
                                                   f'cluster. If both do the same, you can pass code="{code}" to Replicated')
 
     def obstacle(self) -> str | None:
-        """Says why calls wait, if the reason is this member's code."""
+        """Returns the reason why calls wait, if that is this member's version of the class; otherwise None."""
         if (awaited := self._awaited_upgrade()) is not None:
             return awaited
         if not self._machine.lacks_state:
@@ -205,7 +209,7 @@ class Upgrader:
                    for index, piece in enumerate(pieces))
 
     def _release(self, is_free: Callable[[Job], bool]) -> None:
-        """Sends these jobs on the ordinary way."""
+        """Resubmits the jobs for which is_free() is true as ordinary requests. The others keep waiting."""
         jobs, self._jobs = self._jobs, []
         for job in jobs:
             try:
@@ -215,7 +219,7 @@ class Upgrader:
                 job.waiter.set_exception(error)
 
     def _round(self) -> bool:
-        """Returns True if there may be more to do at once."""
+        """Plans the next step of the upgrade, and proposes it. Returns True if there may be more to do at once."""
         machine, began = self._machine, time.monotonic()
         self._release(lambda job: machine.takes_calls or (job.is_read and machine.progress.mode == SHARED))
         if machine.witness.is_due:
@@ -250,7 +254,7 @@ class Upgrader:
             waiter.set_result(result) if error is None else waiter.set_exception(error)
 
     def _give_way(self, lost_steps: int, round_seconds: float) -> None:
-        """The leader's steps would always come first, so a member waits for another one whose step has lost."""
+        """Waits for another member to retry, if its step has lost a race. Otherwise the leader's steps would always win."""
         revision, deadline = self._machine.progress.revision, Deadline(2 * round_seconds + COURTESY_SECONDS)
         while self._machine.lost_steps != lost_steps and self._machine.progress.revision == revision and deadline.left() > 0:
             self._sleep(deadline.left())
@@ -325,7 +329,7 @@ class Upgrader:
         try:
             before, after = self._machine.image or b"", self._machine.draft([job.call for job in jobs], finish)
         except Exception as error:
-            self._runs_singly = len(jobs) > 1  # That finds the call which is to blame.
+            self._runs_singly = len(jobs) > 1  # Running the calls one at a time finds the one that fails.
             reason = "its state cannot be saved" if isinstance(error, NotSaved) else str(error)
             refusal = VersionError(f"the call has changed nothing, because the members have different code and {reason}")
             if not jobs:

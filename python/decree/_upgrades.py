@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The machine around Objects that lets a class change. A call never runs under other code than it first ran under.
+"""The machine that wraps Objects, so that a class can be upgraded. A call is never replayed under other code.
 
 The replicated state names the code in force, by the fingerprint of _code.py, and has one of three modes:
 
@@ -60,7 +60,7 @@ STEP = b"\xff"
 
 
 class Postponed(Exception):
-    """The call has not run, and must take the way through _upgrader.py."""
+    """The call has not run, because an upgrade is under way. It must be passed to the Upgrader (_upgrader.py)."""
 
 
 @dataclasses.dataclass
@@ -70,7 +70,7 @@ class Step:
     revision: int
     code: str
     draft: int = 0  # a random number, which the pieces of one step share
-    index: int = 0  # the number of earlier pieces
+    index: int = 0  # the number of pieces of this step that came before
     keep: tuple[int, int] = (0, 0)
 
     def encode(self, data: bytes) -> bytes:
@@ -92,11 +92,13 @@ def parse_step(command: bytes) -> tuple[Step, bytes]:
 class Progress:
     """The part of the state that all members have, whatever their code. The keys of the dicts are ids of members."""
 
-    code: str | None = None  # None: no member has claimed yet, as in the data of release 0.3.0
+    code: str | None = None  # the fingerprint in force; None before the first claim step, as in the data of release 0.3.0
     mode: str = CALLS
     revision: int = 0
-    announced: dict[str, list[Any]] = dataclasses.field(default_factory=dict)  # the code, and whether it lacks the state
-    pieces: dict[str, list[Any]] = dataclasses.field(default_factory=dict)  # the draft, then its pieces as Latin-1
+    # What each member has announced: its fingerprint, and whether it lacks the state.
+    announced: dict[str, list[Any]] = dataclasses.field(default_factory=dict)
+    # Each member's incomplete step: its number Step.draft, and then the pieces so far, decoded as Latin-1.
+    pieces: dict[str, list[Any]] = dataclasses.field(default_factory=dict)
 
 
 def plain_if_possible(data: bytes) -> bytes:
@@ -110,22 +112,23 @@ class Upgrades:
         self.objects, self.code, self.witness, self._logger = objects, program.code, witness, logger
         self._program = program
         self._has_own_context = settings_of(program.context) != settings_of(decimal.Context())
-        self.has_strayed = False  # This member lacks the state because its replay has reached another one.
-        self.target = self.decree_target = objects.target  # No other node may use it.
+        self.has_strayed = False  # This member lacks the state because its replay gave another state than its last run had.
+        self.target = self.decree_target = objects.target  # Adapter.claim() reserves this object for one node.
         self.codec, self.methods = objects.codec, objects.methods
         self.progress = Progress()
         self.earlier = EarlierMembers()
         self.image: bytes | None = None  # the state as bytes; None: only the objects have it, or this member lacks it
         self.lacks_state = False
         self.is_new = True  # There was no call, and no state was loaded.
-        self.calls = 0  # that this member has run since its last image
-        self.unchecked_calls = 0  # that this run has applied beyond the note of the last run
-        self._has_run_call = False  # for the last command
-        self.lost_steps = self.resumes = 0  # of other members, in this run
+        self.calls = 0  # the number of calls that this member has run since self.image was last set
+        self.unchecked_calls = 0  # the number of applied calls that were not checked against the last run's note (_witness.py)
+        self._has_run_call = False  # The last command was a call, and this member has run it.
+        # These count, since this start, the steps of other members that came too late to take effect, and all resume steps.
+        self.lost_steps = self.resumes = 0
         self.changes = 0  # counts all commands and loads
         self.member = 0
         self.on_step: Callable[[], None] = lambda: None
-        self._loaded: bytes | None = objects.save()  # the image that the objects equal
+        self._loaded: bytes | None = objects.save()  # the saved state that self.objects equals now; None if unknown
 
     @property
     def takes_calls(self) -> bool:
@@ -137,7 +140,7 @@ class Upgrades:
         return self.earlier.find() if self.progress.revision == 0 else None
 
     def _in_context(self) -> contextlib.AbstractContextManager[Any]:
-        if self.progress.code is None:  # Release 0.3.0 has run these calls in the context of its thread.
+        if self.progress.code is None:  # Release 0.3.0 has run these calls in the decimal context of its thread.
             return contextlib.nullcontext()
         return decimal.localcontext(self._program.context if self.progress.revision > 0 else decimal.Context())
 
@@ -151,7 +154,7 @@ class Upgrades:
             self._loaded = self.image
 
     def open_image(self) -> None:
-        """Makes the objects equal to the state. Other code has saved it, so this code may be unable to read it."""
+        """Loads self.image into the objects. Raises VersionError if this program cannot read what other code has saved."""
         try:
             self._load_image()
         except Exception as error:
@@ -168,7 +171,7 @@ class Upgrades:
     # ---- commands ----
 
     def apply(self, command: bytes) -> Any:
-        """Returns the result and the exception of a call, or whether a step has counted."""
+        """For a call, returns its result and its exception. For a step or an announcement, returns whether it took effect."""
         self.changes += 1
         self._has_run_call = False
         if announcement := ANNOUNCED.fullmatch(command):
@@ -182,7 +185,10 @@ class Upgrades:
         return counts
 
     def decree_applied(self, slot: int, command: bytes) -> None:
-        """Runs after each apply, before the caller gets its result."""
+        """Compares the state with the last run's note (_witness.py), or writes a new note.
+
+        It runs after each apply, before the caller gets its result.
+        """
         noted = self.witness.reach(slot, command)
         if self.calls == 0 or self.lacks_state:
             return
@@ -272,7 +278,10 @@ class Upgrades:
             self.lacks_state = True
 
     def draft(self, calls: list[bytes], finish: Callable[[int, Any, Exception | None], None]) -> bytes:
-        """Returns the image after these calls, and gives finish the outcome of each. The replicated state stays as it is."""
+        """Runs calls on trial, and returns the saved state after them. The replicated state stays as it is.
+
+        finish() receives the index, the result and the exception of each call.
+        """
         self.open_image()
         self._loaded = None
         for index, call in enumerate(calls):
@@ -292,7 +301,11 @@ class Upgrades:
     # ---- the state ----
 
     def _contents(self) -> bytes | None:
-        """Each save of release 0.3.0 has made the values plain, so members that have come from there may differ in that."""
+        """Returns the bytes by which states are compared.
+
+        Before the first announcement, values are reduced to their plain forms. Release 0.3.0 did that at each save, so members
+        that were upgraded from it may differ in those details.
+        """
         return self.objects.contents(plain_if_possible) if self.progress.revision == 0 else self.objects.contents()
 
     def contents(self) -> bytes | None:
@@ -314,7 +327,8 @@ class Upgrades:
         if progress.revision > 0:
             return LATER_STATE + json.dumps(vars(progress)).encode() + b"\n" + state
         earlier = self.earlier_member()
-        if progress.pieces or (earlier is not None and EXACT_FORM in state):  # A member that is behind would get these bytes.
+        # A member that is behind would receive this state, and release 0.3.0 cannot read the forms of _exact.py.
+        if progress.pieces or (earlier is not None and EXACT_FORM in state):
             raise NotSaved
         if progress.code is None:
             return state

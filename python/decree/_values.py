@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Values as bytes. Reading them imports nothing and calls no code that the bytes could name.
+"""Encodes Python values as bytes, and decodes them. Decoding imports nothing, and calls no code that the bytes could name.
 
 The bytes are JSON in UTF-8. null, booleans, numbers and strings stand for themselves. Any other value is an array of the
 name of its type and its parts: ["list", 1, 2], ["dict", key, value, ...]. The classes that the program has listed have the
@@ -38,9 +38,11 @@ from . import _exact
 DEPTH_MAX = 100
 SCALARS = {type(None), bool, int, float, str}
 TEXTS: dict[type, tuple[Callable[[Any], str], Callable[[str], Any]]] = {
-    int: (hex, lambda text: int(text, 16)),  # beyond 64 bits, since each interpreter has its own limit for decimal digits
+    # Integers beyond 64 bits are written in hex, because each interpreter has its own limit for decimal digits.
+    int: (hex, lambda text: int(text, 16)),
     bytes: (lambda value: base64.b64encode(value).decode(), base64.b64decode),
-    decimal.Decimal: (lambda value: str(value).replace("e", "E"), decimal.Decimal),  # whatever the context says
+    # The exponent always gets a capital E, whatever the decimal context says.
+    decimal.Decimal: (lambda value: str(value).replace("e", "E"), decimal.Decimal),
     uuid.UUID: (str, uuid.UUID),
     datetime.date: (str, datetime.date.fromisoformat),
     datetime.time: (str, datetime.time.fromisoformat),
@@ -65,7 +67,7 @@ def attributes_of(value: Any) -> Any:
     state = value.__getstate__()
     if hasattr(value, "__setstate__"):
         return state
-    parts = state if isinstance(state, tuple) else (state,)  # The second part has the slots.
+    parts = state if isinstance(state, tuple) else (state,)  # For a class with __slots__, the state is a pair of dicts.
     return {name: each for part in parts for name, each in (part or {}).items()}
 
 
@@ -104,7 +106,7 @@ def member_of(kind: Any, value: object, name: str | None = None, unnamed_bits: i
 
 
 def add_new_fields(value: Any) -> None:
-    """The dataclass may have gained fields since the value was written."""
+    """Gives their defaults to the fields that the dataclass has gained since the value was encoded."""
     for field in dataclasses.fields(value):
         if field.default_factory is not dataclasses.MISSING and not hasattr(value, field.name):
             object.__setattr__(value, field.name, field.default_factory())
@@ -136,8 +138,8 @@ class Codec:
             if self.kinds.setdefault(f"class:{kind.__name__}", kind) is not kind:
                 raise TypeError(f"types has two classes named {kind.__name__}")
         self.names = {kind: name for name, kind in self.kinds.items()}
-        self._constants: dict[str, tuple[object, bytes]] = {}  # by name, each with its bytes at the start
-        self._constant_names: dict[int, str] = {}  # by id
+        self._constants: dict[str, tuple[object, bytes]] = {}  # each constant and its encoding at the start, by name
+        self._constant_names: dict[int, str] = {}  # the name of each constant, by its id()
 
     def _plain_bytes(self, value: object) -> bytes:
         with contextlib.suppress(TypeError, ValueError):
@@ -145,7 +147,10 @@ class Codec:
         return b""
 
     def name_constants(self, constants: dict[str, object]) -> None:
-        """A state that refers to one of these objects still refers to it after a load, unless a method has changed it."""
+        """Registers the program's constants by name.
+
+        A state that refers to one of them still refers to that very object after a load, unless a method has changed it.
+        """
         self._constants = {name: (value, self._plain_bytes(value)) for name, value in constants.items()}
         self._constant_names = {id(value): name for name, value in constants.items()}
 
@@ -154,21 +159,25 @@ class Codec:
         return name if name is not None and self._plain_bytes(value) == self._constants[name][1] else None
 
     def _constant_for(self, name: str, copy: object) -> object:
-        """An object that is compared by its contents keeps them, even if the constant has others now."""
+        """Returns the constant with this name in the place of a decoded copy, or the copy if the constant does not fit.
+
+        An object that is compared by its contents keeps the saved contents, even if the constant has others now.
+        """
         constant, first = self._constants.get(name, (None, b""))
         if type(constant) is not type(copy) or self._plain_bytes(constant) != first:
             return copy
         return constant if type(copy).__eq__ is object.__eq__ or self._plain_bytes(copy) == first else copy
 
     def encode(self, value: object, *known: object, is_state: bool = False) -> bytes:
-        """known are objects that the reader has already. Raises TypeError or ValueError.
+        """Returns the value as bytes. `known` are objects that the reader has already. Raises TypeError or ValueError.
 
         The view of a dict becomes a list, except in a state, where it would have to follow its dict.
         """
         writer = Writer(self.names, known, takes_views=not is_state)
         writer.name_of = self._name_of if is_state and self._constants else None
         data = dump(writer.write(value, 0))
-        if b'["class:' in data:  # The program's classes may fail to read it, and such bytes would stop all members for ever.
+        # Decode it on trial. The program's classes may fail to read it, and such bytes would stop all members for ever.
+        if b'["class:' in data:
             try:
                 self.decode(data, *known, checks_keys=True)
             except (Unknown, ValueError) as error:
@@ -186,7 +195,7 @@ class Codec:
         return None if writer.has_twins else data
 
     def decode(self, data: bytes, *known: object, checks_keys: bool = False) -> Any:
-        """Raises Unknown, or ValueError for malformed bytes."""
+        """Returns the value that encode() has written. Raises Unknown, or ValueError for malformed bytes."""
         try:
             reader = Reader(self.kinds, known, self._constant_for)
             value = reader.read(json.loads(data.decode(errors="surrogatepass")), 0)
@@ -204,14 +213,15 @@ class Writer:
         self.names, self.takes_views, self.compares = names, takes_views, compares
         self.name_of: Callable[[object], str | None] | None = None  # gives the name of a constant
         self.has_twins = False  # A set has items that only their identity tells apart.
-        self.seen = {id(each): (number, each) for number, each in enumerate(known)}  # It keeps them alive, so no id comes twice.
-        self.owned: set[int] = set()  # the ids of the __dict__ of objects
+        # The number of each mutable object written so far, by id(). The entry keeps the object alive, so no id is used twice.
+        self.seen = {id(each): (number, each) for number, each in enumerate(known)}
+        self.owned: set[int] = set()  # the id() of the __dict__ of each object written so far
         self.sorting: list[int] = []  # the ids of the objects whose key for sorting is being made
         for each in known:
             self.own_attributes(each)
 
     def own_attributes(self, value: object) -> None:
-        """The copy of an object has a __dict__ of its own, so nothing else may refer to that of the original."""
+        """Records an object's __dict__, and refuses it if something else refers to it. A decoded copy could not share it."""
         if hasattr(value, "__dict__") and not hasattr(value, "__setstate__"):
             if id(vars(value)) in self.owned or id(vars(value)) in self.seen:
                 raise ValueError(f"the __dict__ of a {type(value).__name__} is shared, so it cannot be replicated")
@@ -297,7 +307,11 @@ class Writer:
 
 
 def build(kind: type, function: Callable[..., Any], *arguments: object) -> Any:
-    """The writer has read its own bytes. So it has another version of the class, and to skip its call would be wrong."""
+    """Calls a function that rebuilds a value of the class `kind`, and turns its exception into Unknown.
+
+    The writer has checked that it can decode its own bytes. So a failure means that it has another version of the class, and it
+    would be wrong to skip its call as malformed.
+    """
     try:
         return function(*arguments)
     except MemoryError:
@@ -314,7 +328,10 @@ class Reader:
         self.keyed: list[tuple[Any, int]] = []  # each set and dict, with the number of keys that it was given
 
     def check_keys(self) -> None:
-        """The hash of an object can change after it has become a key, for example if it refers to its own set."""
+        """Checks that each decoded set and dict finds its keys.
+
+        The hash of an object can change after it has become a key, for example if it refers to its own set.
+        """
         if any(len(each) != count or not all(key in each for key in each) for each, count in self.keyed):
             raise ValueError("a set or dict would not find its keys, because their hash changes")
 

@@ -17,7 +17,8 @@ from ._threads import is_patched, real
 
 T = TypeVar("T")
 
-# A signal that reaches another thread does not wake the main thread, whose handler then runs after this interval.
+# A waiting thread wakes at this interval, so that Python can run signal handlers. A signal that reaches another thread does not
+# wake the main thread.
 SIGNAL_CHECK_SECONDS = 0.2
 
 # The kernel's ids of the threads that run callbacks. threading.local would forget a thread of C after each callback.
@@ -59,7 +60,8 @@ class Latch:
         self.is_set = False
         self._lock = real.allocate_lock()
         self._lock.acquire()
-        self._bells: dict[int, Any] = {}  # of green threads; the side that removes a socket closes it
+        # A socket for each waiting green thread, which wakes it. The thread that removes a socket from here closes it.
+        self._bells: dict[int, Any] = {}
 
     def set(self) -> None:
         self.is_set = True
@@ -74,7 +76,7 @@ class Latch:
             bell.close()
 
     def _wait_green(self, deadline: Deadline, state: str) -> None:
-        """The patched socket lets the other green threads run meanwhile."""
+        """Waits in a green thread of gevent or eventlet. It waits on a patched socket, so the other green threads run."""
         bell, ear = _socket.socketpair()
         self._bells[id(bell)] = bell
         with socket.socket(fileno=ear.detach()) as patched:

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: MIT
-"""A member's note of the state that it has reached. The next start checks its replay against it.
+"""Keeps a digest of a member's latest state in a file, the note. The next start checks its replay against that note.
 
 No fingerprint sees every change of a program, and a method may read a clock. Then a replay reaches another state than the one
 that callers were told of. The note finds that out, whatever the cause. It is written before the caller gets its result, unless
-the digests would take more than a twentieth of the time; then it follows after a rest. It is not synced, so a power cut may leave
-an older note, or none. A start warns if it has run calls that its note does not cover.
+the digests would take more than a twentieth of the time; then it follows after a pause. It is not synced, so a power cut may
+leave an older note, or none. A start warns if it has run calls that its note does not cover.
 
 The file has the version of the digest (4 bytes), a slot (8), the CRC-32 of its command (4), the digest of the state after it
 (16), and the CRC-32 of all that (4), little-endian. A digest of zeros says that the state differed from that of a majority.
@@ -19,9 +19,9 @@ import zlib
 from collections.abc import Callable
 
 FILE_NAME = "python.witness"
-DIGEST_VERSION = 0x70790001  # A program that passes a digest of its own has another version.
-REST_FACTOR = 20  # After a digest, so many times its duration pass before the next.
-CREDIT_SECONDS = 1.0  # A burst of calls may owe so much of that rest.
+DIGEST_VERSION = 0x70790001  # Only digests of equal versions are compared. A program with a digest of its own has another one.
+REST_FACTOR = 20  # After a digest, the member pauses for this many times its duration before it computes the next.
+CREDIT_SECONDS = 1.0  # In a burst of calls, digests continue without a pause until the pauses that are owed add up to this.
 NOTE = struct.Struct("<IQI16s")
 WRONG = bytes(16)
 
@@ -39,7 +39,7 @@ class Witness:
         self.path = ""
         if isinstance(data_dir, (str, bytes, os.PathLike)):
             self.path = os.path.abspath(os.path.join(os.fsdecode(data_dir), FILE_NAME))
-        self.awaited: tuple[int, int, bytes] | None = None  # the note of the last run, until the replay has reached it
+        self.awaited: tuple[int, int, bytes] | None = None  # the last run's note (slot, CRC, digest), until the replay reaches it
         self.is_behind = False  # A note was left out, and no later one was written.
         self._last = 0, 0  # the slot and the CRC of the last command
         self._rests_until = 0.0
@@ -50,7 +50,7 @@ class Witness:
                 self.awaited = slot, crc, digest
 
     def reach(self, slot: int, command: bytes) -> bytes | None:
-        """Returns the digest that the last run had after this command, if it has noted one."""
+        """Records an applied command. Returns the digest that the last run had after this command, if it has noted one."""
         self._last = slot, zlib.crc32(command)
         if self.awaited is None or slot < self.awaited[0]:
             return None
