@@ -29,12 +29,12 @@
 
 struct bank {
     int64_t balances[ACCOUNTS]; /* this is the state that is saved */
-    uint32_t version;           /* the node names it */
+    uint32_t version;           /* the version in force, which the node passes to bank_enter() */
 };
 
 /* ---- the machine ---- */
 
-/* Returns true if the line is the word and so many numbers up to EUROS_MAX. */
+/* Returns true if the line is `word`, followed by `count` numbers up to EUROS_MAX. */
 static bool parse(const char *line, const char *word, unsigned long *numbers, int count)
 {
     if (strncmp(line, word, strlen(word)) != 0)
@@ -51,7 +51,7 @@ static bool parse(const char *line, const char *word, unsigned long *numbers, in
     return *line == '\0';
 }
 
-/* Returns NULL, or the reason for a refusal. */
+/* Applies a deposit or a transfer. Returns NULL, or the reason for a refusal. */
 static void *bank_apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
 {
     struct bank *bank = context;
@@ -133,7 +133,7 @@ static int bank_convert(void *context, uint32_t from, uint32_t to,
 {
     struct bank *bank = context;
 
-    (void)position; /* only a machine on disk stores it */
+    (void)position; /* Only a machine on disk must store the position. */
     if (from < 2 && to >= 2)
         for (int i = 0; i < ACCOUNTS; i++)
             bank->balances[i] *= 100;

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* own_storage.c -- a storage of decree/storage.h, and its test. This one scrambles the bytes on their way to another
+/* own_storage.c -- implements decree/storage.h, and tests the result. It scrambles the bytes on their way to another
  * storage, as an encrypting layer would. The test supplies that other storage, and cuts its power.
  *
  *     ./own_storage           passes
  *     ./own_storage lazy      leaves the sync of names out, and the test says what is lost
  *
- * Zeros stay zeros here. A torn write may leave them at the end of a file, and rule 4 demands that they are read so.
+ * Zeros stay zeros here. A torn write may leave them at the end of a file, and rule 4 of storage.h demands that
+ * they are read as zeros.
  */
 #include <errno.h>
 #include <stdio.h>

@@ -80,7 +80,8 @@ static void ask(struct decree_node *node, const char *line)
         done(NULL, error, 0, NULL);
 }
 
-/* Returns false at the end of the input. */
+/* Reads from standard input, and handles a line when it is complete. Returns false at the end of
+ * the input. */
 static bool read_input(struct decree_node *node)
 {
     static char line[32];

@@ -63,7 +63,7 @@ public:
     BoxOffice(const BoxOffice &) = delete;
     BoxOffice &operator=(const BoxOffice &) = delete;
 
-    // The result is the order that holds the seat: this one, or an earlier one.
+    // Reserves a seat. The result is the order that holds the seat: this one, or an earlier one.
     std::future<std::string> reserve(const std::string &seat, const std::string &order)
     {
         std::string command = seat + '=' + order;

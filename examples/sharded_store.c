@@ -10,7 +10,7 @@
 #include <decree/groups.h>
 
 #define SHARDS 8
-#define PAIRS_MAX 100 /* in a shard */
+#define PAIRS_MAX 100 /* the most pairs in one shard */
 
 struct pair {
     char key[32], value[32];
@@ -70,7 +70,8 @@ static unsigned shard_of(const char *key)
     return hash % SHARDS;
 }
 
-/* These two run while the shard's state cannot change. */
+/* print_outcome() and print_value() are called while the shard's state cannot change, so they need
+ * no lock. */
 static void print_outcome(void *argument, void *result)
 {
     (void)argument;

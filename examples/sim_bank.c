@@ -34,7 +34,7 @@ struct bank_load {
 
 enum { FROM, TO, AMOUNT, COMMAND_BYTES }; /* the bytes of a command */
 
-/* Returns NULL if the bank refuses the transfer. */
+/* Applies a transfer. Returns NULL if the bank refuses it. */
 static void *bank_apply(void *state, decree_slot slot, const uint8_t *data, uint32_t size)
 {
     struct bank *bank = state;
@@ -65,7 +65,7 @@ static void *bank_save_begin(void *state)
 
 static int bank_save_next(void *state, void *copy, uint8_t *data, size_t size, size_t *ret_size)
 {
-    (void)size; /* at least 128 KiB */
+    (void)size; /* The buffer has at least 128 KiB, so the state always fits. */
     memcpy(data, bug == BUG_LEAK ? state : copy, sizeof(struct bank));
     *ret_size = sizeof(struct bank);
     return 0;

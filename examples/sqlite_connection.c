@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* sqlite_connection.c -- see sqlite_connection.h. */
+/* sqlite_connection.c -- makes SQLite deterministic; see sqlite_connection.h. */
 #include "sqlite_connection.h"
 
 #include <stdio.h>
@@ -9,11 +9,14 @@
 
 #include "sqlite_machine.h"
 
-#define VALUE_BYTES_MAX (64 << 20) /* of one value, and of the rows of one answer */
+/* This limits one value, and the rows of one answer. */
+#define VALUE_BYTES_MAX (64 << 20)
 #ifndef MILLION_STEPS_MAX
-#define MILLION_STEPS_MAX 1000 /* an endless statement would stop all members for ever */
+/* This limits the steps of a transaction, in millions. An endless statement would stop all members
+ * for ever. */
+#define MILLION_STEPS_MAX 1000
 #endif
-#define UNIX_EPOCH_MS 210866760000000 /* in SQLite's Julian time */
+#define UNIX_EPOCH_MS 210866760000000 /* 1970 as SQLite's Julian time */
 #define NO_ROWID INT64_MAX
 
 /* ---- the same time and random numbers at all members ---- */
@@ -40,14 +43,16 @@ static void read_head(struct connection *connection, const uint8_t *head)
     memcpy(connection->random, words + 1, sizeof(connection->random));
 }
 
-/* All forms of 'now' ask the VFS, also in defaults and triggers. */
+/* Gives SQLite the time in the command's head. All forms of 'now' ask the VFS, also in defaults and
+ * triggers. */
 static int current_time(sqlite3_vfs *vfs, sqlite3_int64 *ret_ms)
 {
     *ret_ms = UNIX_EPOCH_MS + (sqlite3_int64)((struct connection *)vfs)->now_ms;
     return SQLITE_OK;
 }
 
-/* The generator SFC64. It is not for secrets. */
+/* Returns the next number of the generator SFC64, which the command's head seeds. It is not for
+ * secrets. */
 static uint64_t next_random(sqlite3_context *call)
 {
     uint64_t *state = ((struct connection *)sqlite3_user_data(call))->random;
@@ -64,7 +69,8 @@ static void sql_random(sqlite3_context *call, int count, sqlite3_value **values)
     sqlite3_int64 number = (sqlite3_int64)next_random(call);
 
     (void)count, (void)values;
-    sqlite3_result_int64(call, number == INT64_MIN ? 0 : number); /* abs() must work */
+    /* SQL's abs() would fail on INT64_MIN. */
+    sqlite3_result_int64(call, number == INT64_MIN ? 0 : number);
 }
 
 static void sql_randomblob(sqlite3_context *call, int count, sqlite3_value **values)
@@ -86,9 +92,11 @@ static void sql_randomblob(sqlite3_context *call, int count, sqlite3_value **val
 
 /* ---- a full disk ---- */
 
-/* SQLITE_FULL also means that AUTOINCREMENT has no number left. Only the file knows whether its disk was the cause. */
+/* This wraps a file of SQLite, to notice a full disk. SQLITE_FULL alone does not prove one, because
+ * it also means that AUTOINCREMENT has no number left. */
 struct watched_file {
-    sqlite3_io_methods methods; /* first; the usual ones, with another xWrite */
+    /* A copy of `usual` with another xWrite. It must be the first field. */
+    sqlite3_io_methods methods;
     const sqlite3_io_methods *usual;
     struct connection *connection;
 };
@@ -120,7 +128,8 @@ static int watched_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, 
 
 /* ---- what cannot be replicated ---- */
 
-/* These two belong to a connection, which a restart or another client's command would change. */
+/* last_insert_rowid() and changes() may only report on the present command. Older values belong to
+ * the connection, so a restart or another client's command would change them. */
 static void sql_last_insert_rowid(sqlite3_context *call, int count, sqlite3_value **values)
 {
     sqlite3_int64 rowid = sqlite3_last_insert_rowid(sqlite3_context_db_handle(call));
@@ -217,7 +226,7 @@ static int on_million_steps(void *context)
 int connection_open(struct connection *connection, const char *path, int flags)
 {
     static const char *modules[] = {"json_each", "json_tree",
-                                    NULL}; /* others show a member's insides */
+                                    NULL}; /* The others show a member's internals. */
     static const struct {
         const char *name;
         int arguments;
@@ -278,7 +287,8 @@ int connection_ask(struct connection *connection, const char *sql, sqlite3_int64
     return code != SQLITE_OK ? code : sqlite3_finalize(row);
 }
 
-/* CREATE TABLE AS calls equal columns x, x:1, x:2 and so on, but draws the numbers after 4 at random. */
+/* Refuses a new table with a column name such as x:123. CREATE TABLE AS calls equal columns x, x:1,
+ * x:2 and so on, but draws the numbers after 4 at random. */
 static int check_new_table(struct connection *connection)
 {
     char *sql = sqlite3_mprintf(
@@ -294,7 +304,8 @@ static int check_new_table(struct connection *connection)
     return code;
 }
 
-/* A migration ends with PRAGMA foreign_key_check. Its rows would be shown only after the COMMIT, when it is too late. */
+/* Refuses the transaction because PRAGMA foreign_key_check has found this row. Schema changes end
+ * with that check, but the user would see its rows only after the COMMIT, when it is too late. */
 static void refuse_violation(struct connection *connection, sqlite3_stmt *row, sqlite3_str *reason)
 {
     sqlite3_str_appendf(reason,
@@ -304,7 +315,7 @@ static void refuse_violation(struct connection *connection, sqlite3_stmt *row, s
                                                                    : "a FOREIGN KEY is violated";
 }
 
-/* Two messages of SQLite would mislead here. */
+/* Appends the error to the answer. It improves two messages of SQLite that would mislead here. */
 static void add_error(const struct connection *connection, sqlite3_str *answer)
 {
     const char *text = connection->refusal != NULL ? connection->refusal
@@ -360,7 +371,7 @@ int connection_run(struct connection *connection, const uint8_t *head, const cha
             code = SQLITE_AUTH;
     }
     connection->is_guarded = false;
-    /* The DELETE fails if a foreign key now refers to the private table. */
+    /* Commit. The DELETE before it fails if a user's foreign key now refers to decree_position. */
     if (code == SQLITE_OK && !sqlite3_get_autocommit(connection->db))
         code = sqlite3_exec(connection->db, "DELETE FROM decree_position WHERE 0; COMMIT", NULL,
                             NULL, NULL);

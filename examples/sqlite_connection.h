@@ -12,14 +12,18 @@
 #include <sqlite3.h>
 
 struct connection {
-    sqlite3_vfs vfs; /* first; the usual one, with another clock and with watched files */
+    /* A copy of SQLite's default VFS that uses the command's time, and notices a full disk. It must
+     * be the first field. */
+    sqlite3_vfs vfs;
     sqlite3_vfs *usual;
     char vfs_name[32];
     sqlite3 *db;
-    bool is_guarded, has_written; /* a user's statement runs; an earlier one has written */
-    bool is_marked;               /* The command has a mark; see sqlite_machine.h. */
-    bool changes_schema;          /* The command has touched the schema or the statistics. */
-    bool checks_keys;             /* The present statement is PRAGMA foreign_key_check. */
+    /* is_guarded: a user's SQL is running. has_written: an earlier statement of this command has
+     * written. */
+    bool is_guarded, has_written;
+    bool is_marked;      /* The command has a mark; see sqlite_machine.h. */
+    bool changes_schema; /* The command has touched the schema or the statistics. */
+    bool checks_keys;    /* The present statement is PRAGMA foreign_key_check. */
     bool is_disk_full;
     char *new_table; /* The present statement creates this table. */
     const char *refusal;
@@ -27,7 +31,8 @@ struct connection {
     uint64_t now_ms, random[4];
 };
 
-/* Returns SQLite's code. The connection must be closed also after an error. */
+/* Opens the database, and returns SQLite's code. The connection must be closed also after an
+ * error. */
 int connection_open(struct connection *connection, const char *path, int flags);
 void connection_close(struct connection *connection);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* sqlite_machine.c -- see sqlite_machine.h. It is the machine, and sums up the contents. */
+/* sqlite_machine.c -- implements the state machine of sqlite_machine.h, and its digest. */
 #include "sqlite_machine.h"
 
 #include <errno.h>
@@ -14,16 +14,18 @@
 #include "sqlite_connection.h"
 
 #define PATH_BYTES 1024
-#define DIGEST_REST_FACTOR 20 /* After a digest, so many times its duration pass before the next. */
+/* After a digest, the member pauses for this many times its duration before the next. */
+#define DIGEST_REST_FACTOR 20
 
 struct database {
     struct connection writer;
     pthread_mutex_t swap; /* keeps queries out while the file is replaced */
     char folder[PATH_BYTES - 16], reason[PATH_BYTES + 256];
-    sqlite3_str *results; /* of the last apply, each with its 0 */
+    /* The results of the last apply, each as a string that ends with a 0 byte. */
+    sqlite3_str *results;
     sqlite3_int64 saved, save_size;
     FILE *incoming;
-    uint64_t slot;                   /* of the last command */
+    uint64_t slot;                   /* the slot of the last command */
     uint64_t digest, next_digest_ns; /* The digest is 0 after each change. */
 };
 
@@ -33,7 +35,8 @@ static const char *path_of(const struct database *database, const char *name, ch
     return path;
 }
 
-/* A connection of its own sees the last commit, and the writer goes on meanwhile. */
+/* Each query opens its own connection. So it sees the last commit, and the writer continues
+ * meanwhile. */
 char *database_query(struct database *database, const char *sql)
 {
     sqlite3_str *answer = sqlite3_str_new(NULL);
@@ -81,7 +84,8 @@ static int execute(struct database *database, const char *sql)
     return check(database, sqlite3_exec(database->writer.db, sql, NULL, NULL, NULL));
 }
 
-/* No foreign key of a user may stop this. The last statement makes changes() 0. */
+/* Runs the SQL in `before`, and stores the position in the table decree_position. Foreign keys are
+ * off, so that no user's foreign key can stop this. The empty DELETE resets changes() to 0. */
 static int store_position(struct database *database, const char *before,
                           const struct decree_position *position)
 {
@@ -98,7 +102,8 @@ static int store_position(struct database *database, const char *before,
     return execute(database, sql);
 }
 
-/* With a write-ahead log, a commit is atomic without waiting for the disk. */
+/* Opens a database file for the writer, with a write-ahead log. A commit is then atomic without
+ * waiting for the disk. */
 static int open_file(struct database *database, const char *name)
 {
     char path[PATH_BYTES];
@@ -149,7 +154,8 @@ static int machine_open(void *context, struct decree_position *ret_position)
     return error;
 }
 
-/* A mistake in the SQL fails at all members alike. A full disk or a damaged file concerns only this one. */
+/* Returns true if all members get this error alike, as for a mistake in the SQL. A full disk or a
+ * damaged file concerns only this member. */
 static bool fails_everywhere(const struct connection *connection, int code)
 {
     return code == SQLITE_ERROR || code == SQLITE_CONSTRAINT || code == SQLITE_MISMATCH ||
@@ -220,7 +226,7 @@ static sqlite3_file *file_of(const struct database *database, int which)
     return file;
 }
 
-/* SQLite itself syncs what it has moved from the log to main.db. */
+/* Syncs the write-ahead log. SQLite itself syncs what it has moved from that log to main.db. */
 static int machine_sync(void *context)
 {
     sqlite3_file *log = file_of(context, SQLITE_FCNTL_JOURNAL_POINTER);
@@ -230,14 +236,15 @@ static int machine_sync(void *context)
 
 /* ---- the machine: a copy for a peer ---- */
 
-/* Moves all commits from the log to the file, and syncs it. */
+/* Moves all commits from the write-ahead log to the database file, and syncs that. */
 static int empty_log(struct database *database)
 {
     return check(database, sqlite3_wal_checkpoint_v2(database->writer.db, "main",
                                                      SQLITE_CHECKPOINT_TRUNCATE, NULL, NULL));
 }
 
-/* Later commits stay in the log until save_end, so main.db itself is the copy. */
+/* Begins a copy for a peer. Later commits stay in the write-ahead log until save_end, so main.db
+ * itself is the copy. */
 static int machine_save_begin(void *context, uint64_t *ret_bytes)
 {
     struct database *database = context;
@@ -304,7 +311,8 @@ static int machine_load_next(void *context, const uint8_t *data, size_t size)
                       "cannot write new.db");
 }
 
-/* The rename is the atomic step. Before it, new.db has its position and is durable, and the old log is gone for good. */
+/* Replaces main.db with the peer's copy, new.db. The rename is the atomic step. Before it, new.db
+ * has its position and is durable, and the old write-ahead log is gone for good. */
 static int swap_files(struct database *database, const struct decree_position *position)
 {
     char from[PATH_BYTES], to[PATH_BYTES];
@@ -387,7 +395,8 @@ static int add_rows(sqlite3 *db, const char *sql, uint64_t salt, uint64_t *sum)
     return code != SQLITE_OK ? code : sqlite3_finalize(row);
 }
 
-/* Returns 0 after an error. The outer query writes one query for each table, with its stored columns and its rowid. */
+/* Returns a checksum of the database, or 0 after an error. The outer query writes one query for
+ * each table, with its stored columns and its rowid. */
 static uint64_t sum_contents(sqlite3 *db)
 {
     static const char queries[] =
@@ -414,8 +423,9 @@ static uint64_t now_ns(void)
     return (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
 }
 
-/* Members that rest at different times might never sum up the same state. So none of them skips a slot that is a
- * multiple of a large power of two. That power grows with the file, which keeps the work for each command small. */
+/* To save time, a member pauses after each digest. Members that pause at different times might
+ * never sum up the same state. So none of them skips a slot that is a multiple of a large power of
+ * two. That power grows with the file, which keeps the work for each command small. */
 uint64_t database_digest(void *context)
 {
     struct database *database = context;

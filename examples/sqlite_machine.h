@@ -28,19 +28,21 @@ void database_free(struct database *database);
 /* The result of a command is a string with its rows, or with a line that begins with "Error: ". */
 struct decree_disk_machine database_machine(struct database *database);
 
-/* When version 2 is in force, all members know the marks. Before that, a marked command must not need them: it must
- * enforce foreign keys, and use no pragma. */
+/* The versions of this machine. When version 2 is in force, all members understand a command's
+ * mark. Before that, a marked command must also work without its mark: it must enforce foreign
+ * keys, and use no pragma. */
 extern const struct decree_machine_versions database_versions;
 
 /* For decree_node_compare_states(): a checksum of the schema and of all rows. A large database returns 0 for some of its
  * states, to limit the time that it spends on them. */
 uint64_t database_digest(void *context);
 
-/* Writes the head of a command. */
+/* Writes the first SQL_HEAD_BYTES of a command: the present time, and random bytes. */
 void database_write_head(uint8_t *head);
 
-/* Runs one statement on this member's present state, on any thread. Returns such a string, to be freed with
- * sqlite3_free(); or NULL if the statement writes, and must be proposed. */
+/* Runs one statement on this member's present state, on any thread. Returns its rows or its error
+ * as a string, to be freed with sqlite3_free(). Returns NULL if the statement writes, and so must
+ * be proposed. */
 char *database_query(struct database *database, const char *sql);
 
 #endif

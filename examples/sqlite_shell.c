@@ -25,7 +25,8 @@
 
 #define TIMEOUT_MS 60000
 #define SWITCH_MS 5000
-#define COMMAND_BYTES_MAX (40 << 20) /* Each member accepts so much from its peers. */
+/* This is the largest command that a member accepts from its peers. */
+#define COMMAND_BYTES_MAX (40 << 20)
 #define USERS_OBJECTS \
     "FROM sqlite_master WHERE name <> 'decree_position' AND name NOT GLOB 'sqlite_*'"
 #define HELP                                                                       \
@@ -43,9 +44,11 @@ struct shell {
     struct decree_node *node;
     struct database *database;
     sqlite3 *parser; /* an empty database that only classifies statements */
-    char verb[16];   /* of the last one: BEGIN, COMMIT, ROLLBACK, SAVEPOINT, KEYS, or empty */
+    /* The kind of the last statement: BEGIN, COMMIT, ROLLBACK, SAVEPOINT, KEYS, or empty. */
+    char verb[16];
     sqlite3_str *transaction; /* the statements since BEGIN; NULL: outside of one */
-    int changed[2];           /* a pipe for the end of a change of members */
+    /* This pipe wakes the shell when a change of members has ended. */
+    int changed[2];
     bool bails, has_failed, quits;
 };
 
@@ -72,7 +75,7 @@ static void say_error(struct shell *shell, const char *reason)
 
 /* ---- SQL ---- */
 
-/* The result is only valid during this call. */
+/* Copies the result of a command, which is only valid during this call. */
 static void copy_result(void *argument, void *result)
 {
     *(char **)argument = strdup(result);
@@ -109,8 +112,10 @@ static void propose_marked(struct shell *shell, const char *mark, const char *sq
     free(command);
 }
 
-/* A member of release 0.3.0 ignores the mark. So it would enforce foreign keys, and refuse the pragmas that a mark allows,
- * which ALTER TABLE uses too. Without a mark, all members refuse those alike. */
+/* Proposes SQL with a mark (sqlite_machine.h), and first switches to version 2 if the SQL depends
+ * on that mark. A member of release 0.3.0 ignores marks. So it would enforce foreign keys, and
+ * refuse the pragmas that a mark allows, which ALTER TABLE uses too. If the switch fails, the
+ * command gets no mark, so that all members refuse those pragmas alike. */
 static void propose(struct shell *shell, const char *sql)
 {
     bool has_keys = has_foreign_keys(shell);
@@ -128,7 +133,8 @@ static void propose(struct shell *shell, const char *sql)
             "foreign keys can be off only after all members have run this release together; start or upgrade the others");
 }
 
-/* After the read, this member has all earlier writes. So a query needs neither a command nor the disk of a peer. */
+/* Runs a statement outside a transaction. After the linearizable read, this member has all earlier
+ * writes, so it answers a query by itself. Only a statement that writes is proposed. */
 static void run_alone(struct shell *shell, const char *sql)
 {
     int error = decree_node_read_wait(shell->node, TIMEOUT_MS, NULL, NULL);
@@ -168,7 +174,8 @@ static int print_row(void *context, int count, char **values, char **names)
     return puts(values[0]) < 0;
 }
 
-/* The dump of a member's own file has that member's private table. */
+/* Returns true for the statements of a dump that copy decree_position, which is private to each
+ * member. */
 static bool dumps_position(const char *sql)
 {
     sql += strspn(sql, " \r\n");
@@ -294,7 +301,8 @@ static bool has_no_sql(const char *text)
     return is_blank;
 }
 
-/* The prompt shows that the last line is done. */
+/* Reads and runs lines until the input ends. On a terminal, the prompt shows that the previous line
+ * is done. */
 static void read_input(struct shell *shell)
 {
     char *line = NULL, *pending = sqlite3_mprintf("%s", ""), *text;
@@ -333,7 +341,7 @@ int main(int argc, char **argv)
     struct decree_disk_machine machine;
     struct decree_node_extras extras = {
         .struct_size = sizeof(extras), .disk_machine = &machine, .versions = &database_versions};
-    /* A cut of the journal costs only a sync of the database, so the journal can be short. */
+    /* A checkpoint costs only a sync of the database, so the journal can be short. */
     struct decree_node_options options = {.data_dir = data_dir,
                                           .journal_bytes = 4 << 20,
                                           .value_bytes_max = COMMAND_BYTES_MAX,
