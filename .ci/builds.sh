@@ -10,9 +10,9 @@ BUILD=build-ci
 PASSED=.ci/test-all-passed
 # With `true` in the place of each test, Meson only builds what these tests need.
 ONLY_BUILD="meson test --wrapper true --logbase built --quiet -C"
-# The builds with a sanitizer call the compiler through this. The others call it as users do.
+# The builds with a sanitizer call the compiler through this wrapper. The other builds call it directly, as users do.
 QUOTED=$(printf %q "$PWD/.ci/quoted-includes")
-# The further options of `make asan`.
+# .ci/run sets this to extra test options for `make asan`.
 asan_options=
 
 quietly() {
@@ -20,7 +20,7 @@ quietly() {
     log=$("$@" 2>&1) || { tail -n 100 <<<"$log"; return 1; }
 }
 
-# setup FOLDER OPTION... -- line numbers are enough for reports, and lld links the many tests faster.
+# setup FOLDER OPTION... -- configures a build folder once. -g1 gives reports their line numbers, and lld links the tests faster.
 setup() {
     [ -f "$1/build.ninja" ] || CC_LD=lld quietly meson setup "$@" -Ddebug=false -Dc_args=-g1 -Dtests=enabled
 }
@@ -29,7 +29,7 @@ setup_strictly() {
     CC=gcc setup $BUILD -Dwerror=true
 }
 
-# Warnings are no errors here: in code with the sanitizers' checks, gcc also warns of what cannot happen.
+# Builds the tests of `make asan`. Warnings are no errors here, because the sanitizers' checks make gcc warn of impossible cases.
 prepare_address_sanitizer() {
     CC="$QUOTED gcc" setup $BUILD-asan -Db_sanitize=address,undefined -Db_lundef=false -Doptimization=1
     quietly make BUILD=$BUILD asan RUN_TESTS="$ONLY_BUILD" TEST_OPTIONS="$asan_options"

@@ -19,8 +19,8 @@ not_run() {
     echo "not run: $*" | tee -a "$scratch/not_run"
 }
 
-# where_possible COMMAND... -- status 69 means that this machine cannot run the command. The results then list the reason,
-# which is the last line of the command's output.
+# where_possible COMMAND... -- runs a command whose status 69 means that this machine cannot run it. The results then list the
+# reason, which is the last line of the command's output.
 where_possible() {
     local status=0
     "$@" 2>&1 | tee "$scratch/output" || status=$?
@@ -39,7 +39,7 @@ prepare_in_turn() {
     done
 }
 
-# prepared NAME -- waits for prepare_NAME, and has its output and its status.
+# prepared NAME -- waits for prepare_NAME to end in the background, prints its output, and returns its status.
 prepared() {
     while [ ! -s "$scratch/$1.status" ] && kill -0 "$background" 2>/dev/null; do
         sleep 0.2
@@ -81,10 +81,11 @@ choose_steps() {
     read -r -a steps <<<"${*:-$known}"
 }
 
-# Runs `steps`. The last line is "N passed, N failed": the tests of all steps, and each failed step that has no failed test.
+# Runs the steps in the array `steps`. The last line is "N passed, N failed". It counts the tests of all steps, and each failed
+# step that has no failed test.
 run_steps() {
     local name
-    set -m # the background gets a group of processes, so that all of it can be ended
+    set -m # the background job gets its own process group, so that all of it can be ended
     prepare_in_turn "${steps[@]}" </dev/null &
     background=$!
     set +m
