@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* delay_line.c -- a long cable between two TUN devices, for kernels without netem.
+/* delay_line.c -- delays the packets between two TUN devices, for kernels without netem.
  *
  *     delay_line DEVICE DEVICE MICROSECONDS
  *
@@ -80,7 +80,7 @@ static void line_take(struct direction *direction, uint64_t delay_ns)
     }
 }
 
-/* Returns the time until the next packet is due, or one second. */
+/* Delivers the packets that are due. Returns the time until the next one is due, or one second. */
 static uint64_t line_deliver(struct direction *direction)
 {
     for (; direction->delivered < direction->taken; direction->delivered++) {

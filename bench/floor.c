@@ -51,7 +51,9 @@ struct floor_member {
     const struct floor_run *run;
     int epoll;
     struct floor_disk disk;
-    uint64_t wanted, writing, durable; /* numbers of operations; writing 0: none */
+    /* The numbers of the last operation that is to be written, that is being written (0: none), and
+     * that is durable. */
+    uint64_t wanted, writing, durable;
 };
 
 struct floor_clock {
@@ -118,7 +120,7 @@ static void floor_member_open(struct floor_member *member, const struct floor_ru
     floor_watch(member, member->disk.event, EPOLLET);
 }
 
-/* Returns the connection that has a message, or -1 after a sync. */
+/* Waits for an event. Returns the connection that has a message, or -1 after a sync. */
 static int floor_wait(struct floor_member *member)
 {
     struct epoll_event event;
@@ -187,7 +189,7 @@ static void floor_lead(const struct floor_run *run)
     for (;;) {
         int from = run->has_client ? floor_wait(&leader) : run->client[0];
 
-        if (from != run->client[0]) { /* the third vote of an operation */
+        if (from != run->client[0]) { /* a late third vote of an operation */
             if (from >= 0)
                 (void)floor_receive(from);
             continue;
@@ -232,7 +234,8 @@ static void floor_ask(const struct floor_run *run)
 
 /* ---- a run ---- */
 
-/* Processes 0 to 2 are the members, and 3 is the client. Returns 0 if the case has no such process. */
+/* Starts a process: 0 to 2 are the members, and 3 is the client. Returns 0 if the case has no such
+ * process. */
 static pid_t floor_start(const struct floor_run *run, int index)
 {
     pid_t child;
@@ -265,7 +268,7 @@ static double floor_cpu_seconds(const pid_t members[MEMBERS])
     return sum;
 }
 
-/* Returns the number of operations. */
+/* Runs the processes once, and returns the number of operations. */
 static double floor_measure(struct floor_run *run, double *ret_cpu_seconds)
 {
     pid_t children[MEMBERS + 1];
@@ -288,7 +291,8 @@ static double floor_measure(struct floor_run *run, double *ret_cpu_seconds)
     return count;
 }
 
-/* A child ends by itself only after an error, which it has printed. */
+/* Handles SIGCHLD. A child ends by itself only after an error, which it has printed, so this ends
+ * the program. */
 static void floor_on_child(int number, siginfo_t *child, void *context)
 {
     (void)number, (void)context;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* floor_bandwidth.c -- how many values the disk takes from three members, if they do nothing else:
+/* floor_bandwidth.c -- measures how many values the disk takes from three otherwise idle members:
  * floor_bandwidth VALUE_BYTES SECONDS DIR [PARTS [work]].
  *
  * Each member is a thread. It appends the values of 100 clients at a time, durably and past the page
@@ -29,7 +29,7 @@
 
 #define MEMBERS 3u
 #define CLIENTS 100u
-#define RESERVED_BYTES (1u << 30) /* at a time */
+#define RESERVED_BYTES (1u << 30) /* space is reserved in steps of this size */
 #define PARTS_MAX 1000u
 #define AHEAD_BYTES (32u << 20)
 #define BLOCK_BYTES 4096u
@@ -106,7 +106,7 @@ static void bandwidth_write(struct bandwidth_thread *own)
         (void)fallocate(own->descriptor, 0, (off_t)own->reserved, (off_t)more);
         own->reserved += more;
     }
-    errno = ENOSPC; /* a short write sets none */
+    errno = ENOSPC; /* a short write sets no errno */
     floor_check(write(own->descriptor, batch, batch_bytes) == (ssize_t)batch_bytes, "write");
     own->bytes += batch_bytes;
     if (own->job == STORE)

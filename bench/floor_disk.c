@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* floor_disk.c -- see floor_disk.h. */
+/* floor_disk.c -- makes the cheapest durable writes; see floor_disk.h. */
 #include "floor_disk.h"
 
 #include <arpa/inet.h>
@@ -16,7 +16,8 @@
 
 #define BLOCK_BYTES 4096u
 #define FILE_BYTES (4u << 20)
-#define WRITES_PER_BLOCK 12u /* as many records of a put fit into it */
+/* Each block is written this many times, because as many records of a put fit into it. */
+#define WRITES_PER_BLOCK 12u
 
 void floor_check(bool has_worked, const char *step)
 {

@@ -22,7 +22,7 @@ void floor_check(bool has_worked, const char *step);
 /* Returns both ends of a TCP connection over loopback. */
 void floor_connect(int ret_ends[2]);
 
-/* The file has no name. */
+/* Creates a file without a name in this directory, and fills it. */
 void floor_disk_open(struct floor_disk *disk, const char *directory);
 
 void floor_disk_begin(struct floor_disk *disk);

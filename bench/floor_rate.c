@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* floor_rate.c -- the share of the disk in the latencies of rate_bench.c.
+/* floor_rate.c -- measures how much of the latencies of rate_bench.c the disk alone causes.
  *
  *     floor_rate THOUSANDS_PER_SECOND SECONDS DIR [WORK_NS]
  *
@@ -24,13 +24,13 @@
 #define COMMAND_BYTES 64u
 #define BLOCK_BYTES 4096u
 #define BATCH_BYTES_MAX (4u << 20)
-#define SAMPLE_SECONDS 1e-4 /* a command is timed so often */
+#define SAMPLE_SECONDS 1e-4 /* one command is timed in each such interval */
 #define WARM_UP_SAMPLES 3000u
 
 struct rate_member {
     pthread_t thread;
     int file;
-    double *done; /* for each sample */
+    double *done; /* for each timed command, when this member had written it */
 };
 
 static double rate, began, work_seconds;
@@ -72,7 +72,7 @@ static void *rate_run(void *argument)
         rate_work(due - written);
         written = due;
         bytes = (size_t)(written - offset + BLOCK_BYTES - 1) / BLOCK_BYTES * BLOCK_BYTES;
-        errno = ENOSPC; /* a short write sets none */
+        errno = ENOSPC; /* a short write sets no errno */
         floor_check(pwrite(member->file, batch, bytes, (off_t)offset) == (ssize_t)bytes, "write");
         while (sample < sample_count &&
                (double)sample * SAMPLE_SECONDS * rate * COMMAND_BYTES < (double)written)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* groups_bench.c -- the groups of decree/groups.h in three processes, over tcp.
+/* groups_bench.c -- measures the groups of decree/groups.h in three processes, over tcp.
  *
  *     groups_bench GROUPS OUTSTANDING SECONDS DIR [slow|kill|kill-and-ask]
  *
@@ -27,16 +27,17 @@
 #include <decree/groups.h>
 
 #define PROCESSES 3
-#define OPENERS 8 /* threads, whose syncs overlap */
+#define OPENERS 8 /* this many threads open the groups, so that their syncs overlap */
 #define GROUPS_MAX 20000u
 #define PATIENCE_S 120
 #define SLOW_APPLY_US 500000u
 
 enum phase { OPENING = 1, FIRST_COMMANDS, RUNNING, LED_AGAIN, ASLEEP };
 
-struct board { /* in memory that all processes share */
+/* The counters that all processes share, in shared memory. */
+struct board {
     atomic_uint reached[RUNNING + 1];
-    atomic_uint working; /* groups that have applied a command */
+    atomic_uint working; /* the number of groups that have applied a command */
     atomic_uint awake[PROCESSES];
     atomic_ulong done[PROCESSES];
     atomic_ulong journal_bytes; /* the most that the first process's shared journal has had */
@@ -46,7 +47,7 @@ struct board { /* in memory that all processes share */
 
 struct shard {
     struct decree_node *node;
-    atomic_ulong done; /* only one thread at a time counts */
+    atomic_ulong done; /* the completed commands; only one thread at a time counts */
     bool is_slow, is_idle;
 };
 
@@ -101,7 +102,8 @@ static int load(void *context, const void *data, size_t size)
 
 DECREE_MACHINE(empty_machine, apply, save, load)
 
-/* A member that has loaded a checkpoint loses the results of its commands. */
+/* Counts a completed command, and proposes the next. A command that has failed is repeated: a
+ * member that loads a checkpoint loses the results of its commands. */
 static void done(void *argument, int error, decree_slot slot, void *result)
 {
     struct shard *shard = argument;
@@ -114,7 +116,7 @@ static void done(void *argument, int error, decree_slot slot, void *result)
         check(decree_node_propose(shard->node, command, sizeof(command), done, shard), NULL);
 }
 
-/* A process ends with its parent. */
+/* Sleeps, or ends the process if its parent has ended. */
 static void pause_for(useconds_t us)
 {
     if (getppid() != parent)
@@ -176,7 +178,8 @@ static struct decree_groups *open_all(struct shard *shards, const char *name, co
     return openers.groups;
 }
 
-/* Each leader begins the load of its group. Returns true when all groups have one. */
+/* Begins the load of each group that this process leads. Returns true when all groups have a
+ * load. */
 static bool begin_loads(struct shard *shards, unsigned count)
 {
     bool all = true;
@@ -282,7 +285,7 @@ static double cpu_seconds(pid_t child)
     return clock_getcpuclockid(child, &clock) == 0 ? clock_seconds(clock) : 0;
 }
 
-/* field: as in the process's status, with the colon. */
+/* Returns a field of /proc/PID/status in MB. `field` includes its colon. */
 static double megabytes_of(pid_t child, const char *field)
 {
     char path[64], line[256];
@@ -327,7 +330,8 @@ static bool await(enum phase phase)
     return true;
 }
 
-/* Memory and the share of a core are those of the process that takes most. */
+/* Measures the running processes, and prints the figures. Memory and the share of a core are those
+ * of the process that takes most. */
 static bool measure(const pid_t children[PROCESSES], double seconds)
 {
     double began = clock_seconds(CLOCK_MONOTONIC), opening, settling, cpu[PROCESSES];
@@ -377,7 +381,7 @@ static bool measure_kill(pid_t children[PROCESSES], const char *cluster, const c
     if (!await(LED_AGAIN))
         return false;
     leading = clock_seconds(CLOCK_MONOTONIC) - began;
-    usleep(200000); /* the counts of those that are awake follow */
+    usleep(200000); /* lets the processes update their counts of awake groups */
     if (!await(ASLEEP))
         return false;
     began = clock_seconds(CLOCK_MONOTONIC);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* image_load.c -- how long it takes to write the whole store and to load it again, as an image and
- * as a snapshot; and the longest single step of each, which is how long other work on the loop may
- * have to wait.
+/* image_load.c -- measures how long it takes to write the whole store and to load it again, as an
+ * image and as a snapshot. It also reports the longest single step of each, which is how long other
+ * work on the loop may have to wait.
  *
  *     image_load [KEYS [VALUE_BYTES [FOLDER]]]
  *
@@ -33,10 +33,10 @@ struct bytes {
 };
 
 struct watch {          /* a stopwatch for steps that are the same in each run */
-    uint64_t *steps_ns; /* the shortest time of each */
+    uint64_t *steps_ns; /* the shortest time of each step */
     size_t count, capacity, at;
     uint64_t last_ns, begun_ns;
-    uint64_t first_ns, wall_ns; /* of all steps, in the first run */
+    uint64_t first_ns, wall_ns; /* the CPU and wall time of all steps in the first run */
     size_t runs;
 };
 
@@ -155,7 +155,7 @@ static uint8_t *room(struct bytes *bytes)
     return bytes->data + bytes->size;
 }
 
-/* Touches the memory before it is measured. */
+/* Allocates a buffer, and touches its memory before the measurement. */
 static struct bytes reserve(size_t capacity)
 {
     struct bytes bytes = {.data = malloc(capacity), .capacity = capacity};
@@ -280,7 +280,7 @@ static void load_snapshot(const struct bytes *bytes, struct watch *watch)
     kv_free(kv);
 }
 
-/* Once: it takes long, and is here to compare with. */
+/* Measures snapshots only once, because they take long, and serve only as a comparison. */
 static void measure_snapshots(const struct kv *kv, struct bytes *bytes)
 {
     struct watch writing = {0}, loading = {0};

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* kube_load.c -- the load of Kubernetes' API servers on any store with etcd's API. USAGE below has
- * the options and the steps, kube_objects.h the keys and values, and kube_traffic.h the checks.
+/* kube_load.c -- puts the load of Kubernetes' API servers on any store with etcd's API. USAGE
+ * below has the options and the steps, kube_objects.h the keys and values, and kube_traffic.h the
+ * checks.
  *
  * At a fixed rate, the writes of each millisecond are due together, whether or not earlier ones are
  * answered. With -r each write has a random time of its own instead, as those of independent clients
@@ -22,7 +23,9 @@
 #define TICK_NS UINT64_C(1000000)
 #define PROGRESS_NS (100 * TICK_NS)
 #define SILENCE_NS (300 * SECOND_NS)
-#define PACED_OPEN_MAX 4000u /* later writes wait in the generator, and are due all the same */
+/* At most this many calls are under way. Later writes wait, and their latency still counts from
+ * when they were due. */
+#define PACED_OPEN_MAX 4000u
 #define BULK_OPEN_MAX 12u
 
 static const char USAGE[] =
@@ -51,7 +54,7 @@ static const char USAGE[] =
     "  kube_load -k pods:100000:10000:1000 127.0.0.1:2379 fill every=5 rate=1 wait=20 stop";
 
 struct pace {
-    double factor; /* 0: no writes are due */
+    double factor; /* multiplies the kinds' rates; 0: no writes are due */
     uint64_t began_ns, progress_ns;
     uint64_t compaction_interval_ns, compaction_ns;
     uint32_t next_server, clients;
@@ -66,7 +69,9 @@ struct tally {
 };
 
 static struct pace pace = {.clients = 1};
-static struct tally step_tally, total_tally; /* the figures of a step are in traffic */
+/* The sums of the present step and of all steps. The running step's figures are in
+ * traffic.figures. */
+static struct tally step_tally, total_tally;
 
 /* ---- the pace ---- */
 
@@ -125,7 +130,7 @@ static void turn(uint64_t until_ns)
         }
     }
     if (pace.compaction_interval_ns > 0 && now_ns >= pace.compaction_ns && !traffic.is_compacting &&
-        traffic.chores == 0) { /* a list would lose its revision */
+        traffic.chores == 0) { /* compacting would break a running list */
         pace.compaction_ns = now_ns + pace.compaction_interval_ns;
         kube_begin_compaction();
     }
@@ -365,7 +370,8 @@ static void run_step(const char *text)
     raw_die(USAGE);
 }
 
-/* Returns false at the end of the input. */
+/* Reads a line from standard input, while the load continues. Returns false at the end of the
+ * input. */
 static bool read_step(char *line, size_t room)
 {
     struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
@@ -397,7 +403,7 @@ static void parse_endpoints(char *text)
     }
 }
 
-/* Returns true for TLS. */
+/* Parses the command line. Returns true if it asks for TLS. */
 static bool parse_options(int argc, char **argv)
 {
     bool has_tls = false;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* kube_objects.c -- see kube_objects.h. */
+/* kube_objects.c -- makes the keys, values and requests of bench/kube_load; see kube_objects.h. */
 #include "kube_objects.h"
 
 #include <stdio.h>

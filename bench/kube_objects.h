@@ -21,7 +21,7 @@
 #define KUBE_NO_PLACE UINT32_MAX
 
 struct kube_object {
-    uint64_t revision; /* of its last change; 0: it does not exist */
+    uint64_t revision; /* the revision of its last change; 0: it does not exist */
     uint32_t generation;
     bool is_taken; /* a write is under way, or the place waits for a new object */
 };
@@ -33,16 +33,16 @@ struct kube_kind {
     double per_second;
     struct kube_object *objects;
     uint32_t *vacant, vacant_count; /* places of deleted objects */
-    uint64_t writes;                /* guarded ones that were begun */
-    uint64_t paced;                 /* those of them since the rate was set */
-    uint64_t changes;               /* that the store has confirmed since the watches began */
-    uint64_t last_change;           /* the highest revision of these */
+    uint64_t writes;                /* the number of guarded writes that were begun */
+    uint64_t paced;                 /* how many of them since the rate was set */
+    uint64_t changes;               /* the changes confirmed since the watches began */
+    uint64_t last_change;           /* the highest revision of these changes */
 };
 
-/* Before the first value is written. */
+/* Prepares the random bytes of values. Call it before the first value is written. */
 void kube_make_noise(void);
 
-/* From NAME:KEYS:BYTES[-BYTES]:RATE. Returns false if the text is no such thing. */
+/* Initializes a kind from NAME:KEYS:BYTES[-BYTES]:RATE. Returns false if the text is malformed. */
 bool kube_kind_init(struct kube_kind *kind, const char *text);
 
 /* A random place that is not taken, or KUBE_NO_PLACE. */

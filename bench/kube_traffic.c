@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* kube_traffic.c -- see kube_traffic.h. */
+/* kube_traffic.c -- makes the calls and watches of bench/kube_load; see kube_traffic.h. */
 #include "kube_traffic.h"
 
 #include <stdlib.h>
@@ -23,12 +23,17 @@ struct kube_call {
     struct kube_kind *kind;
     uint64_t due_ns, failed_ns;
     struct kube_call *next_failed;
-    uint64_t revision;              /* of a list or a compaction; of the last event of a watch */
-    uint64_t count;                 /* the keys that a list still lacks; the events of a watch */
-    struct raw_stream *stream;      /* of a watch; NULL while it has none */
-    bool is_created, is_lost;       /* a watch */
-    bool has_values, has_more;      /* a list */
-    uint32_t place_count, places[]; /* in a list, the room holds the next key, of this size */
+    /* The revision of a list or a compaction, or that of a watch's last event. */
+    uint64_t revision;
+    /* The number of keys that a list still lacks, or that of a watch's events. */
+    uint64_t count;
+    /* The stream of a watch; NULL while it has none. */
+    struct raw_stream *stream;
+    bool is_created, is_lost;  /* only for a watch */
+    bool has_values, has_more; /* only for a list */
+    /* The places that the call writes. For a list, this room holds the next key instead, and
+     * place_count is its size. */
+    uint32_t place_count, places[];
 };
 
 struct kube_server {
@@ -41,7 +46,8 @@ static struct kube_server servers[KUBE_SERVERS_MAX];
 static struct kube_call *watches[KUBE_SERVERS_MAX * KUBE_KINDS_MAX];
 static uint32_t watch_count;
 static struct kube_call *failed, **failed_end = &failed;
-static bool has_repeated; /* so a write may have happened whose answer was lost */
+/* A call was sent again, so a write may have happened whose answer was lost. */
+static bool has_repeated;
 static uint64_t compacted, compacts_next;
 static struct prng prng;
 static uint8_t request[BULK_BYTES + KUBE_VALUE_BYTES_MAX + 4096 + BULK_PUTS_MAX * 32];

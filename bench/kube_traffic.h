@@ -22,7 +22,9 @@
 enum kube_purpose {
     KUBE_GET = 1,
     KUBE_PUT,
-    KUBE_UPDATE, /* guarded, as is the next one; it creates an object that does not exist */
+    /* This and KUBE_DELETE are txns that compare the key's revision. An update creates an object
+     * that does not exist. */
+    KUBE_UPDATE,
     KUBE_DELETE,
     KUBE_BULK, /* a txn of many puts */
     KUBE_WATCH,
@@ -40,21 +42,22 @@ struct kube_traffic {
     struct sockaddr_in endpoints[KUBE_ENDPOINTS_MAX];
     struct kube_kind kinds[KUBE_KINDS_MAX];
     uint32_t endpoint_count, kind_count, server_count;
-    uint32_t watcher_count; /* so many of the servers watch */
+    uint32_t watcher_count; /* this many of the servers watch */
     struct kube_figures figures;
-    uint32_t open;   /* gets and writes */
+    uint32_t open;   /* the gets and writes that are under way */
     uint32_t chores; /* lists and backups that are under way */
     bool is_compacting;
-    uint64_t revision; /* the highest that an answer had */
+    uint64_t revision; /* the highest revision that an answer had */
     uint64_t heard_ns; /* when the last message came */
-    /* Unless 0, each call that ends is followed by one of this purpose, at the same server. */
+    /* Unless this is 0, each call that ends is followed by a new one of this purpose, at the same
+     * server. */
     enum kube_purpose follower;
     struct raw_client client;
 };
 
 extern struct kube_traffic traffic;
 
-/* After the endpoints, kinds and counts are filled in. */
+/* Connects the servers. Call it after the endpoints, kinds and counts are filled in. */
 void kube_connect(bool has_tls);
 
 /* Repeats failed calls, sends, waits at most until this time, and takes what has come. */
@@ -63,27 +66,28 @@ void kube_turn(uint64_t until_ns);
 /* A random kind, in the proportion of the rates. */
 struct kube_kind *kube_any_kind(void);
 
-/* A get, a put, or a guarded write: of 20 of these, one deletes and one creates. Returns false if
- * every object of the kind is being written. */
+/* Begins a get, a put, or a guarded write. Of 20 guarded writes, one deletes and one creates.
+ * Returns false if every object of the kind is being written. */
 bool kube_begin(enum kube_purpose purpose, struct kube_kind *kind, uint32_t server,
                 uint64_t due_ns);
 
-/* A txn of many puts. With a cursor, it creates the missing objects from that place on; without, it
- * updates random ones. Returns the bytes of its keys and values, or 0 if it has found no object. */
+/* Begins a txn of many puts. With a cursor, it creates the missing objects from that place on;
+ * without, it updates random ones. Returns the bytes of its keys and values, or 0 if it has found
+ * no object. */
 size_t kube_begin_bulk(struct kube_kind *kind, uint32_t *cursor);
 
 /* Lists all kinds at once, in pages at one revision. Without values, it learns their revisions. */
 void kube_begin_lists(bool has_values);
 void kube_begin_backup(void);
 
-/* Compacts to the revision that the store had at the call before. */
+/* Compacts to the revision that the store had at the previous call of this function. */
 void kube_begin_compaction(void);
 
 void kube_open_watches(void);
 void kube_ask_progress(void);
 /* True if each watch is established, and has the last change of its kind. */
 bool kube_watches_are_current(void);
-/* If they are current, this also checks that each one had every change once. */
+/* Closes the watches. If they are current, it also checks that each one had every change once. */
 void kube_close_watches(void);
 
 #endif

@@ -17,7 +17,8 @@
 #define COMMAND_BYTES 64u
 #define PAUSE_US 100u
 #define WARM_UP_SECONDS 0.3
-#define SAMPLED_PART 7u /* of the commands is timed; a clock for each would take 2 % of two cores */
+/* One command in this many is timed. Reading the clock for each would take 2 % of two cores. */
+#define SAMPLED_PART 7u
 #define BUCKET_US 10u
 #define BUCKETS 100000u /* the last one has all latencies of a second or more */
 

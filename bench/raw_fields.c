@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* raw_fields.c -- the fields of Protocol Buffers; see raw_http2.h. */
+/* raw_fields.c -- reads and writes the fields of Protocol Buffers; see raw_http2.h. */
 #include <string.h>
 
 #include "raw_http2.h"

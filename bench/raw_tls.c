@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* raw_tls.c -- see raw_tls.h. */
+/* raw_tls.c -- gives the load generators TLS; see raw_tls.h. */
 #include "raw_tls.h"
 
 #include <errno.h>

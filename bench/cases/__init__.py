@@ -12,14 +12,14 @@ class Case(NamedTuple):
     run: Callable[[Bench], None]
     is_default: bool
     summary: str
-    # The estimate of its time on two cores:
+    # The remaining fields estimate the case's time on two cores; see estimate_s().
     fixed_s: float
-    turns: float = 0  # in each round
-    single_turns: float = 0  # of rows that have one round
-    per_million_keys_s: float = 0  # of --keys
+    turns: float = 0  # the number of timed measurements in each round
+    single_turns: float = 0  # the number of those that run only once
+    per_million_keys_s: float = 0  # seconds for each million of --keys
     per_million_max_keys_s: float = 0
-    lastings: float = 0  # of --lasting-seconds
-    per_gb_s: float = 0  # of --store-gb
+    lastings: float = 0  # the number of loads that take --lasting-seconds
+    per_gb_s: float = 0  # seconds for each GB of --store-gb
 
     def estimate_s(self, options: Options) -> float:
         turns = self.turns * options.rounds + self.single_turns

@@ -14,7 +14,7 @@ def prefix(tls: bool) -> str:
 
 
 def compare_calls(bench: Bench, call: Call, floor: str, tls: bool) -> None:
-    """Each kind of call has new clusters, so that the history of earlier cases costs nothing."""
+    """Measures one kind of call with 1, 100 and 1000 clients, on new clusters, so that earlier cases leave no history."""
     with running(bench, tls=tls) as clusters:
         for clients in (1, 100, 1000):
             turns = {cluster.name: call_turn(cluster, call, clients, with_cpu=not tls) for cluster in clusters}
@@ -36,7 +36,7 @@ def txns(bench: Bench, tls: bool = False) -> None:
 
 
 def headline_rows(bench: Bench) -> None:
-    """One fill serves all rows. One client goes first, because the long loads leave much history."""
+    """Measures the headline figures on one set of clusters. One client goes first, because long loads leave much history."""
     with running(bench) as clusters:
         for call, floor in ((PUT_CALL, "put"), (TXN_CALL, "put"), (GET_CALL, "get")):
             turns = {cluster.name: call_turn(cluster, call, 1, with_cpu=False) for cluster in clusters}
@@ -62,14 +62,15 @@ def values(bench: Bench) -> None:
 
 
 def keepalive_turn(cluster: Cluster, streams: int, leases: int) -> Turn:
-    """bench/lease_load checks every answer."""
+    """Returns a turn that renews leases with bench/lease_load, which checks every answer."""
     def turn() -> list[Figure]:
         command = at_leader(cluster, "lease_load", *(["--tls"] if cluster.ca else []))
         before = cluster.cpu_seconds()
         got = values_of(cluster.bench.workspace.output(*command, streams, leases // streams, cluster.bench.options.seconds))
         cpu = Figure(CPU, (cluster.cpu_seconds() - before) * 1e6 / got["count"], "us")
         speed = headline(leases, Speed(got["per_second"], got["mean_us"]))
-        return [speed, cpu] if leases == 1 and not cluster.ca else [speed]  # the CPU time includes the grants
+        # with many leases, the grants would distort the CPU time
+        return [speed, cpu] if leases == 1 and not cluster.ca else [speed]
     return turn
 
 
@@ -88,7 +89,7 @@ def tls(bench: Bench) -> None:
 
 
 def tls_cost(bench: Bench) -> None:
-    """The cost of TLS is smaller than the drift of a machine, so two clusters take many short turns."""
+    """Measures puts with and without TLS, in many short turns, because the difference is smaller than the machine's drift."""
     def turn(cluster: Cluster) -> Turn:
         return call_turn(cluster, PUT_CALL, 1, with_cpu=False, seconds=TLS_COST_TURN_S)
 

@@ -27,10 +27,10 @@ from harness.results import Result
 from harness.workspace import Failure, Unsupported, Workspace, finish, wait_ready
 
 ROUND_TRIP_US = 20000
-RETURN_S = 6  # decree gives the lead back after three
+RETURN_S = 6  # The puts after the old leader's return last this long. decree gives the lead back after 3 s.
 NEAR, FAR, THIRD = "10.0.0.1", "10.0.0.2", "10.0.0.3"
 TUN = "/dev/net/tun"
-# The leader, and the member that the client calls.
+# For each scene: the member that leads, and the member that the client calls.
 SCENES = {"one follower away": (0, 0), "client at the far follower": (0, 2), "both followers away": (2, 2)}
 
 
@@ -61,14 +61,14 @@ class JsonListener:
 
 
 def new_network(bench: Bench, address: str) -> tuple[Place, int]:
-    """Returns also the process that keeps the network."""
+    """Creates a network namespace. Returns its place, and the id of the process that keeps it alive."""
     holder = bench.workspace.talk_to(bench.installed("unshare"), "--net", "sh", "-c", "echo ready 1; exec cat")
     wait_ready(holder)
     return Place(address, (bench.installed("nsenter"), f"--net=/proc/{holder.pid}/ns/net")), holder.pid
 
 
 def connect_networks(bench: Bench) -> tuple[Place, Place]:
-    """Returns the far place and the third one."""
+    """Creates the far and the third network, joins all three with delay lines, and returns the places of these two."""
     workspace, ip = bench.workspace, bench.installed("ip")
     networks = [(Place(NEAR), os.getpid()), new_network(bench, FAR), new_network(bench, THIRD)]
     for a, b in itertools.combinations(range(len(networks)), 2):
@@ -83,7 +83,7 @@ def connect_networks(bench: Bench) -> tuple[Place, Place]:
 
 
 def measure_round_trip_us() -> float:
-    """The far kernel refuses a connection to a closed port after one round trip."""
+    """Measures the round trip to the far network, by connecting to a closed port: the refusal takes one round trip."""
     times = []
     for _ in range(9):
         with socket.socket() as probe, contextlib.suppress(ConnectionRefusedError):
@@ -110,7 +110,7 @@ class TwoSites(Decree):
 
 
 def turn_after_outage(cluster: Cluster, round_trip_us: float) -> Turn:
-    """The near member leads, is killed, and returns. Its client writes all the time from then on."""
+    """Returns a turn that kills the leader, member 0, restarts it, and then measures puts at that member."""
     def turn() -> list[Figure]:
         cluster.move_leader(0)
         cluster.kill(0)

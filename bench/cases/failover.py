@@ -12,7 +12,7 @@ ATTEMPT_S = 0.25
 
 
 def gap(cluster: Cluster) -> list[Figure]:
-    """The client tries the other members in turn, until a put succeeds. Then the old leader returns."""
+    """Kills the leader, and measures the time until a put succeeds at one of the others. Then it restarts the old leader."""
     leader = cluster.leader()
     others = itertools.cycle(i for i in cluster.members if i != leader)
     cluster.call(leader, PUT, put_request())

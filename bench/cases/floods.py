@@ -52,7 +52,7 @@ def silent_handshakes(port: int, ca: str) -> None:
 
 
 def half_handshakes(port: int, ca: str) -> None:
-    """Each connection sends its hello, which costs the server a signature, and nothing more."""
+    """Floods the server with TLS handshakes. Each connection sends only its hello, which costs the server a signature."""
     hello = ssl.MemoryBIO()
     try:
         ssl.create_default_context(cafile=ca).wrap_bio(ssl.MemoryBIO(), hello, server_hostname="localhost").do_handshake()

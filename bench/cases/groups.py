@@ -8,7 +8,7 @@ from harness.generator import values_of
 
 IDLE_GROUPS = 1000
 BUSY_GROUPS = 100
-BUSY_SECONDS_MIN = 2  # so that cuts of the shared journal count
+BUSY_SECONDS_MIN = 2  # A busy run lasts at least this long, so that it includes cuts of the shared journal.
 
 
 def run(bench: Bench, count: int, outstanding: int, seconds: float, *trial: str) -> dict[str, float]:
@@ -28,7 +28,7 @@ def idle(bench: Bench) -> list[Figure]:
 
 
 def busy(bench: Bench, count: int, outstanding: int, *trial: str) -> dict[str, float]:
-    """Each group has so many commands under way."""
+    """Runs `count` groups, each with `outstanding` commands under way."""
     return run(bench, count, outstanding, max(bench.options.seconds, BUSY_SECONDS_MIN), *trial)
 
 

@@ -18,7 +18,7 @@ def members(bench: Bench) -> None:
 
 
 def as_rate(turn: Turn) -> Turn:
-    """The turn of one client returns a latency."""
+    """Converts the latency that a turn of one client returns into a rate."""
     return lambda: [Figure(RATE, 1e6 / figure.value, "/s") if figure.unit == "us" else figure for figure in turn()]
 
 
@@ -32,8 +32,11 @@ def clients(bench: Bench) -> None:
 
 
 def cores(bench: Bench) -> None:
-    """All members share the cores. They are confined from their start, because Go then chooses its number of threads. The
-    load generator may use every core."""
+    """Measures the rates with 1, 2 and 4 cores, which all members share.
+
+    The members are confined from their start, because Go chooses its number of threads then. The load generator may use every
+    core.
+    """
     available = sorted(os.sched_getaffinity(0))
     for count in (1, 2, 4):
         if count > len(available):

@@ -16,12 +16,12 @@ from harness.usage import evict, files_of, read_speed
 from harness.workspace import Failure, finish, wait_ready
 
 KEY_BYTES, VALUE_BYTES = 16, 100
-DISK_BYTES_PER_KEY = 1800  # three members, each with two checkpoints, slab files and a journal
+DISK_BYTES_PER_KEY = 1800  # the disk space for three members, each with two checkpoints, slab files and a journal
 PACED_PER_SECOND, PACED_S_MAX = 2000, 300
 
 
 def cold_restart(cluster: Cluster, title: str, size: int) -> None:
-    """Kills a follower. Its files are read once in sequence, and once by its start, both times from the disk."""
+    """Kills a follower, and measures its restart beside one sequential read of its files. Both read from the disk."""
     follower, measure = (cluster.leader() + 1) % 3, "cold restart of a member"
     cluster.kill(follower)
     files = files_of(cluster, follower)
@@ -36,8 +36,11 @@ def cold_restart(cluster: Cluster, title: str, size: int) -> None:
 
 
 def paced_during(cluster: Cluster, title: str, method: str, request: bytes) -> Message:
-    """The puts begin just before the request. They last until every member has applied it, and at least for --seconds, because
-    the work may continue after the answer. A put waits from the time when it is due."""
+    """Sends one request, and measures the latency of steady puts meanwhile. Returns the request's answer.
+
+    The puts begin just before the request. They last until every member has applied it, and at least for --seconds, because the
+    work may continue after the answer. A put's latency counts from the time when it is due.
+    """
     leader = cluster.leader()
     pacer = cluster.bench.workspace.talk_to(*at_leader(cluster, "load", "-u"), 4, 2000, PACED_PER_SECOND * PACED_S_MAX,
                                             VALUE_BYTES, 1, PUT, PACED_PER_SECOND)
@@ -55,7 +58,10 @@ def paced_during(cluster: Cluster, title: str, method: str, request: bytes) -> M
 
 
 def delete_and_compact(cluster: Cluster, size: int) -> None:
-    """The last tenth is a prefix if the size is a power of ten. The paced puts write the first key."""
+    """Deletes the last tenth of the keys and compacts, while steady puts write the first key.
+
+    That tenth is a prefix if the size is a power of ten.
+    """
     tenth = size // 10
     title = f"{tenth:,} of {counted(size, 'key')}"
     answer = paced_during(cluster, f"delete {title}", DELETE,
@@ -68,7 +74,7 @@ def delete_and_compact(cluster: Cluster, size: int) -> None:
 
 
 def record_memory(cluster: Cluster, size: int, sizes: dict[str, float], curve: str = "") -> None:
-    """The bound is the size of the keys and values."""
+    """Records figures of memory, and as their lower bound the size of the keys and values."""
     title = counted(size, "key")
     cluster.bench.record(title, cluster.name, [Figure(name, value, "bytes") for name, value in sizes.items()], curve, size)
     if cluster.name == "decree":
@@ -82,7 +88,10 @@ def measure_rate(cluster: Cluster, size: int, name: str, method: str) -> None:
 
 
 def measure_size(cluster: Cluster, size: int) -> None:
-    """Mapped files become resident when they are read, so the leader's memory is measured again after gets of all regions."""
+    """Fills a cluster with `size` keys, and measures memory, a restart, gets and puts.
+
+    Mapped files become resident when they are read, so the leader's memory is measured again after the gets.
+    """
     fill(cluster, size, VALUE_BYTES)
     record_memory(cluster, size, {"resident memory": cluster.memory(), "anonymous memory": cluster.memory("RssAnon")}, "keys")
     cold_restart(cluster, counted(size, "key"), size)

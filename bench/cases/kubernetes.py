@@ -18,12 +18,15 @@ from harness.loads import disk_speed, rest_disk
 from harness.usage import cache, files_of, loopback_bytes, written_bytes
 from harness.workspace import Failure, finish
 
-P99_US, LAG_P99_US = 50000, 250000  # a store whose watches fall behind does not carry its rate
+# A store carries a rate only if the p99 of its writes and that of its watches' lag stay within these limits.
+P99_US, LAG_P99_US = 50000, 250000
 SEARCH_STEP = 1.12
-PROBES = 3  # of each rate; one stall of the disk fails a short probe, and no higher rate would be tried
+# Each rate gets this many attempts. One stall of the disk fails a short probe, and no higher rate would be tried.
+PROBES = 3
 FACTOR_LEAST, FACTOR_MOST = 1 / 256, 256
 FEW_WRITES_PER_SECOND = 10
-MISSED_BYTES_PER_KEY = 6000  # with 100,000 keys: a minute of 1000 updates of 10 KB a second
+# A member that is away misses this much for each key. With 100,000 keys, that is a minute of 1000 updates of 10 KB a second.
+MISSED_BYTES_PER_KEY = 6000
 
 
 def rate_of(generator: Generator, factor: float) -> float:
@@ -39,7 +42,11 @@ def carries(generator: Generator, factor: float, seconds: float) -> bool:
 
 
 def highest_factor(generator: Generator, title: str) -> float | None:
-    """Short probes enclose the rate. It then falls in steps until it lasts, with compactions. A probe that fails ends early."""
+    """Finds the highest multiple of the profile's rate that the cluster carries, or returns None.
+
+    Short probes find an upper and a lower bound. The rate then falls in steps until it lasts, with compactions. A probe that
+    fails ends early.
+    """
     cluster, seconds = generator.cluster, generator.cluster.bench.options.lasting_seconds
     low, high, factor = 0.0, math.inf, 1.0
     while high > low * SEARCH_STEP ** 2 and FACTOR_LEAST <= factor <= FACTOR_MOST:
@@ -78,8 +85,11 @@ def lose_leader(generator: Generator, title: str, seconds: float) -> None:
 
 
 def floor_latency(generator: Generator, step: str) -> list[Figure]:
-    """Three threads only sync 1000 small writes a second, while the cluster has nothing to do but this step, if there is one.
-    A few writes of its own make it take the step at the pace that it has beside clients."""
+    """Measures the p99 of the disk alone: three threads sync 1000 small writes a second.
+
+    Meanwhile the cluster only repeats `step`, if there is one. It also gets a few writes, so that it takes the step at the pace
+    that it has beside clients.
+    """
     bench = generator.cluster.bench
     generator.step(f"rate={FEW_WRITES_PER_SECOND / rate_of(generator, 1)}")
     floor = bench.workspace.talk_to(bench.built("bench/floor_rate"), 1, bench.options.seconds, bench.workspace.new_folder())
@@ -91,7 +101,10 @@ def floor_latency(generator: Generator, step: str) -> list[Figure]:
 
 
 def steady(generator: Generator, name: str, factor: float) -> None:
-    """Each disturbance counts for at least a twentieth of the time, because its work may continue after its answer."""
+    """Measures latencies at a steady rate: undisturbed, and during a compaction, lists, a backup and the leader's loss.
+
+    Each disturbance counts for at least a twentieth of the time, because its work may continue after its answer.
+    """
     cluster, bench, options = generator.cluster, generator.cluster.bench, generator.cluster.bench.options
     title, least_s = f"{name} at {float(f'{rate_of(generator, factor):.2g}'):,.0f}/s", options.lasting_seconds / 20
     quiet: list[list[Figure]] = []
@@ -127,8 +140,11 @@ def steady(generator: Generator, name: str, factor: float) -> None:
 
 
 def catch_up(cluster: Cluster, title: str, member: int, needed_bytes: float) -> None:
-    """The floor is the time in which the disk writes the bytes that the member lacks. The others have their files in the page
-    cache, because they share that disk. The bytes sent are all that pass the loopback device meanwhile."""
+    """Starts a member that is behind, and measures its catching up.
+
+    The floor is the time in which the disk writes the bytes that the member lacks. The others have their files in the page cache,
+    because they share that disk. The bytes sent are all that pass the loopback device meanwhile.
+    """
     cluster.settle(60)
     bytes_per_second = 3 * 65536 * disk_speed(cluster.bench)
     cache([path for i in cluster.members if i != member for path in files_of(cluster, i)])

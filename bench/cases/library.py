@@ -11,14 +11,15 @@ from harness.generator import Values, values_of
 from harness.loads import CPU, LATENCY, RATE, Speed, at_leader, close_rounds, floor_turn, headline, program_turn
 from harness.workspace import Failure
 
-# In its first second, decree writes the zeros of a segment that lasts for 13. A turn of one second would bear all of that.
+# A turn with one command under way lasts this many times --seconds. In its first second, decree writes the zeros of a segment
+# that lasts for 13 s, and a turn of one second would bear all of that.
 ONE_COMMAND_TIMES = 5
-WORK_NS = "400"  # of each member for a command; at 1,000,000 a second, three take 1.2 cores
+WORK_NS = "400"  # each member's simulated work for a command; at 1,000,000 a second, three take 1.2 cores
 RATE_PROGRAMS = {"decree": ["rate_bench"], "floor": ["floor_rate"], "floor with work": ["floor_rate", WORK_NS]}
 
 
 def floor_asleep(bench: Bench) -> list[Figure]:
-    """The floor for a library that does not poll."""
+    """Measures the lowest possible latency of a library that sleeps instead of polling."""
     got = values_of(bench.workspace.output(bench.built("bench/floor"), "library", 2 * bench.options.seconds,
                                            bench.workspace.new_folder()))
     return [Figure(LATENCY, got["asleep_us"], "us")]
@@ -49,7 +50,10 @@ def rate_turn(bench: Bench, system: str, thousands: int, turns: list[Values]) ->
 
 
 def library_rate(bench: Bench) -> None:
-    """The median of its turns judges a rate. Goes on after a rate that misses the limit, because stalls can cause that."""
+    """Finds the highest rates with a p99 of 5 and of 50 ms. A rate is judged by the median of its turns.
+
+    It continues after a rate that misses the limit, because a stall can cause that.
+    """
     highest = {system: dict.fromkeys((5, 50), 0) for system in RATE_PROGRAMS}
     left = list(RATE_PROGRAMS)
     for thousands in (10, 100, 250, 500, 750, 1000, 1250):
@@ -91,7 +95,7 @@ class LogMembers(Cluster):
 
 
 def lines_turn(bench: Bench, outstanding: int) -> Turn:
-    """bench/log_lines checks every answer."""
+    """Returns a turn that loads `decree log` with bench/log_lines, which checks every answer."""
     def turn() -> list[Figure]:
         with running(bench, [LogMembers]) as (cluster,):
             before = cluster.cpu_seconds()

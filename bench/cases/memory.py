@@ -12,7 +12,7 @@ from harness.cluster import Cluster, running, systems
 from harness.loads import fill
 from harness.messages import VALUE_BYTES
 
-SETTLE_S = 5  # Go returns memory slowly
+SETTLE_S = 5  # The wait before memory is measured, because Go returns it slowly.
 
 
 def memory(bench: Bench, revisions: int = 1) -> None:

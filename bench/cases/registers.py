@@ -15,7 +15,8 @@ METHODS = {"decree": "/decree.v1.Register/Set", "put into the log": PUT}
 
 
 def registers(bench: Bench) -> None:
-    """Each method has a cluster of its own. Otherwise the checkpoints of one would write the data of the other."""
+    """Compares sets of registers with puts, each on its own cluster. Otherwise checkpoints of one would write the other's
+    data."""
     for title, clients, keys in (("1 client", 1, 1), ("100 clients, 100 keys", 100, 100), ("100 clients, one key", 100, 1)):
         with running(bench, [Decree, Decree]) as clusters:
             bench.compare(f"register set, {title}", {system: keyed_turn(cluster, method, clients, keys)
@@ -23,7 +24,7 @@ def registers(bench: Bench) -> None:
 
 
 def longest_gap(cluster: Cluster, method: str, freezes: bool) -> list[Figure]:
-    """A client calls one member. The leader, and then the third member, fails for three seconds and returns."""
+    """Measures the longest gap between one client's answers while the leader, and then the third member, fails for 3 s."""
     leader = cluster.leader()
     here, longest, last = (leader + 1) % 3, 0.0, time.monotonic()
 

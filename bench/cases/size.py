@@ -16,13 +16,16 @@ from harness.usage import evict, files_of, peaks, read_speed, written_bytes
 from harness.workspace import Failure
 
 VALUE_BYTES = 10000
-COLD_READ_BYTES = 3e9  # the time for a larger store follows from the speed for so many bytes
+COLD_READ_BYTES = 3e9  # The cold read stops after this many bytes. The time for a larger store is extrapolated.
 SLOW_PER_SECOND = 250
 PER_BYTE = "bytes written for each byte put"
 
 
 def measure_periods(generator: Generator, title: str, period_bytes: float) -> None:
-    """The first period is not counted, because the files of the fill have no dead values yet."""
+    """Measures the bytes written in each period between two compactions.
+
+    The first period is not counted, because the files of the fill have no dead values yet.
+    """
     cluster = generator.cluster
     for period in range(cluster.bench.options.rounds + 1):
         before, began = written_bytes(cluster, 0), time.monotonic()
@@ -83,8 +86,11 @@ def size(bench: Bench) -> None:
 
 
 def slow_writes(bench: Bench) -> None:
-    """Bytes do not depend on the machine's speed, so the systems run at the same time. Files are written in large steps, so only
-    the whole time counts. Until a compaction has left them half dead, a store has no reason to rewrite them."""
+    """Measures the bytes written for each byte put, at a low rate of writes.
+
+    Bytes do not depend on the machine's speed, so the systems run at the same time. Files are written in large steps, so only the
+    whole time counts. Until a compaction has left them half dead, a store has no reason to rewrite them.
+    """
     options = bench.options
     with running(bench, places=[Place()]) as clusters:
         kind = Kind("pods", options.distinct_keys, VALUE_BYTES, VALUE_BYTES, SLOW_PER_SECOND)
@@ -109,7 +115,7 @@ def idle(bench: Bench) -> None:
 
     seconds = bench.options.lasting_seconds / 2
     with running(bench) as clusters:
-        time.sleep(seconds / 4)  # the work of the start ends
+        time.sleep(seconds / 4)  # lets the background work of the start end
         before = list(map(counts, clusters))
         time.sleep(seconds)
         for cluster, (written, cpu_s), (written_now, cpu_now_s) in zip(clusters, before, map(counts, clusters)):

@@ -14,7 +14,7 @@ PUTS_MIN, PUTS_MAX = 10, 100000
 
 
 def watch_load(cluster: Cluster, *arguments: object) -> dict[str, float]:
-    """Adds cpu_us, the CPU time of the members for each put."""
+    """Runs bench/watch_load, and returns its figures plus cpu_us, the CPU time of the members for each put."""
     before = cluster.cpu_seconds()
     got = values_of(cluster.bench.workspace.output(*at_leader(cluster, "watch_load"), *arguments))
     cluster.settle()

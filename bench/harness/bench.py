@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: MIT
-"""The object that a case works with: the options, a workspace, and the recording of turns."""
+"""The object that each case works with: it has the options and a workspace, and records the figures.
+
+A turn is one measurement of one system. The systems take turns for several rounds.
+"""
 import os
 import shutil
 from collections.abc import Callable, Mapping, Sequence
@@ -65,13 +68,16 @@ class Bench:
         return path
 
     def record(self, title: str, system: str, figures: list[Figure], curve: str = "", x: int | None = None) -> None:
-        """With a curve and x, the first figure is also a point of a plot."""
+        """Records the figures of one turn. With a curve and x, the first figure is also a point of a plot."""
         self.listener.results([Result(f"{title}: {measure}", system, float(value), unit, self.group,
                                       f"{curve}: {measure}" if curve and i == 0 else "", x)
                                for i, (measure, value, unit) in enumerate(figures)])
 
     def compare(self, title: str, turns: Mapping[str, Turn], rounds: int = 0, curve: str = "", x: int | None = None) -> None:
-        """The systems take turns, so that a drift of the machine affects all. One that fails leaves; the others continue."""
+        """Measures each system in each round. They alternate, so that a drift of the machine affects all.
+
+        A system that fails is left out from then on, and the others continue.
+        """
         left = dict(turns)
         for _ in range(rounds or self.options.rounds):
             for system, turn in list(left.items()):

@@ -21,14 +21,14 @@ from harness.workspace import Failure
 HEARTBEAT_MS, ELECTION_MS = 100, 1000
 QUOTA_BYTES = 100 << 30
 CHECKPOINT_DUE_BYTES = 64 << 20
-TXN_OPS_MAX = 1000  # large txns load keys faster
+TXN_OPS_MAX = 1000  # The limit of operations in a txn is raised to this, because large txns load keys faster.
 LOOPBACK = "127.0.0.1"
 T = TypeVar("T")
 drawn_ports: set[int] = set()
 
 
 def free_port() -> int:
-    """From below the range of outgoing connections, which could take the port while its member is down."""
+    """Returns a free port below the range of outgoing connections, which could take it while its member is down."""
     while True:
         port = random.randrange(10000, 12000)
         if port not in drawn_ports:
@@ -38,7 +38,7 @@ def free_port() -> int:
 
 
 def open_channel(endpoint: str, ca: str | None = None) -> Any:
-    import grpc  # --help and --list work without it
+    import grpc  # It is imported late, so that --help and --list work without it.
     options = [("grpc.use_local_subchannel_pool", 1), ("grpc.enable_http_proxy", 0)]
     if ca is None:
         return grpc.insecure_channel(endpoint, options)
@@ -77,7 +77,7 @@ class Cluster:
         raise NotImplementedError
 
     def tls_flags(self, i: int) -> list[str]:
-        """Members show each other certificates. Clients show none."""
+        """Returns the TLS flags of member i. Members show each other certificates; clients show none."""
         files = {"cert": "server", "key": "server-key", "peer-cert": "peer", "peer-key": "peer-key", "peer-trusted-ca": "peer-ca"}
         return [f"--{flag}-file={self.folder}/certs/n{i}/{name}.pem" for flag, name in files.items() if self.ca]
 
@@ -134,7 +134,7 @@ class Cluster:
         try:
             return Message(self.channels[i].unary_unary(method)(request, timeout=timeout_s))
         except grpc.RpcError as error:
-            self.channels.pop(i).close()  # it would wait a second before it connects again
+            self.channels.pop(i).close()  # the old channel would wait a second before it connects again
             raise Failure(f"{self.name}, member {i}, {method}: {error.details()}") from None
 
     def check_alive(self) -> None:
@@ -187,12 +187,12 @@ class Cluster:
             self.read(i)
 
     def cpu_seconds(self) -> float:
-        """Of all members. The number of the clock is the one that clock_getcpuclockid() returns."""
+        """Returns the CPU time of all members. The clock's number is computed as clock_getcpuclockid() does."""
         self.check_alive()
         return sum(time.clock_gettime(~process.pid << 3 | 2) for process in self.processes.values())
 
     def calm_s(self) -> float:
-        """Members that were calm for so long begin no further background work."""
+        """Returns how long the members must have been idle before it is certain that no background work will begin."""
         return 0
 
     def settle(self, timeout_s: float = 10) -> None:
@@ -221,7 +221,7 @@ class Decree(Cluster):
     name = "decree"
 
     def calm_s(self) -> float:
-        """A checkpoint that has waited for the end of a burst begins within 0.6 s. A small journal needs none."""
+        """A checkpoint that has waited for the end of a burst begins within 0.6 s. With a small journal, none is due."""
         journal_bytes = 0
         for path in Path(self.data_folder(0)).glob("*.journal"):
             with contextlib.suppress(FileNotFoundError):
@@ -260,7 +260,7 @@ def systems(bench: Bench) -> list[type[Cluster]]:
 @contextlib.contextmanager
 def running(bench: Bench, kinds: Sequence[type[Cluster]] = (), places: Sequence[Place] = THREE,
             tls: bool = False) -> Iterator[list[Cluster]]:
-    """New clusters, which start at the same time. After an exception the workspace removes them."""
+    """Starts new clusters at the same time, and closes them afterwards. After an exception the workspace removes them."""
     clusters = [kind(bench, places, tls) for kind in kinds or systems(bench)]
     for cluster in clusters:
         cluster.wait_ready()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""bench/kube_load as a process that takes one step after the other. Its head explains the steps and their figures."""
+"""Controls the load generator bench/kube_load, one step after the other. kube_load.c explains the steps and their figures."""
 import contextlib
 from collections.abc import Sequence
 from typing import NamedTuple
@@ -19,13 +19,13 @@ class Kind(NamedTuple):
 
 
 def values_of(text: str) -> Values:
-    """The programs of bench/ print names and values in turn."""
+    """Parses the output of a program of bench/, in which names and values alternate."""
     words = text.split()
     return dict(zip(words[::2], map(float, words[1::2])))
 
 
 class Generator:
-    """Its servers connect to these members in turn. It ends with its cluster at the latest."""
+    """A running bench/kube_load. Its simulated API servers connect to these members in turn. It ends with its cluster."""
 
     def __init__(self, cluster: Cluster, kinds: Sequence[Kind], members: Sequence[int], servers: int = 5,
                  prefix: Sequence[str] = (), flags: Sequence[str] = ()) -> None:
@@ -37,7 +37,7 @@ class Generator:
         cluster.clients.append(self.process)
 
     def step(self, *steps: str) -> Values:
-        """Returns the figures of the last one."""
+        """Runs these steps, and returns the figures of the last one."""
         assert self.process.stdin is not None and self.process.stdout is not None
         for step in steps:
             with contextlib.suppress(BrokenPipeError):
@@ -49,7 +49,7 @@ class Generator:
         return values_of(line)
 
     def beside(self, step: str) -> Values:
-        """A list or a backup has a process of its own, so that its large answers do not delay the reading of the others."""
+        """Runs a list or a backup in a process of its own, so that its large answers do not delay the measured calls."""
         return values_of(self.cluster.bench.workspace.output(*self.command, step).removeprefix(f"{step}: "))
 
     def close(self) -> None:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Turns of load on a cluster. Each one checks that its work was done.
+"""Makes turns: functions that put a load on a cluster, check that its work was done, and return figures.
 
 Calls of etcd's API come from bench/kube_load, and go to random ones of --distinct-keys keys. A turn of bench/load makes a
 fixed number of calls, chosen so that it lasts about --seconds. The short runs that find the number are also the warm-up.
@@ -16,7 +16,7 @@ from harness.messages import RANGE, TXN, VALUE_BYTES, field, numbered_key
 from harness.workspace import Failure
 
 LATENCY, RATE, CPU = "mean latency", "rate", "CPU time per call"
-OVERLOAD_CLIENTS = 5000  # from here on etcd refuses calls by design; only the successful ones count
+OVERLOAD_CLIENTS = 5000  # With this many clients or more, etcd refuses calls by design. Only the successful ones count.
 FILL_STEP_KEYS = 1000000
 CONNECTIONS = 10
 RESTS_MAX, RESTED_PART = 6, 0.7
@@ -38,18 +38,18 @@ class Speed(NamedTuple):
 
 
 def headline(clients: int, speed: Speed) -> Figure:
-    """One client feels the latency; many feel the rate."""
+    """Returns the figure that matters: the latency for one client, and the rate for many."""
     return Figure(LATENCY, speed.mean_us, "us") if clients == 1 else Figure(RATE, speed.per_second, "/s")
 
 
 def spread(clients: int) -> tuple[int, int]:
-    """Connections, and calls at a time on each."""
+    """Divides the clients: returns the number of connections, and that of concurrent calls on each."""
     connections = max(min(clients, 10), clients // 100)
     return connections, clients // connections
 
 
 def sized_turn(cluster: Cluster, clients: int, load: Callable[[int], Speed]) -> Turn:
-    """load(count) makes so many calls."""
+    """Returns a turn that lasts about --seconds. load(count) makes `count` calls; short trial runs find the right count."""
     seconds = cluster.bench.options.seconds
     least = max(2 * clients, 5)
     per_second = 0.0
@@ -71,7 +71,10 @@ def sized_turn(cluster: Cluster, clients: int, load: Callable[[int], Speed]) -> 
 
 
 def generator_for(cluster: Cluster, call: Call, member: int | None = None) -> Generator:
-    """At the leader, unless a member is named, and in that member's network. Small values exist before the first call."""
+    """Returns a load generator for this kind of call, and reuses the last one if it fits.
+
+    It calls the leader, or else the named member from within that member's network. Small values exist before the first call.
+    """
     at = cluster.leader() if member is None else member
     kinds = [Kind("bench", cluster.bench.options.distinct_keys, call.value_bytes, call.value_bytes)]
     old = generators.get(cluster)
@@ -85,7 +88,7 @@ def generator_for(cluster: Cluster, call: Call, member: int | None = None) -> Ge
 
 
 def call_figures(cluster: Cluster, clients: int, got: Values, cpu_s: float | None) -> list[Figure]:
-    """A call that fails is repeated. Only etcd's refusals under overload are expected."""
+    """Returns the figures of a turn. Failed calls are an error, except under overload, where etcd is expected to refuse some."""
     figures = [headline(clients, Speed(got["per_second"], got["mean_us"]))]
     if got["repeated"] > 0:
         if clients < OVERLOAD_CLIENTS:
@@ -96,7 +99,7 @@ def call_figures(cluster: Cluster, clients: int, got: Values, cpu_s: float | Non
 
 def call_turn(cluster: Cluster, call: Call, clients: int, with_cpu: bool = True, member: int | None = None,
               seconds: float = 0) -> Turn:
-    """The CPU time includes the background work that the calls cause."""
+    """Returns a turn in which `clients` clients make this call. The CPU time includes the background work that it causes."""
     def turn() -> list[Figure]:
         generator = generator_for(cluster, call, member)
         generator.step(f"clients={clients}")
@@ -108,7 +111,7 @@ def call_turn(cluster: Cluster, call: Call, clients: int, with_cpu: bool = True,
 
 
 def lasting(cluster: Cluster, title: str, call: Call, clients: int, compacts: bool = False) -> None:
-    """One load of --lasting-seconds without a pause. Its parts count as turns."""
+    """Runs one load for --lasting-seconds without a pause. Each of its --rounds parts is recorded as a turn."""
     options, generator = cluster.bench.options, generator_for(cluster, call)
     generator.step(f"clients={clients}", f"every={options.lasting_seconds / 4 * compacts}")
     for _ in range(options.rounds):
@@ -120,14 +123,14 @@ def lasting(cluster: Cluster, title: str, call: Call, clients: int, compacts: bo
 
 
 def disk_speed(bench: Bench) -> float:
-    """Values of 64 KiB a second, in a burst."""
+    """Returns how many values of 64 KiB a second the disk takes from three writers, in a short burst."""
     os.sync()
     return values_of(bench.workspace.output(bench.built("bench/floor_bandwidth"), 65536, bench.options.seconds / 2,
                                             bench.workspace.new_folder()))["per_second"]
 
 
 def rest_disk(bench: Bench, rested_speed: float) -> None:
-    """A disk whose cache is full would make the next load pay for the one before."""
+    """Waits until the disk is fast again. With a full cache, it would make the next load pay for the one before."""
     for _ in range(RESTS_MAX):
         time.sleep(bench.options.lasting_seconds / 2)
         if disk_speed(bench) >= RESTED_PART * rested_speed:
@@ -135,7 +138,10 @@ def rest_disk(bench: Bench, rested_speed: float) -> None:
 
 
 def lasting_floor(bench: Bench, title: str, name: str, value_bytes: int, more: Sequence[str]) -> None:
-    """As long as a lasting load, and in the same parts. A disk that is too small for one part has one shorter turn."""
+    """Records the rate of the disk alone, for as long as lasting() runs and in the same parts.
+
+    A disk that is too small for one part has one shorter turn.
+    """
     options = bench.options
     values = values_of(bench.workspace.output(bench.built("bench/floor_bandwidth"), value_bytes, options.lasting_seconds,
                                               bench.workspace.new_folder(), options.rounds, *more))
@@ -144,13 +150,13 @@ def lasting_floor(bench: Bench, title: str, name: str, value_bytes: int, more: S
 
 
 def at_leader(cluster: Cluster, program: str, *flags: object) -> list[object]:
-    """The first words of the command of a load generator."""
+    """Returns the start of a command that runs a program of bench/ against the leader."""
     leader = cluster.leader()
     return [cluster.bench.built(f"bench/{program}"), *flags, cluster.places[leader].host, cluster.ports[leader]]
 
 
 def keyed_turn(cluster: Cluster, method: str, clients: int, keys: int, value_bytes: int = VALUE_BYTES) -> Turn:
-    """Calls for many keys, in a scattered order. bench/load checks each status, and that each get has found a value."""
+    """Returns a turn of calls for many keys, in a scattered order. bench/load checks each status, and that gets find values."""
     position = 0
 
     def load(count: int) -> Speed:
@@ -183,7 +189,7 @@ def fill(cluster: Cluster, keys: int, value_bytes: int) -> None:
 
 
 def program_turn(bench: Bench, program: str, argument: object, clients: int, with_cpu: bool = True, times: int = 1) -> Turn:
-    """A program that starts its own three members: PROGRAM ARGUMENT SECONDS DIR. It runs so many times --seconds."""
+    """Returns a turn that runs PROGRAM ARGUMENT SECONDS DIR, which starts its own three members, for `times` times --seconds."""
     def turn() -> list[Figure]:
         values = values_of(bench.workspace.output(bench.built(f"bench/{program}"), argument, times * bench.options.seconds,
                                                   bench.workspace.new_folder()))
@@ -193,10 +199,10 @@ def program_turn(bench: Bench, program: str, argument: object, clients: int, wit
 
 
 def close_rounds(bench: Bench) -> int:
-    """For rows whose sides differ by less than the machine's drift."""
+    """Returns a higher number of rounds, for comparisons whose sides differ by less than the machine's drift."""
     return 4 * bench.options.rounds - 3
 
 
 def floor_turn(bench: Bench, case: str) -> Turn:
-    """The same hops and syncs as one call has, and nothing else."""
+    """Returns a turn of bench/floor, which makes the same hops and syncs as one call does, and nothing else."""
     return program_turn(bench, "floor", case, 1, with_cpu=case == "library")

@@ -28,7 +28,7 @@ def etcd_version(program: str) -> str:
 
 @functools.cache
 def newest_etcd() -> str | None:
-    """From the folder that DECREE_TEST_ETCD names, or else from all folders of PATH."""
+    """Returns the newest etcd in the folder that DECREE_TEST_ETCD names, or else in all folders of PATH."""
     folders = os.environ.get("DECREE_TEST_ETCD", "") or os.environ.get("PATH", "")
     programs = [os.path.abspath(path) for folder in folders.split(os.pathsep) if (path := shutil.which("etcd", path=folder))]
     versions = {program: [int(part) for part in re.findall(r"\d+", etcd_version(program))[:3]] for program in programs}

@@ -41,7 +41,7 @@ class Message:
                 self.numbers[tag >> 3] = value
 
     def header(self, number: int) -> int:
-        """Of an answer: 2 is the member, 3 the revision, 4 the term."""
+        """Returns a field of an answer's header: 2 is the member, 3 the revision, 4 the term."""
         return Message(self.strings[1]).numbers.get(number, 0)
 
 
@@ -54,5 +54,5 @@ def get_request() -> bytes:
 
 
 def numbered_key(number: int) -> bytes:
-    """As bench/load makes them."""
+    """Returns the key with this number, as bench/load makes it."""
     return b"k%015d" % number

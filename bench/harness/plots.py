@@ -35,7 +35,7 @@ def line_style(system: str) -> str:
 
 
 def quoted(text: str) -> str:
-    """Within single quotes gnuplot substitutes nothing."""
+    """Quotes a text for gnuplot, which substitutes nothing within single quotes."""
     return "'" + " ".join(text.split()).replace("'", "''") + "'"
 
 
@@ -92,7 +92,7 @@ def panel(axis: str, results: list[Result]) -> list[str]:
 
 
 def draw(group: str, results: list[Result]) -> str:
-    """The name of the case is also the label of the x axis."""
+    """Returns the SVG of one case. The name of the case is also the label of the x axis."""
     curves = list(dict.fromkeys(result.curve for result in results))
     columns = min(len(curves), 2)
     rows = math.ceil(len(curves) / columns)
@@ -118,7 +118,7 @@ def tidy(svg: str, title: str) -> str:
 
 
 def plots_of(results: list[Result]) -> dict[str, str]:
-    """SVG by file name. A logarithmic axis has no place for 0."""
+    """Returns the SVG of each plot, by file name. Values of 0 are left out, because the axes are logarithmic."""
     points = [result for result in results
               if result.curve and result.x and (result.value or 0) > 0 and result.group.isidentifier()]
     return {f"performance_{group}.svg": draw(group, [point for point in points if point.group == group])

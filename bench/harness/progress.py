@@ -17,7 +17,7 @@ class Progress:
         self.has_failures = False
 
     def left_s(self) -> float:
-        """The estimates of the remaining cases, corrected by the pace of the finished ones."""
+        """Returns the estimated time of the remaining cases, corrected by the pace of the finished ones."""
         steady_s = 60  # keeps one short case from deciding the pace
         pace = (self.case_began - self.began + steady_s) / (sum(self.estimates_s[:self.index]) + steady_s)
         current_s = max(self.estimates_s[self.index] * pace - (time.monotonic() - self.case_began), 1)
@@ -35,7 +35,7 @@ class Progress:
         print(f"{minutes(self.left_s()):>6} left  {text}", flush=True)
 
     def results(self, results: list[Result]) -> None:
-        """The figures of one turn, or one problem."""
+        """Stores and prints the figures of one turn, or one problem."""
         for result in results:
             self.file.add(result)
         first = results[0]

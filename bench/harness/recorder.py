@@ -21,7 +21,10 @@ class Mark(NamedTuple):
 
 
 class Recorder:
-    """Each writer waits for its last answer. They share a token, and log in again when it is refused. That counts as waiting."""
+    """Runs writers, each with one write at a time, and records how long each write waits.
+
+    They share a token, and log in again when it is refused. That counts as waiting.
+    """
 
     def __init__(self, endpoint: str, login: bytes, writers: int, per_second: float) -> None:
         self.channels = [open_channel(endpoint)]  # The last one is in use.
@@ -29,7 +32,7 @@ class Recorder:
         self.interval_s, self.lease_count = writers / per_second, 0
         self.waits: list[float] = []
         self.errors: list[str] = []
-        self.began_s = [0.0] * writers  # of each writer's latest write
+        self.began_s = [0.0] * writers  # when each writer began its latest write
         self.threads: list[threading.Thread] = []
 
     def log_in(self, refused: str) -> None:
@@ -50,7 +53,7 @@ class Recorder:
                 self.log_in(token)
 
     def start(self, leases: int, lease_seconds: int) -> None:
-        """Each lease gets a key."""
+        """Grants the leases, each with a key, and starts the threads that write and renew."""
         self.log_in("")
         self.lease_count = leases
         for first in range(1, leases + 1, LEASE_BATCH):
@@ -111,7 +114,7 @@ class Recorder:
         return Mark(len(self.waits), time.monotonic())
 
     def since(self, mark: Mark) -> list[Figure]:
-        """Waits for the writes that are under way, because those that have waited longest end last."""
+        """Returns the figures since the mark. It first waits for the writes under way, because the slowest ones end last."""
         end = self.mark()
         while min(self.began_s) < end.at_s:
             time.sleep(0.01)

@@ -44,7 +44,7 @@ class ResultFile:
 
 
 def read_results(path: str) -> list[Result]:
-    """Raises ValueError, with the place, if the file is not one of bench/run."""
+    """Reads a CSV file of bench/run. Raises ValueError, with the place, if it is malformed."""
     with open(path, newline="", encoding="utf-8") as file:
         reader = csv.reader(file)
         try:

@@ -12,7 +12,7 @@ Table = list[list[str]]
 
 
 def turns_of(results: Iterable[Result]) -> dict[tuple[str, str], dict[str, list[float]]]:
-    """By row and unit, then by system, in the order of the run."""
+    """Groups the values by row and unit, and then by system, in the order of the run."""
     values: dict[tuple[str, str], dict[str, list[float]]] = defaultdict(lambda: defaultdict(list))
     for result in results:
         if result.value is not None:
@@ -21,12 +21,15 @@ def turns_of(results: Iterable[Result]) -> dict[tuple[str, str], dict[str, list[
 
 
 def rounded(value: float) -> str:
-    """Runs differ by a tenth or more, so further digits would mislead."""
+    """Formats a ratio coarsely. Runs differ by a tenth or more, so further digits would mislead."""
     return f"{value:.2g}" if value < 3 else f"{value:.0f}" if value < 20 else f"{round(value / 5) * 5:,}"
 
 
 def ratio(ours: list[float], theirs: list[float], system: str, unit: str) -> str:
-    """Turns are compared in their order. If their numbers differ, each is compared with each."""
+    """Returns the ratio of two systems as text.
+
+    Their turns are compared in their order. If their numbers differ, each turn is compared with each.
+    """
     if not ours or not theirs or min(ours + theirs) <= 0:
         return ""
     above, below = (ours, theirs) if unit.endswith("/s") or system in BOUNDS else (theirs, ours)
@@ -51,7 +54,7 @@ def table_of(group: str, results: list[Result]) -> Table:
 
 
 def tables_of(results: list[Result]) -> list[Table]:
-    """The facts of the run come first, and its problems last."""
+    """Returns all tables: first the facts of the run, then one for each case, and last the problems."""
     def notes(group: str, *head: str) -> list[Table]:
         rows = [[result.case, " ".join(result.note.split())] for result in results if result.group == group]
         return [[list(head), *rows]] if rows else []

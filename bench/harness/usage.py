@@ -13,7 +13,7 @@ SAMPLE_S = 0.25
 
 
 def written_bytes(cluster: Cluster, member: int) -> int:
-    """Since the member's start. Pages that it has deleted before the kernel wrote them do not count."""
+    """Returns the bytes that a member has written since its start, without those deleted before the kernel wrote them."""
     lines = Path(f"/proc/{cluster.processes[member].pid}/io").read_text(encoding="ascii").splitlines()
     counts = {name: int(count) for name, count in (line.split(": ") for line in lines)}
     return counts["write_bytes"] - counts["cancelled_write_bytes"]
@@ -45,7 +45,7 @@ def evict(files: list[Path]) -> None:
 
 
 def read_speed(files: list[Path], most_bytes: float = float("inf")) -> float:
-    """Bytes a second, when the files are read in sequence."""
+    """Reads the files in sequence, and returns the bytes per second."""
     buffer, began, size = bytearray(1 << 20), time.monotonic(), 0
     for path in files:
         with open(path, "rb", buffering=0) as file:
@@ -64,11 +64,11 @@ def cache(files: list[Path]) -> None:
 
 @contextlib.contextmanager
 def peaks(cluster: Cluster, member: int) -> Iterator[dict[str, float]]:
-    """The highest own memory, disk, mappings and descriptors within the block."""
+    """Samples a member during a `with` block, and yields its highest anonymous memory, disk use, mappings and descriptors."""
     process, highest, has_ended = f"/proc/{cluster.processes[member].pid}", dict[str, float](), threading.Event()
 
     def sample() -> None:
-        with contextlib.suppress(OSError, IndexError):  # the member has died, which the block will find
+        with contextlib.suppress(OSError, IndexError):  # the member has died, which the caller will notice
             for name, value in {"memory": cluster.memory("RssAnon", [member]), "disk": disk_bytes(cluster, member),
                                 "mappings": Path(f"{process}/maps").read_bytes().count(b"\n"),
                                 "descriptors": len(os.listdir(f"{process}/fd"))}.items():

@@ -26,7 +26,7 @@ class Unsupported(Exception):
 class Workspace:
     def __init__(self, parent: str) -> None:
         self.folder = tempfile.mkdtemp(prefix="decree-bench-", dir=parent)
-        # The anchor keeps the group, and so its number, alive until the keeper has used it.
+        # This idle process keeps the process group, and so its number, alive until the keeper has killed it.
         self.anchor = subprocess.Popen(["sleep", "86400"], process_group=0, text=True)
         self.keeper = subprocess.Popen(["sh", "-c", KEEPER, "keeper", str(self.anchor.pid), self.folder],
                                        stdin=subprocess.PIPE, start_new_session=True)
