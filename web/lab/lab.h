@@ -37,11 +37,12 @@
 
 struct lab;
 
-/* Borrows one event. It ends with a newline, and has no zero byte. Must not call the lab. */
+/* Receives one event as a line, which is valid only during the call. It ends with a newline, and
+ * has no zero byte. This function must not call the lab. */
 typedef void lab_output(void *context, const char *line, size_t size);
 
-/* Events before report_from_ns are neither formatted nor reported, so a replay is cheap.
- * Errors: INVALID, after an event "refused". */
+/* Opens a lab with a line of setup. Events before report_from_ns are neither formatted nor
+ * reported, so a replay is cheap. Errors: INVALID, after an event "refused". */
 int lab_open(struct lab **ret_lab, const char *setup, uint64_t report_from_ns, lab_output *output,
              void *context);
 
@@ -60,7 +61,7 @@ bool lab_run(struct lab *lab, uint64_t until_ns);
  * may call it too. */
 uint64_t lab_now(const struct lab *lab);
 
-/* NULL is allowed. */
+/* Frees the lab, which may be NULL. */
 void lab_close(struct lab *lab);
 
 #endif

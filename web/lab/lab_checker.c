@@ -9,7 +9,7 @@
 #include "checksum.h"
 #include "lab_state.h"
 
-struct lab_tally { /* of one value in one ballot of one instance */
+struct lab_tally { /* the votes for one value in one ballot of one instance */
     struct lab_tally *next;
     struct lab_vote vote;
     unsigned voters;

@@ -12,25 +12,29 @@
 
 #include "lab.h"
 
-#define LAB_TEXT_BYTES 64u /* with the zero byte */
+/* The size of a text, including its zero byte. */
+#define LAB_TEXT_BYTES 64u
 #define LAB_KEY_BYTES 24u
 #define LAB_VOTES_MAX 8u
 #define LAB_FIELDS_MAX 12u
 
 struct lab_ballot {
-    struct decree_ballot exact; /* as the core has it */
-    unsigned home;              /* the node of its member; 0: they have the same number */
-    bool is_of_register;        /* its round ends with an incarnation */
+    struct decree_ballot exact; /* the ballot as the Paxos core has it */
+    /* The node that runs the ballot's member; 0 if node and member have the same number. */
+    unsigned home;
+    /* The ballot is of a register, so its round ends with an incarnation. */
+    bool is_of_register;
 };
 
 struct lab_vote {
     uint64_t slot;
-    char key[LAB_KEY_BYTES]; /* "": the instance is no register */
+    char key[LAB_KEY_BYTES]; /* the register's key; "" for other instances */
     struct lab_ballot ballot;
     char value[LAB_TEXT_BYTES];
     const char *special;
     uint64_t identity; /* distinguishes values that have the same text; may be 0 */
-    bool decided;      /* only in the state of a node */
+    /* The node knows that this value is chosen. Only a node's state sets this. */
+    bool decided;
 };
 
 struct lab_field {
@@ -46,12 +50,14 @@ struct lab_message {
     struct lab_vote votes[LAB_VOTES_MAX];
     struct lab_field fields[LAB_FIELDS_MAX];
     unsigned vote_count, field_count;
-    uint64_t topic; /* for lab_holds(); it is not reported */
+    /* The number by which lab_holds() finds this message. It is not reported. */
+    uint64_t topic;
 };
 
 enum lab_process { LAB_UP = 1, LAB_DOWN, LAB_FROZEN };
 
-/* The wait after which a node begins a ballot, or repeats one. All zero: it has none, or it is held. */
+/* The timer after which a node begins a ballot, or repeats one. It is all zero if the node has no
+ * such timer, or if the timer is held. */
 struct lab_timer {
     uint64_t due_ns; /* by the node's own clock, which may differ from the world's */
     uint64_t left_ns;
@@ -70,7 +76,7 @@ struct lab_node_state {
         const char *phase;
         struct lab_ballot ballot;
         unsigned promises, votes;
-        char value[LAB_TEXT_BYTES]; /* "": left out */
+        char value[LAB_TEXT_BYTES]; /* the proposed value; "" is not reported */
     } proposer;
     struct {
         bool exists, reaches_quorum;
@@ -100,35 +106,39 @@ struct lab_answer {
     const char *error; /* a key of web/ui/words/en/refusals.json */
 };
 
-/* Each adds a field to a message. */
+/* Each of these three functions adds a field to a message. */
 void lab_message_number(struct lab_message *message, const char *name, uint64_t number);
 void lab_message_text(struct lab_message *message, const char *name, const char *text);
 void lab_message_ballot(struct lab_message *message, const char *name, struct lab_ballot ballot);
 
-/* Both times are those of the node's clock. */
+/* Returns a timer that expires at due_ns. Both times are those of the node's clock. */
 struct lab_timer lab_timer_until(uint64_t due_ns, uint64_t now_ns);
 
-/* These two report only a change. */
+/* lab_report_node() and lab_report_members() report nothing unless something has changed. */
 void lab_report_node(struct lab *lab, const struct lab_node_state *state);
 void lab_report_members(struct lab *lab, const struct lab_members *members);
 
 void lab_report_note(struct lab *lab, const struct lab_note *note);
 void lab_report_answer(struct lab *lab, const struct lab_answer *answer);
 
-/* reason: a key of web/ui/words/en/refusals.json. text may be NULL. */
+/* Reports that the setup or an action is impossible. reason is a key of
+ * web/ui/words/en/refusals.json. text may be NULL. */
 void lab_report_refused(struct lab *lab, const char *reason, const char *text);
 
-/* These two end the run, unless it has ended or has reached its horizon. */
+/* Each of these two functions ends the run. They do nothing if it has ended already, or has reached
+ * the time up to which lab_run() was asked to run. */
 void lab_report_violation(struct lab *lab, const char *checker, const char *text,
                           uint64_t occurred_ns);
 void lab_report_end(struct lab *lab, uint64_t digest);
 
-/* For the checker, which reports "chosen", and a violation at the second value of an instance: the
- * node has this vote on its disk. members are those of the instance. Repetitions do no harm. */
+/* Tells the lab's checker that the node has this vote on its disk. members are those of the vote's
+ * instance. The checker reports "chosen" at a quorum, and a violation if an instance gets a second
+ * value. Repeated calls do no harm. */
 void lab_check_vote(struct lab *lab, unsigned node, const struct lab_vote *vote,
                     const struct lab_members *members);
 
-/* Likewise: some node takes this value as decided. The ballot may be the bottom. */
+/* Tells the lab's checker that some node takes this value as decided. The vote's ballot may be the
+ * bottom ballot. */
 void lab_check_decision(struct lab *lab, const struct lab_vote *vote);
 
 #endif

@@ -52,7 +52,8 @@ void lab_json_number(struct byte_buffer *line, const char *name, uint64_t number
         lab_json_raw(line, name, digits);
 }
 
-/* Returns the number of bytes that it has consumed. */
+/* Appends the first character of the text as JSON. Returns the number of bytes that it has
+ * consumed. */
 static size_t json_character(struct byte_buffer *line, const uint8_t *text)
 {
     size_t size = utf8_character(text, SIZE_MAX);

@@ -16,7 +16,7 @@ void lab_json_close(struct byte_buffer *line, char bracket);
 void lab_json_bool(struct byte_buffer *line, const char *name, bool value);
 void lab_json_number(struct byte_buffer *line, const char *name, uint64_t number);
 
-/* Appends nothing if text is NULL. */
+/* Appends a string, or nothing if text is NULL. */
 void lab_json_text(struct byte_buffer *line, const char *name, const char *text);
 
 void lab_json_ballot(struct byte_buffer *line, const char *name, struct lab_ballot ballot);
@@ -25,7 +25,7 @@ void lab_json_nodes(struct byte_buffer *line, const char *name, unsigned set);
 /* Appends the fields of a vote to an open object. */
 void lab_json_vote(struct byte_buffer *line, const struct lab_vote *vote);
 
-/* of_node adds the field "decided". */
+/* Appends an array of votes. With of_node, each also gets the field "decided". */
 void lab_json_votes(struct byte_buffer *line, const char *name, const struct lab_vote *votes,
                     unsigned count, bool of_node);
 

@@ -5,7 +5,8 @@
 #include "arithmetic.h"
 #include "lab_state.h"
 
-#define LINK_GAP_NS (200 * SIM_MICROSECOND) /* between two arrivals over a calm link */
+/* The least time between two arrivals over one link of a calm cluster. */
+#define LINK_GAP_NS (200 * SIM_MICROSECOND)
 #define DELIVERY_NS (500 * SIM_MICROSECOND)
 #define DELIVERY_GAP_NS (10 * SIM_MICROSECOND)
 #define FLIGHTS_MAX 2048u /* a calm run ends when more messages are under way */
@@ -87,7 +88,7 @@ static void flight_on_sent(void *context, struct packet_flight *flight, bool is_
     assert(message.kind != NULL);
     flight->topic = message.topic;
     if (is_lost)
-        flight->due_ns = lab->pass.now_ns + LAB_DELAY_NS; /* null would mean that it is held */
+        flight->due_ns = lab->pass.now_ns + LAB_DELAY_NS; /* a due time of null would mean "held" */
     else if (lab->setup.protocol != LAB_SIM)
         flight->due_ns = flight_calm_due_ns(lab, flight, &message);
     if (!lab_event_begin(lab, "sent"))
@@ -194,7 +195,8 @@ static void flight_schedule(struct lab *lab, struct packet_flight *flight, uint6
     lab_event_finish(lab);
 }
 
-/* Messages arrive one by one, in the order in which the player delivers them. */
+/* Returns the arrival time of a message that the player delivers now. Messages arrive one by one,
+ * in the order of these deliveries. */
 static uint64_t next_delivery_ns(struct lab_pass *pass)
 {
     uint64_t due_ns = max_u64(pass->now_ns + DELIVERY_NS, pass->last_delivery_ns + DELIVERY_GAP_NS);
@@ -203,7 +205,8 @@ static uint64_t next_delivery_ns(struct lab_pass *pass)
     return pass->last_delivery_ns;
 }
 
-/* A copy travels the whole link behind its original. The copy of a held message is held. */
+/* Returns the arrival time of a duplicate. It travels the whole link, behind its original. The
+ * duplicate of a held message is held too. */
 static uint64_t copy_due_ns(const struct lab_pass *pass, const struct packet_flight *flight)
 {
     uint64_t jitter_ns = world_seed(pass->network->world, "copy", pass->packets.last_id) %

@@ -12,7 +12,8 @@
 #include "lab_script.h"
 #include "network.h"
 
-/* The times of a calm cluster. Each takes up to its spread longer. */
+/* In a calm cluster, a message and a sync take these times, plus a random part of up to their
+ * SPREAD. */
 #define LAB_DELAY_NS (9 * SIM_MILLISECOND)
 #define LAB_DELAY_SPREAD_NS (2 * SIM_MILLISECOND)
 #define LAB_SYNC_NS (2800 * SIM_MICROSECOND)
@@ -22,14 +23,15 @@ struct lab_protocol {
     /* Returns the cluster, or NULL after lab_report_refused(). setup outlives the cluster. */
     void *(*open)(struct lab *lab, const struct lab_setup *setup);
 
-    /* Only for a cluster that calls world_run_until() itself, up to its end; else NULL. The lab acts
-     * from inside those calls. At the horizon it stops the world, and ignores all later reports. It
-     * closes the cluster after each play, and opens a new one for the next horizon. */
+    /* Runs the whole simulation. It is set only for a cluster that calls world_run_until() itself,
+     * and so cannot pause. The lab acts from inside those calls. At the time that lab_run() was
+     * asked for, it stops the world, and ignores all later reports. It closes the cluster after
+     * each play, and opens a new one for the next lab_run(). */
     void (*play)(void *cluster);
 
-    /* Returns NULL, or the reason for a refusal. The lab has checked that the node exists, and
-     * its last reported state: it is up for propose, read, timeout and freeze, not down for crash,
-     * down for restart, and frozen for thaw. */
+    /* Performs an action on a node. Returns NULL, or the reason for a refusal. The lab has checked
+     * that the node exists, and its last reported state: it is up for propose, read, timeout and
+     * freeze, not down for crash, down for restart, and frozen for thaw. */
     const char *(*act)(void *cluster, const struct lab_action *action);
 
     /* Reports the members and the nodes that may have changed. The lab calls it before the world's
@@ -48,8 +50,9 @@ extern const struct lab_protocol lab_cluster_protocol; /* "log" and "register" *
 extern const struct lab_protocol lab_sim_protocol;
 
 /* Gives the network and its world to the lab. A cluster calls it once, in open or else in play.
- * Earlier packets are not shown; later ones wait until open has returned. Except for "sim", it sets the
- * calm weather. The world may be released as soon as it runs no more. */
+ * Earlier packets are not shown; later ones wait until open has returned. Except for "sim", it
+ * gives the network the delays of a calm cluster. The world may be released as soon as it runs no
+ * more. */
 void lab_attach(struct lab *lab, struct network *network);
 
 /* Returns true if a message with this topic is held. */

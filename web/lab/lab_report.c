@@ -119,7 +119,8 @@ struct lab_timer lab_timer_until(uint64_t due_ns, uint64_t now_ns)
     return (struct lab_timer){.due_ns = due_ns, .left_ns = due_ns - now_ns};
 }
 
-/* Each heartbeat moves a timer, so it has a short event of its own. */
+/* Reports a change of a node's timer. This is a short event of its own, because each heartbeat
+ * moves a timer. */
 static void report_timer(struct lab *lab, unsigned id, struct lab_timer timer)
 {
     if (lab->pass.nodes[id].timer.due_ns == timer.due_ns)
@@ -276,7 +277,7 @@ void lab_report_conflict(struct lab *lab)
 void lab_report_violation(struct lab *lab, const char *checker, const char *text,
                           uint64_t occurred_ns)
 {
-    lab_report_conflict(lab); /* it has priority, because it names the two values */
+    lab_report_conflict(lab); /* a conflict has priority, because it names the two values */
     event_violation(lab, checker, text, occurred_ns, NULL);
 }
 

@@ -2,7 +2,8 @@
 /* lab_run.c -- drives the world of a cluster one event at a time, and performs the actions in between. */
 #include "lab_state.h"
 
-/* Options such as "--crash 1ns" fill the world with events, so a run ends at these numbers. */
+/* A run ends after STEPS_MAX events of the simulated world, or earlier if it exceeds an allowance
+ * that grows with its time. Options such as "--crash 1ns" would flood it with events. */
 #define STEPS_MAX UINT64_C(4000000)
 #define STEPS_AT_START_MAX UINT64_C(50000)
 #define STEPS_PER_MICROSECOND_MAX 4u
@@ -16,7 +17,7 @@ static const struct lab_protocol *protocol_of(enum lab_protocol_name name)
 
 /* --- one pass --- */
 
-/* A violation follows the states that show it. */
+/* Reports what has changed. A violation is reported after the states that show it. */
 static void pass_observe(struct lab *lab)
 {
     if (lab->pass.is_over)
@@ -122,8 +123,8 @@ static bool pass_reach_horizon(struct lab *lab)
     return pass_reach(lab, lab->horizon_ns);
 }
 
-/* Replaces world_run_until() during a play. Its caller may do more at until_ns, so the actions and
- * the horizon of that time wait for the next call. */
+/* Replaces world_run_until() while lab_protocol.play runs. Its caller may do more at until_ns, so
+ * actions at exactly that time, and a stop there, wait for the next call. */
 static void pass_drive(void *context, uint64_t until_ns)
 {
     struct lab *lab = context;

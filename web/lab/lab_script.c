@@ -108,7 +108,7 @@ static int script_hex(char digit)
     return digit >= 'A' && digit <= 'F' ? digit - 'A' + 10 : -1;
 }
 
-/* Decodes a TEXT in place. */
+/* Decodes the %XX escapes of a word in place. */
 static bool script_text(char *word)
 {
     size_t size = 0;

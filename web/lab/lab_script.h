@@ -1,24 +1,27 @@
 /* SPDX-License-Identifier: MIT */
-/* lab_script.h -- the lines of a script as structs; lab.h defines their text. */
+/* lab_script.h -- parses the lines of a script into structs; lab.h defines their text. */
 #ifndef DECREE_LAB_LAB_SCRIPT_H
 #define DECREE_LAB_LAB_SCRIPT_H
 
 #include "lab.h"
 
 #define LAB_NODES_MIN 3u
-#define LAB_NODES_MAX 7u /* a run of "sim" may have SIM_NODES_MAX */
+/* The most nodes in a setup by hand. A run of "sim" may have SIM_NODES_MAX. */
+#define LAB_NODES_MAX 7u
 #define LAB_VALUE_BYTES_MAX 32u
 #define LAB_WORDS_MAX 160u
 
 enum lab_protocol_name { LAB_SYNOD = 1, LAB_REGISTER, LAB_LOG, LAB_SIM };
 
-struct lab_setup { /* points into itself, so it must not move */
+/* A parsed line of setup. It points into itself, so it must not be moved. */
+struct lab_setup {
     enum lab_protocol_name protocol;
     uint64_t seed;
     unsigned nodes, founders;             /* 1 <= founders <= nodes */
     unsigned prepare_quorum, vote_quorum; /* at most founders; 0: a majority */
     bool hold_timers, hold_messages;
-    char *options[LAB_WORDS_MAX + 1]; /* of "sim", which uses no field above; NULL ends them */
+    /* The options of "sim", ended by NULL. That protocol uses none of the fields above. */
+    char *options[LAB_WORDS_MAX + 1];
     unsigned option_count;
     char text[LAB_LINE_BYTES_MAX + 1];
 };
@@ -51,9 +54,9 @@ enum lab_network_verb {
 
 struct lab_action {
     uint64_t at_ns;
-    enum lab_verb verb; /* one of the two verbs is 0 */
+    enum lab_verb verb; /* either this or network_verb is 0 */
     enum lab_network_verb network_verb;
-    unsigned node, to; /* a link leads from node to to */
+    unsigned node, to; /* for a link: its sender and its receiver */
     uint64_t message, until_ns;
     char value[LAB_VALUE_BYTES_MAX + 1];
 };

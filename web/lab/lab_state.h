@@ -12,17 +12,18 @@
 struct lab_tally;
 
 struct lab_checker {
-    struct lab_tally *buckets[LAB_CHECKER_BUCKETS]; /* by the hash of the instance */
+    struct lab_tally *buckets[LAB_CHECKER_BUCKETS]; /* a hash table, by the Paxos instance */
     bool has_conflict;
     struct lab_vote conflict[2];
 };
 
 struct lab_link {
-    bool is_cut; /* as reported */
+    bool is_cut; /* the state that was last reported */
     uint64_t last_due_ns;
 };
 
-/* One pass through the script. Only a protocol that cannot pause needs several. */
+/* The state of one run through the script. A protocol that cannot pause ("sim") begins a new pass
+ * for each lab_run(); the others have only one. */
 struct lab_pass {
     void *cluster;
     struct network *network;
@@ -30,9 +31,10 @@ struct lab_pass {
     uint64_t event_count;
     size_t next_action;
     bool has_acted;
-    bool is_over; /* the run has ended, or this pass has reached the horizon */
-    struct lab_node_state nodes[SIM_NODES_MAX + 1]; /* as reported */
-    struct lab_members members;                     /* likewise */
+    bool is_over; /* the run has ended, or this pass has reached lab.horizon_ns */
+    /* The nodes and the members as they were last reported. */
+    struct lab_node_state nodes[SIM_NODES_MAX + 1];
+    struct lab_members members;
     struct lab_link links[SIM_NODES_MAX + 1][SIM_NODES_MAX + 1];
     struct packet_control packets;
     uint64_t last_delivery_ns;
@@ -46,7 +48,7 @@ struct lab {
     void *context;
     struct byte_buffer line;
     uint64_t report_from_ns, horizon_ns;
-    uint64_t earlier_event_count; /* earlier passes have dealt with so many events */
+    uint64_t earlier_event_count; /* earlier passes have handled this many events */
     bool has_ended;
     struct lab_pass pass;
     size_t action_count;
@@ -77,7 +79,7 @@ bool lab_same_instance(const struct lab_vote *a, const struct lab_vote *b);
 void lab_network_attach(struct lab *lab);
 void lab_network_observe(struct lab *lab);
 
-/* Returns NULL, or the reason for a refusal. */
+/* Performs an action on a link or a message. Returns NULL, or the reason for a refusal. */
 const char *lab_network_act(struct lab *lab, const struct lab_action *action);
 
 /* --- lab_checker.c --- */

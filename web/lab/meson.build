@@ -11,5 +11,5 @@ lab_inc = include_directories('.')
 lab_lib = static_library('lab', lab_sources, include_directories: lab_inc, dependencies: sim_dep)
 lab_dep = declare_dependency(link_with: lab_lib, include_directories: lab_inc, dependencies: sim_dep)
 
-# Only build-wasm links these. The target gives clang-tidy and editors their flags.
+# Only build-wasm links these two files. This target exists to give clang-tidy and editors their flags.
 static_library('lab_wasm', 'wasm/lab_exports.c', 'wasm/lab_no_files.c', dependencies: lab_dep, build_by_default: false)

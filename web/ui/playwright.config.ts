@@ -11,7 +11,7 @@ const LESSONS = /ui\/tests\/(lessons|puzzles)\/.*\.spec\.ts$/;
 const LONG_IN_CONSOLE = /ui\/tests\/(console\/remedies|keys\/browsing|keys\/editing)\.spec\.ts$/;
 const LONG_IN_LAB = /ui\/tests\/(app\/tools|app\/words|lessons\/play|lessons\/ways|pictures\/pointing)\.spec\.ts$/;
 
-/** The layout stays the same, but each frame of an animation has a quarter of the pixels to paint. */
+/** With this scale, the layout stays the same, but each frame of an animation has a quarter of the pixels to paint. */
 const FEW_PIXELS = { deviceScaleFactor: 0.5 };
 
 /** Each project is one test of Meson. */

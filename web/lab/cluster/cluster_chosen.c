@@ -19,17 +19,21 @@
 #include "engine_cores.h"
 #include "lab_cluster.h"
 
-/* A member that repairs itself copies the votes of others. It has not given them. */
+/* The state of a vote at one node. TALLY_COPIED means that the member has only copied the vote from
+ * a peer, during a repair, and has not cast it. */
 enum tally_state { TALLY_WRITTEN = 1, TALLY_SYNCED, TALLY_COPIED };
 
 struct cluster_tally { /* the votes for one value of an instance in one ballot */
     struct lab_vote vote;
-    struct decree_command command; /* with a reference; all zero unless it configures */
+    /* If the value changes the members, this is its command, and holds a reference. Otherwise it is
+     * all zero. */
+    struct decree_command command;
     struct {
         decree_node_id member;
         enum tally_state state;
     } nodes[SIM_NODES_MAX + 1];
-    size_t previous; /* the number of another tally of the instance; 0: none */
+    /* The number of the previous tally of the same instance; 0: none. */
+    size_t previous;
     bool is_chosen;
 };
 
@@ -62,7 +66,7 @@ static uint64_t *chosen_last_tally(struct cluster_chosen *chosen, const char *ke
     return message_table_at(&chosen->instances, 0, &name);
 }
 
-/* Returns the number of the vote's tally, and adds a missing one. */
+/* Returns the number of the vote's tally. It creates the tally if there is none. */
 static size_t chosen_tally(struct cluster_chosen *chosen, const struct lab_vote *vote)
 {
     uint64_t *last = chosen_last_tally(chosen, vote->key, vote->slot);
@@ -110,7 +114,8 @@ static void tally_count(struct lab_cluster *cluster, struct cluster_tally *tally
 
 /* ---- the log ---- */
 
-/* The next slot has this command. */
+/* Advances to the next slot, in which this command is chosen. If the command changes the members,
+ * later slots use the new ones. */
 static void chosen_pass(struct cluster_chosen *chosen, const struct decree_command *command,
                         struct decree_ballot ballot)
 {
@@ -180,7 +185,8 @@ void cluster_chosen_observe(struct lab_cluster *cluster, const struct sim_node *
 
 /* ---- registers ---- */
 
-/* While the registers move, a value needs a quorum of the former voters too. */
+/* Checks whether a register's version is chosen. While the registers move to new members, a value
+ * needs a quorum of the former voters too. */
 static void chosen_count_version(struct lab_cluster *cluster, struct cluster_tally *tally)
 {
     const struct roster *roster = &cluster->run.cluster.roster;

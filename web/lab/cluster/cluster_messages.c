@@ -45,7 +45,8 @@ static void describe_log_fields(const struct decree_message *sent, struct lab_me
         lab_message_number(message, "count", sent->count);
     if ((fields & DECIDED) != 0)
         lab_message_number(message, "decided", sent->decided);
-    if ((fields & ROUND) != 0) /* the upper half is the sender's incarnation */
+    /* The upper half of the round is the sender's incarnation. */
+    if ((fields & ROUND) != 0)
         lab_message_number(message, "round", (uint32_t)sent->round);
     if (sent->type == DECREE_HEARTBEAT && sent->age_ns != 0)
         lab_message_number(message, "age_ns", sent->age_ns);
@@ -109,7 +110,7 @@ void cluster_describe(void *context, unsigned from, unsigned to, const uint8_t *
     if (cluster->run.options.roster != 0)
         size -= SIM_PACKET_IDS_BYTES;
     if (sim_wire_read(&cluster->wire, from, to, bytes, size, &letter) != 0) {
-        /* The simulator reports this when the packet arrives. */
+        /* The packet is malformed. The simulator reports that when it arrives. */
         *message = (struct lab_message){.protocol = "log", .type = "?", .kind = "other"};
         return;
     }

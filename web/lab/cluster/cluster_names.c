@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* cluster_names.c -- members, ballots and values as the player sees them.
+/* cluster_names.c -- turns members, ballots and values into the names that the player sees.
  *
  * A member that joins later has an id such as 68. The lab names it after its node.
  */
@@ -16,7 +16,8 @@ static uint64_t *names_home(struct lab_cluster *cluster, decree_node_id member)
     return message_table_at(&cluster->homes, 0, &(struct message_name){.origin = member});
 }
 
-/* Two rosters that compete for an epoch may use an id for different nodes, so only a decided one counts. */
+/* This uses only the decided list of members, because two competing changes may give one id to
+ * different nodes. */
 unsigned cluster_home(struct lab_cluster *cluster, decree_node_id member)
 {
     const struct roster_member *listed;
@@ -90,7 +91,8 @@ static void names_write_members(const struct decree_value *value, char text[LAB_
     }
 }
 
-/* The simulator's clients write "k2=17", and its nodes broadcast "m5". */
+/* Writes a command's text: what the player has typed, "k2=17" for a write of the simulator's
+ * clients, or "m5" for a broadcast. */
 static void names_write_command(const struct lab_cluster *cluster, const struct decree_value *value,
                                 char text[LAB_TEXT_BYTES])
 {

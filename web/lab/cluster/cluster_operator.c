@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: MIT */
-/* cluster_operator.c -- the player as the operator: changes of members, and wipes.
+/* cluster_operator.c -- performs the player's changes of members, and wipes of disks.
  *
  * A change is the request that `decree member` makes. The engine does all its steps.
  */
 #include "lab_cluster.h"
 
-/* A player may hold the messages of a change for long. */
+/* A change of members has this long timeout, because a player may hold its messages. */
 #define CHANGE_TIMEOUT_NS (60 * SIM_SECOND)
 
-/* A scenario counts on its members and their disks. */
+/* Returns true if the player may change members or wipe disks. A scenario of the simulator forbids
+ * that, because it relies on its members and their disks. */
 static bool operator_is_welcome(const struct lab_cluster *cluster)
 {
     return cluster->run.options.roster != 0 && cluster->scenario == NULL &&
@@ -103,7 +104,8 @@ const char *cluster_change(struct lab_cluster *cluster, struct sim_node *node,
     return NULL;
 }
 
-/* Paxos is unsafe if an acceptor forgets unnoticed. So the lab has the simulator's limits. */
+/* Empties a node's disk, or returns the reason for a refusal. Paxos is unsafe if an acceptor
+ * forgets unnoticed, so the lab allows only the wipes that the simulator allows. */
 const char *cluster_wipe(struct lab_cluster *cluster, struct sim_node *node)
 {
     if (!operator_is_welcome(cluster))
@@ -123,7 +125,8 @@ const char *cluster_wipe(struct lab_cluster *cluster, struct sim_node *node)
     return NULL;
 }
 
-/* A removed member runs until it learns of its removal, unless a successor needs its node. */
+/* A removed member keeps running until it learns of its removal, unless a successor needs its
+ * node. */
 void cluster_tend(struct lab_cluster *cluster)
 {
     struct sim_cluster *simulated = &cluster->run.cluster;

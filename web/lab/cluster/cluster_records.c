@@ -15,7 +15,8 @@ struct cluster_record {
     decree_lsn lsn;
     enum decree_record_type type; /* PROMISE, ACCEPT or DECIDE, for a register too */
     struct lab_vote vote;
-    size_t tally; /* of an ACCEPT; else 0 */
+    /* The number of the tally in which an ACCEPT counts; 0 for other records. */
+    size_t tally;
     bool is_shown, is_restored;
 };
 
@@ -70,7 +71,8 @@ static void records_keep(struct cluster_node *shown, const struct cluster_record
 
 /* ---- records ---- */
 
-/* A crash drops the records that wait. A start restores all others. */
+/* Returns the lab's data about a node, and resets them after a crash or a start. A crash drops the
+ * unsynced records, and a start restores all others. */
 static struct cluster_node *records_of(struct lab_cluster *cluster, const struct sim_node *node)
 {
     struct cluster_node *shown = &cluster->nodes[node->id];
@@ -116,7 +118,7 @@ static void records_read_register(struct lab_cluster *cluster, const struct sim_
         note.step = "promised";
     } else if (read->kind == REGISTER_VOTE || read->kind == REGISTER_LATE_VOTE) {
         record->type = DECREE_RECORD_ACCEPT;
-        if (!mark_is_blank(read->mark)) /* a blank is never chosen */
+        if (!mark_is_blank(read->mark)) /* a vote for no value is never chosen */
             record->tally = cluster_chosen_on_write(cluster, node, &record->vote, NULL);
         note.step = "accepted";
     } else {

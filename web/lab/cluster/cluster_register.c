@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* cluster_register.c -- a node's acceptor and proposer for one register, and their steps. */
+/* cluster_register.c -- reports the state and the steps of a node's acceptor and proposer for one
+ * register. */
 #include <string.h>
 
 #include "ballot.h"
@@ -60,7 +61,8 @@ static void shown_proposer(struct lab_cluster *cluster, const struct membership 
     }
 }
 
-/* The core of the registers has no trace, so the steps of its proposer follow from its rounds. */
+/* Reports a step of a register's proposer. The registers' core has no trace, so the step is derived
+ * from the change of its round. */
 static void shown_note_round(struct lab_cluster *cluster, unsigned id,
                              const struct operation *operation)
 {
@@ -84,7 +86,8 @@ static void shown_note_round(struct lab_cluster *cluster, unsigned id,
         lab_report_note(cluster->lab, &note);
 }
 
-/* A proposer writes no record of its own decision, so decisions follow from the state. */
+/* Reports the versions that the node has learned as decided. They are read from its state, because
+ * a proposer writes no record of its own decision. */
 static void shown_note_decisions(struct lab_cluster *cluster, const struct sim_node *node,
                                  const struct lab_node_state *state)
 {

@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: MIT */
-/* cluster_requests.c -- the player's proposals and reads, and their answers. */
+/* cluster_requests.c -- submits the player's proposals and reads, and reports their answers. */
 #include <assert.h>
 
 #include "engine_cores.h"
 #include "lab_cluster.h"
 #include "repair.h"
 
-#define MACHINE_KEY WORKLOAD_KEYS_MAX /* no client of the simulator uses it */
-#define OPEN_REQUESTS_MAX 32u         /* of a node in a calm cluster */
+/* The player's commands write this key, which no client of the simulator uses. */
+#define MACHINE_KEY WORKLOAD_KEYS_MAX
+/* A node of a calm cluster takes at most this many open requests from the player. */
+#define OPEN_REQUESTS_MAX 32u
 
 static const struct decree_register_key register_key = {(const uint8_t *)CLUSTER_KEY,
                                                         sizeof(CLUSTER_KEY) - 1};

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* cluster_states.c -- the roles of a node, read from its cores, and the steps that they take. */
+/* cluster_states.c -- reads a node's state and steps from its Paxos cores, and reports them. */
 #include <string.h>
 
 #include "configuration.h"
@@ -45,7 +45,8 @@ static void states_log_acceptor(struct lab_cluster *cluster, const struct decree
     }
 }
 
-/* The votes and the value are those of the leader's first open slot. */
+/* Fills in the state of the log's proposer. The votes and the value are those of the leader's first
+ * undecided slot. */
 static void states_log_proposer(struct lab_cluster *cluster, const struct decree_paxos *paxos,
                                 struct lab_node_state *state)
 {
@@ -128,7 +129,8 @@ static void states_down(const struct lab_cluster *cluster, const struct sim_node
     }
 }
 
-/* Returns false if the state is as before. A turn follows each input of a core. */
+/* Updates the node's stamp, and returns false if it is unchanged, so that the node need not be
+ * reported again. The core's number `turn` changes with each input. */
 static bool states_renew_stamp(struct lab_cluster *cluster, const struct sim_node *node)
 {
     uint64_t *stamp = cluster->nodes[node->id].stamp;
@@ -171,7 +173,7 @@ void cluster_report_node(struct lab_cluster *cluster, const struct sim_node *nod
         states_report(cluster, node);
 }
 
-/* These are the latest members that any node has applied. */
+/* Reports the latest members that any node has applied, if they have changed. */
 void cluster_report_members(struct lab_cluster *cluster)
 {
     const struct sim_cluster *simulated = &cluster->run.cluster;

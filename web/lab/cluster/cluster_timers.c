@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* cluster_timers.c -- holds the timers of the cores, and lets them expire for the action "timeout".
+/* cluster_timers.c -- holds back the timers of the Paxos cores, and lets them expire at the
+ * player's action "timeout".
  *
  * The lab changes times only, and the safety of Paxos depends on no time. Heartbeats and
  * announcements of decisions keep their timers.
@@ -12,7 +13,8 @@
 
 #define TIMER_EXPIRED UINT64_C(1)
 #define TIMER_HELD (UINT64_MAX / 2)
-#define GREETING_HEARTBEATS 3u /* after so many, a node that has started knows its quorum */
+/* This many heartbeats after its start, a node knows whether it reaches a quorum. */
+#define GREETING_HEARTBEATS 3u
 
 /* ---- registers ---- */
 
@@ -33,7 +35,7 @@ static bool timers_move_rounds(struct decree_registers *registers,
     return found;
 }
 
-/* Returns false if no round waits. */
+/* Sets the timers of all register rounds that wait to at_ns. Returns false if no round waits. */
 static bool timers_move_registers(const struct sim_node *node, uint64_t at_ns)
 {
     struct decree_registers *registers = engine_register_core(node->engine);
@@ -56,7 +58,8 @@ static void timers_move(struct decree_paxos *paxos, enum timer timer, uint64_t a
         outbox_timer(&paxos->outbox, timer, at_ns);
 }
 
-/* The first request to catch up is no repetition. */
+/* Sets the timers that repeat messages to at_ns. That of catching up counts only after the first
+ * request, which is no repetition. */
 static void timers_move_repetitions(struct decree_paxos *paxos, uint64_t at_ns)
 {
     timers_move(paxos, TIMER_PREPARE, at_ns);
@@ -67,7 +70,8 @@ static void timers_move_repetitions(struct decree_paxos *paxos, uint64_t at_ns)
         timers_move(paxos, TIMER_CATCH_UP, at_ns);
 }
 
-/* A leader with open slots repeats them. Any other voter begins a new ballot. */
+/* Performs the action "timeout" for the log. A leader with undecided slots sends them again, and
+ * any other voter begins a new ballot. Returns NULL, or the reason for a refusal. */
 static const char *timers_expire_log(struct lab_cluster *cluster, const struct sim_node *node)
 {
     struct decree_paxos *paxos = engine_log_core(node->engine);
@@ -114,7 +118,7 @@ static bool timers_scout_is_held(const struct lab_cluster *cluster, const struct
     return false;
 }
 
-/* While a scout waits for the player, no node begins another ballot. */
+/* Keeps all nodes from beginning another ballot while this node's phase 1 waits for the player. */
 static void timers_wait_for_player(const struct sim_node *node, struct decree_paxos *paxos)
 {
     paxos->scout.moved_ns = paxos->outbox.now_ns;
@@ -128,7 +132,9 @@ static void timers_wait_for_player(const struct sim_node *node, struct decree_pa
     }
 }
 
-/* A wipe and a change of members need the log. A player cannot wait for an election that is not shown. */
+/* Returns true if this node must elect itself as the log's leader while the lab shows a register.
+ * Wipes and changes of members need the log, and a player cannot wait for an election that is not
+ * shown. */
 static bool timers_starts_unseen_log(const struct lab_cluster *cluster, const struct sim_node *node)
 {
     return cluster->setup->protocol == LAB_REGISTER && node->member.id == 1 && node->boot_ns == 0 &&

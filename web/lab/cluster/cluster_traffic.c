@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* cluster_traffic.c -- keeps two kinds of packets from the lab's network.
+/* cluster_traffic.c -- filters out the packets that the player should not see.
  *
- * A calm cluster shows one core, but a change of members needs both. Packets of the other core arrive at once and
- * unseen, unless their link is cut. And a question is not repeated while the player holds it or its
- * answer, just as a transport drops repetitions on a slow link.
+ * A calm cluster shows either the log or the registers, but a change of members needs both. Packets
+ * of the protocol that is not shown arrive at once and unseen, unless their link is cut. Also, a
+ * request is not repeated while the player holds it or its answer, just as a transport drops
+ * repetitions on a slow link.
  */
 #include <assert.h>
 #include <stdlib.h>
@@ -18,7 +19,7 @@ struct unseen_packet {
 };
 
 struct exchange {
-    uint64_t question; /* its type; 0: the message is not repeated */
+    uint64_t question; /* the request's type; 0: the message is never repeated */
     uint64_t round, slot;
     bool answers;
 };
@@ -93,8 +94,8 @@ static void traffic_send_unseen(struct sim_cluster *simulated, unsigned from, un
              sim_cluster_node(simulated, to), bytes->size, packet);
 }
 
-/* Held timers expire only at the player's wish, so such repetitions pass. Those of a copy of the
- * registers, and of a newcomer, have timers that are not held. */
+/* Returns true if the player has asked for this repeated message: held timers expire only at the
+ * action "timeout". The timers for catching up and for pulling registers are not held. */
 static bool traffic_is_wanted(const struct lab_cluster *cluster, const struct peer_message *message)
 {
     return cluster->setup->hold_timers &&

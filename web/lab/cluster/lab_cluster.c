@@ -91,7 +91,8 @@ static const char *cluster_act(void *context, const struct lab_action *action)
     return NULL;
 }
 
-/* A player can prevent progress, and can break all assumptions of a scenario. */
+/* Returns true if this checker's failure is ignored because the player has acted. A player can
+ * prevent progress, and can break all assumptions of a scenario. */
 static bool cluster_is_excused(const struct lab_cluster *cluster, const char *checker)
 {
     static const char *const checkers[] = {"liveness", "register-liveness", "validity", "scenario"};
@@ -114,7 +115,8 @@ static void cluster_report_verdict(struct lab_cluster *cluster)
         lab_report_violation(cluster->lab, verdict->checker, verdict->text, verdict->at_ns);
 }
 
-/* The lab's checker comes before the simulator's verdict, because it names both values. */
+/* Reports all changes in the cluster. The lab's checker reports before the simulator's checkers,
+ * because it names both values of a conflict. */
 static void cluster_observe(void *context)
 {
     struct lab_cluster *cluster = context;
@@ -191,14 +193,15 @@ static void seeded_on_event(void *context, unsigned node, const char *text)
     lab_report_note(context, &(struct lab_note){.node = node, .step = "simulator", .text = text});
 }
 
-/* Options come from links, which must not exhaust a browser. */
+/* Returns true if the options need too much memory. They come from links, which must not exhaust a
+ * browser. */
 static bool seeded_is_too_heavy(const struct sim_options *options)
 {
     return options->log_slots_max > SEEDED_ENTRIES_MAX || options->reads_max > SEEDED_ENTRIES_MAX ||
            options->segment_bytes > SEEDED_SEGMENT_BYTES_MAX;
 }
 
-/* Returns false after a refusal. */
+/* Parses the options of `decree sim`. Returns false after it has reported a refusal. */
 static bool seeded_options(struct lab *lab, const struct lab_setup *setup,
                            struct sim_choice *choice, struct sim_options *options)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* lab_cluster.h -- the simulator's cluster as a protocol of the lab; only this folder includes it.
+/* lab_cluster.h -- runs the simulator's cluster for the lab; only this folder includes it.
  *
  *     lab_cluster.c        the protocols: a calm cluster, or a run of `decree sim`
  *     cluster_requests.c   the player's proposals and reads
@@ -8,10 +8,12 @@
  *     cluster_traffic.c    packets that the lab does not show
  *     cluster_messages.c   packets as messages
  *     cluster_states.c     the roles of a node, read from its cores
- *     cluster_register.c   the same for a register
+ *     cluster_register.c   the roles of a node for a register
  *     cluster_records.c    records on their way to the disks
  *     cluster_chosen.c     counts the votes on the disks, in the configuration of their instance
  *     cluster_names.c      members, ballots and values as the player sees them
+ *
+ * A calm cluster has only the player's requests and faults.
  *
  * A value in the protocol is the number of the player's request, and the lab keeps its text. So it
  * fits into every run of the simulator, whose checkers judge it like any other value.
@@ -22,8 +24,9 @@
 #include "lab_protocol.h"
 #include "sim_choice.h"
 
-#define CLUSTER_KEY "drink"                       /* the player's register */
-#define CLUSTER_FIRST_REQUEST (UINT64_C(1) << 48) /* above the numbers of the simulator's clients */
+#define CLUSTER_KEY "drink" /* the key of the player's register */
+/* The numbers of the player's requests begin here, above those of the simulator's clients. */
+#define CLUSTER_FIRST_REQUEST (UINT64_C(1) << 48)
 
 #define CLUSTER_STAMP_PARTS 7u
 #define CLUSTER_ROSTER_TEXTS 256u
@@ -31,35 +34,53 @@
 struct cluster_request {
     struct lab_cluster *cluster;
     struct lab_action action;
-    bool waits; /* until the start of its node is durable */
+    /* The request is not submitted yet, because its node's start is not durable yet. */
+    bool waits;
 };
 
 struct cluster_node {
-    uint64_t life;                  /* of the journal that the records belong to */
-    struct cluster_record *records; /* appended, and not synced yet */
+    /* The value of sim_journal's `life` when these records were appended. A crash or a start
+     * changes it. */
+    uint64_t life;
+    /* The records that are appended, and not synced yet. */
+    struct cluster_record *records;
     size_t record_count, record_room;
-    struct lab_node_state on_disk;       /* only its acceptor */
-    decree_node_id member;               /* that has written this disk */
-    char key[LAB_KEY_BYTES];             /* the register that is shown: that of the last record */
-    decree_slot checked;                 /* the checker has the decisions up to this slot */
-    uint64_t stamp[CLUSTER_STAMP_PARTS]; /* changes if the state may have changed */
-    struct decree_ballot noted_ballot;   /* of the round of a register that was seen last */
+    /* The promise and the votes on the disk. Only the field `acceptor` is used. */
+    struct lab_node_state on_disk;
+    /* The member that has written this disk. */
+    decree_node_id member;
+    /* The key of the register that is shown, which is that of the last record. */
+    char key[LAB_KEY_BYTES];
+    /* The checker has seen this node's decisions up to this slot. */
+    decree_slot checked;
+    /* These numbers change whenever the node's state may have changed. */
+    uint64_t stamp[CLUSTER_STAMP_PARTS];
+    /* The ballot and the phase of the register round that was seen last. */
+    struct decree_ballot noted_ballot;
     unsigned noted_phase;
-    uint64_t noted_version;     /* the latest decided one; UINT64_MAX: not seen yet */
-    uint64_t campaign_until_ns; /* a "timeout" waits for a quorum until then */
-    unsigned waiting;           /* requests */
+    /* The latest version of the register that was seen as decided; UINT64_MAX: not checked yet. */
+    uint64_t noted_version;
+    /* After the action "timeout", the node waits until this time for a quorum to begin its
+     * ballot. */
+    uint64_t campaign_until_ns;
+    /* The number of the player's requests that are not submitted yet. */
+    unsigned waiting;
 };
 
 struct cluster_chosen {
     struct cluster_tally *tallies;
     size_t tally_count, tally_room;
-    struct message_table instances; /* the number of each one's last tally, from 1 */
-    decree_slot slot;               /* all slots up to this one are chosen */
-    struct membership members;      /* of the next slot */
+    /* Maps each instance to the number of its latest tally, counted from 1. */
+    struct message_table instances;
+    decree_slot slot;          /* all slots up to this one are chosen */
+    struct membership members; /* the members of the next slot */
     uint64_t epoch;
-    struct decree_ballot configured; /* lower ballots belong to earlier members */
-    decree_slot configured_slot;     /* and so do the slots up to this one */
-    bool has_ended;                  /* a recovery gives up chosen values on purpose */
+    /* The ballot and the slot of the latest change of members. Lower ballots belong to earlier
+     * members, and so do the slots up to this one. */
+    struct decree_ballot configured;
+    decree_slot configured_slot;
+    /* Counting has stopped, because a recovery gives up chosen values on purpose. */
+    bool has_ended;
 };
 
 struct lab_cluster {
@@ -68,22 +89,27 @@ struct lab_cluster {
     const struct sim_scenario *scenario;
     struct sim_run run;
     struct sim_trace trace;
-    struct sim_wire wire;   /* decodes packets for their description */
-    struct verdict unheard; /* of checkers that would stop a mutant before it does harm */
-    bool is_seeded;         /* a run of `decree sim` */
+    struct sim_wire wire; /* decodes packets for their description */
+    /* This takes the failures of the checkers that would stop a mutant before it does harm. They
+     * are ignored. */
+    struct verdict unheard;
+    bool is_seeded; /* this is a run of `decree sim` */
     bool shows_registers;
     bool voters_may_change;
     bool is_closing;
-    uint64_t next_epoch; /* the members of earlier ones were reported */
+    /* The members of all epochs before this one were reported. */
+    uint64_t next_epoch;
     struct cluster_node nodes[SIM_NODES_MAX + 1];
-    struct message_table homes;                         /* the node of each member that was seen */
-    struct lab_vote roster_texts[CLUSTER_ROSTER_TEXTS]; /* a cache, by identity */
+    struct message_table homes; /* the node of each member that was seen */
+    /* A cache of the texts of member lists, by the value's identity. */
+    struct lab_vote roster_texts[CLUSTER_ROSTER_TEXTS];
     struct cluster_chosen chosen;
     struct cluster_request requests[LAB_ACTIONS_MAX];
     unsigned request_count;
 };
 
-/* Actions return NULL, or the reason for a refusal. A context is the struct lab_cluster. */
+/* The functions for actions return NULL, or the reason for a refusal. Each parameter `context` is
+ * the struct lab_cluster. */
 
 /* ---- cluster_requests.c ---- */
 
@@ -94,7 +120,7 @@ void cluster_request_answer(const struct cluster_request *request, struct lab_an
 const char *cluster_request(struct lab_cluster *cluster, struct sim_node *node,
                             const struct lab_action *action);
 
-/* Offers the requests that wait, or ends them if their node is down. */
+/* Submits the node's waiting requests, or ends them if the node is down. */
 void cluster_requests_observe(struct lab_cluster *cluster, struct sim_node *node);
 
 /* ---- cluster_operator.c ---- */
@@ -114,7 +140,8 @@ void cluster_timers_observe(struct lab_cluster *cluster, struct sim_node *node);
 
 bool cluster_takes_packet(void *context, struct sim_node *node, unsigned to,
                           const struct peer_message *message);
-/* A question, its repetitions and their answers have the same topic. Other messages have 0. */
+/* Returns a number that a request, its repetitions and their answers have in common, or 0 for other
+ * messages. */
 uint64_t cluster_topic(unsigned from, unsigned to, const struct peer_message *message);
 
 /* ---- cluster_messages.c ---- */
@@ -144,7 +171,8 @@ bool cluster_is_syncing(const struct lab_cluster *cluster, const struct sim_node
 
 void cluster_chosen_init(struct lab_cluster *cluster);
 void cluster_chosen_release(struct cluster_chosen *chosen);
-/* The node writes a vote. command is NULL for a register. Returns the number of the vote's tally. */
+/* Call this when the node writes a vote. command is NULL for a register. Returns the number of the
+ * vote's tally. */
 size_t cluster_chosen_on_write(struct lab_cluster *cluster, const struct sim_node *node,
                                const struct lab_vote *vote, const struct decree_command *command);
 void cluster_chosen_on_sync(struct lab_cluster *cluster, const struct sim_node *node,
@@ -165,10 +193,11 @@ struct lab_members cluster_members(struct lab_cluster *cluster, const struct mem
 struct lab_ballot cluster_ballot(struct lab_cluster *cluster, struct decree_ballot ballot);
 struct lab_ballot cluster_register_ballot(struct lab_cluster *cluster, struct decree_ballot ballot);
 
-/* Returns NULL unless this is the number of a player's request. */
+/* Returns the text of the player's request with this number, or NULL if there is no such
+ * request. */
 const char *cluster_text(const struct lab_cluster *cluster, uint64_t number);
 struct lab_vote cluster_log_vote(struct lab_cluster *cluster, const struct decree_pvalue *pvalue);
-/* value may be NULL. */
+/* Describes a vote for a version of a register. value may be NULL. */
 struct lab_vote cluster_register_vote(struct lab_cluster *cluster, struct decree_register_key key,
                                       uint64_t version, struct decree_ballot ballot,
                                       const struct decree_value *value);

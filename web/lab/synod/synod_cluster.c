@@ -2,7 +2,7 @@
 /* synod_cluster.c -- the protocol "synod" of the lab: connects the nodes, and passes actions to them. */
 #include "synod_cluster.h"
 
-/* The caller owns a reference to the message's value. */
+/* Decodes a packet. The caller owns a reference to the message's value. */
 static struct decree_synod_message synods_decode(struct synod_cluster *cluster, unsigned from,
                                                  unsigned to, const uint8_t *bytes, size_t size)
 {

@@ -27,9 +27,11 @@ struct synod_stored { /* a record, with its values as text */
 
 struct synod_disk {
     struct synod_stored durable, latest;
-    struct byte_buffer unsynced; /* of struct synod_stored, the oldest first */
-    size_t syncing_bytes;        /* the running sync covers this beginning of unsynced */
-    uint64_t sync_number;        /* the ends of all other syncs are void */
+    struct byte_buffer unsynced; /* an array of struct synod_stored, the oldest first */
+    /* The running sync covers this many bytes at the start of `unsynced`. */
+    size_t syncing_bytes;
+    /* The number of the running sync. The completion of any other sync is ignored. */
+    uint64_t sync_number;
     bool is_stalled, is_wiped;
     struct prng prng;
 };
@@ -41,11 +43,13 @@ struct synod_node {
     struct decree_synod *synod; /* NULL while the node is down */
     struct synod_disk disk;
     struct prng prng;
-    uint64_t clock_ahead_ns;        /* "timeout" sets the node's clock forward */
+    /* The action "timeout" sets the node's clock forward, by this much in total. */
+    uint64_t clock_ahead_ns;
     uint64_t wake_at_ns, ask_at_ns; /* in the world's time; UINT64_MAX: never */
-    struct byte_buffer
-        inbox; /* of struct decree_synod_message; it fills while the node is frozen */
-    struct lab_answer requests[SYNOD_REQUESTS_MAX]; /* they wait for the decision */
+    /* An array of struct decree_synod_message, which fills while the node is frozen. */
+    struct byte_buffer inbox;
+    /* The player's requests that wait for the decision. */
+    struct lab_answer requests[SYNOD_REQUESTS_MAX];
     unsigned request_count;
 };
 
@@ -61,14 +65,16 @@ struct synod_cluster {
 
 /* --- synod_node.c --- */
 
-/* Errors: QUORUM; CORRUPT if a mutant has stored a record that contradicts itself. */
+/* Starts the node from the record on its disk. Errors: QUORUM; CORRUPT if a mutant has stored a
+ * record that contradicts itself. */
 int synod_node_start(struct synod_node *node);
 void synod_node_crash(struct synod_node *node);
 void synod_node_thaw(struct synod_node *node);
 void synod_node_receive(struct synod_node *node, const struct decree_synod_message *message);
 void synod_node_synced(struct synod_node *node);
 
-/* These return NULL, or the reason for a refusal. */
+/* These three functions perform the player's actions. They return NULL, or the reason for a
+ * refusal. */
 const char *synod_node_propose(struct synod_node *node, const char *text);
 const char *synod_node_read(struct synod_node *node);
 const char *synod_node_timeout(struct synod_node *node);
@@ -83,12 +89,12 @@ struct decree_synod_record synod_disk_read(const struct synod_node *node);
 void synod_disk_crash(struct synod_node *node);
 void synod_disk_wipe(struct synod_node *node);
 
-/* Returns false if the disk is in that state already. */
+/* Stalls the disk, or lets it continue. Returns false if it is in that state already. */
 bool synod_disk_set_stalled(struct synod_node *node, bool is_stalled);
 
 /* --- synod_view.c --- */
 
-/* The empty text stands for the value NULL. */
+/* These two functions convert between a value and its text. The empty text means the value NULL. */
 struct decree_value *synod_value_new(const char *text);
 void synod_value_text(const struct decree_value *value, char ret_text[LAB_TEXT_BYTES]);
 

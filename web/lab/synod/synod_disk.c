@@ -5,7 +5,8 @@
 
 static void disk_begin_sync(struct synod_node *node);
 
-/* A synod confirms a vote even if a later record has replaced it, so the checker sees each record. */
+/* Completes a sync. The checker gets each synced record, not only the last one, because a synod
+ * confirms a vote even if a later record has replaced it. */
 static void disk_on_synced(void *context, uint64_t sync_number, void *memory)
 {
     struct synod_node *node = context;

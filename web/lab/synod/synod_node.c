@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* synod_node.c -- the owner of one synod: gives it events, and carries out its effects. */
+/* synod_node.c -- runs one synod as a simulated node: gives it events, and carries out its
+ * effects. */
 #include "synod_cluster.h"
 
 #define NEVER UINT64_MAX
@@ -123,7 +124,8 @@ const char *synod_node_timeout(struct synod_node *node)
 
 /* --- requests --- */
 
-/* Returns true if the request must wait. A node that knows the decision answers at once. */
+/* Adds a player's request, and returns true if it must wait. A node that knows the decision answers
+ * at once. */
 static bool node_add_request(struct synod_node *node, const char *request)
 {
     assert(node->request_count < SYNOD_REQUESTS_MAX);

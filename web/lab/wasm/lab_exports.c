@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* lab_exports.c -- the functions of lab.h as web/ui/lab/run/machine.ts calls them. An instance of the
+/* lab_exports.c -- exports the functions of lab.h to web/ui/lab/run/machine.ts. An instance of the
  * module holds one lab. The page writes each line of a script to a buffer before its call. */
 #include "lab.h"
 

@@ -13,7 +13,7 @@ import sys
 from pathlib import Path
 
 MATCH_BYTES_MIN = 12
-SHIFT_BYTES_MAX = 2048  # between the places of the same code in the two modules
+SHIFT_BYTES_MAX = 2048  # the greatest distance between the offsets of the same code in the two modules
 CONTEXT_LINES = 3
 
 

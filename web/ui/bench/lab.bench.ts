@@ -11,7 +11,7 @@ import { builtPage } from "../tests/support/places";
 const LOADS = 5;
 const PLAYING_MS = 10_000;
 
-/** Five nodes get a command every 20 ms, so messages move all the time. */
+/** Five nodes get a command every 20 ms in this script, so messages move all the time. */
 const COMMANDS = Array.from({ length: 100 }, (_, i) => `${(600 + 20 * i) * MILLISECOND}:propose:${1 + (i % 5)}:v${i}`);
 const BUSY_LOG = `#play=log&nodes=5&do=${COMMANDS.join(",")}&at=${700 * MILLISECOND}`;
 

@@ -15,7 +15,7 @@ export const count = (number?: number): string => (number === undefined ? UNKNOW
 export const clock = (atMs: number): string => time.format(atMs);
 export const names = (members: readonly { name: string }[]): string => members.map(({ name }) => name).join(", ");
 
-/** Has the date too, unless that is today. */
+/** Formats a time of day, with the date unless that is today. */
 export const moment = (atMs: number): string =>
   (new Date(atMs).toDateString() === new Date().toDateString() ? time : date).format(atMs);
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// The page's monitor. It rests while the tab is hidden.
+// Creates the page's Monitor, which polls the cluster. It pauses while the tab is hidden.
 
 import { api } from "./api";
 import { Monitor } from "./model/monitor";

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// A wait that signals can end early.
+// A sleep that an AbortSignal can end early.
 
 export function pause(ms: number, ...signals: AbortSignal[]): Promise<void> {
   return new Promise((resolve) => {

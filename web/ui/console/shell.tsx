@@ -52,7 +52,10 @@ export function Shell() {
   );
 }
 
-/** The cluster's news can remove the element that has the focus. Its card's heading, or the page, takes it then. */
+/**
+ * Moves the focus to the card's heading, or to the page, when an update removes the focused element. Returns the
+ * function that stops this.
+ */
 function catchFocus(main: HTMLElement): () => void {
   let focused = document.activeElement;
   let heading: HTMLElement | null | undefined;

@@ -50,7 +50,10 @@ export function useDrag<Item>(frame: { current: Element | null }, handlers: Drag
     latest.current.onGrab?.(true);
   }
 
-  /** With these, the frame lets a finger scroll the page unless it holds something, and no drag ends in a click. */
+  /**
+   * The listeners for the picture's frame. They let a finger scroll the page unless it drags something, and keep a drag
+   * from ending in a click.
+   */
   const frameEvents = {
     onTouchMove: (event: TouchEvent) => cancel.current && event.cancelable && event.preventDefault(),
     onPointerDownCapture: () => {

@@ -49,7 +49,9 @@ export function useSize() {
   return [box, size] as const;
 }
 
-/** Likewise for a picture that is magnified in a box that is larger than `usual`. Its size is in its own units. */
+/**
+ * Works as useSize(), for a picture that is magnified in a box larger than `usual`. The size is in the picture's units.
+ */
 export function useScaledSize(usual: Size | undefined) {
   const [box, pixels] = useSize();
   const scale = usual ? Math.max(1, Math.min(pixels.width / usual.width, pixels.height / usual.height)) : 1;

@@ -21,7 +21,9 @@ export function between(from: Point, to: Point, part: number): Point {
   return { x: from.x + (to.x - from.x) * part, y: from.y + (to.y - from.y) * part };
 }
 
-/** The inverse of `between`, for the nearest point of the segment. */
+/**
+ * Returns how far along the segment, from 0 to 1, its nearest point to `point` is. This is the inverse of `between`.
+ */
 export function partAlong(from: Point, to: Point, point: Point): number {
   const product = (point.x - from.x) * (to.x - from.x) + (point.y - from.y) * (to.y - from.y);
   return clamp(product / (distance(from, to) ** 2 || 1), 0, 1);
@@ -43,7 +45,7 @@ export function isInside(box: Box, size: Size): boolean {
   return box.x >= 0 && box.y >= 0 && box.x + box.width <= size.width && box.y + box.height <= size.height;
 }
 
-/** In the units of the picture, which states its magnification as data-scale. */
+/** Returns the pointer's position in the units of the picture, which states its magnification as data-scale. */
 export function pointerIn(element: Element | null, event: MouseEvent): Point {
   const corner = element?.getBoundingClientRect() ?? { x: 0, y: 0 };
   const scale = Number(element?.closest<HTMLElement>("[data-scale]")?.dataset.scale ?? 1);

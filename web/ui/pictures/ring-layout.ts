@@ -29,7 +29,10 @@ function seatAt(centre: Point, side: Seat["side"], reach: number, caption: Size,
   return { ...centre, side, caption: box };
 }
 
-/** Captions are beside their circles where that is possible in a wide box, else above and below them. */
+/**
+ * Computes one candidate layout. With `isWide`, captions are beside their circles where possible; otherwise they are
+ * above and below them.
+ */
 function arrange(size: Size, count: number, width: number, lines: number, isWide: boolean): RingLayout {
   const radius = clamp(Math.min(size.width, size.height) / Math.max(clamp(count * 2.2, 13, 19), count * 0.95), 8, 30);
   const reach = radius + CAPTION_GAP;
@@ -75,7 +78,7 @@ function shortestLink({ seats }: RingLayout): number {
   return Math.min(...seats.map((seat, index) => distance(seat, seats.at(index - 1) ?? seat)));
 }
 
-/** Captions get narrower, and then lose lines, until nothing overlaps. */
+/** Returns the ring's layout. Captions get narrower, and then lose lines, until nothing overlaps. */
 export function layOutRing(size: Size, count: number, wantedLines: number): RingLayout {
   for (let lines = wantedLines; lines > 0; lines--) {
     for (const width of size.width > 640

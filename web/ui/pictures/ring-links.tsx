@@ -12,7 +12,7 @@ import { Badge } from "./signs";
 
 const t = words("ring", english);
 
-/** A larger cluster shows only its cuts and the links of its leader. */
+/** A cluster with more nodes than this shows only its cut links and those of its leader. */
 const MESH_NODES_MAX = 9;
 
 type End = RingNode & Point;
@@ -24,7 +24,7 @@ interface Link {
   state: "open" | "oneWay" | "cut";
 }
 
-/** The sign of a cut avoids the middle of the ring, where the links between opposite nodes cross. */
+/** Returns the place of the sign on a cut link. It avoids the middle of the ring, where links cross. */
 function cutSign({ a, b, state }: Link, ring: RingProps): Point {
   const seatOf = (end: End) => ring.nodes.findIndex(({ id }) => id === end.id);
   const { from, to } = laneBetween(a, b, 0, state === "oneWay" ? 6 : 0);
@@ -86,7 +86,10 @@ function Wires({ link: { a, b, state }, inset }: { link: Link; inset: number }) 
 
 const linkTarget = ({ a, b }: Link): Target => ({ kind: "link", a: a.id, b: b.id });
 
-/** A browser may move a tap to a link that crosses the intended one. The point of the touch itself tells them apart. */
+/**
+ * Returns listeners that select the link nearest to a touch. The browser's own click may go to a link that crosses the
+ * intended one.
+ */
 function useNearestLink(ring: RingProps, links: Link[]) {
   const touched = useRef<Link | undefined>(undefined);
   return {

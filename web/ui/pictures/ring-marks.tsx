@@ -86,7 +86,7 @@ export function Plate({ plate, box }: { plate: RingPlate; box: Box }) {
   );
 }
 
-/** An arc inside the circle, which gets shorter until the node times out. */
+/** Draws each node's timer as an arc inside its circle, which gets shorter until the node times out. */
 export function RingTimers({ ring, layout }: { ring: RingProps; layout: RingLayout }) {
   return (
     <g class="ring-marks">

@@ -22,7 +22,7 @@ export interface RingNode {
   look?: ValueLook;
   /** The circle gets a tick. */
   hasDecided?: boolean;
-  /** For screen readers. */
+  /** The text for screen readers. */
   description: string;
 }
 
@@ -30,7 +30,7 @@ export interface RingMessage {
   id: number;
   from: number;
   to: number;
-  /** From 0 to 1. */
+  /** How far the message has come along its link, from 0 to 1. */
   progress: number;
   kind: "phase1" | "phase2" | "decision" | "refusal" | "other" | "routine";
   isHeld: boolean;
@@ -71,7 +71,7 @@ export interface RingProps {
   /** The nodes that stand out, because two groups meet in them. */
   shared?: readonly number[];
   plate?: RingPlate;
-  /** `left` goes from 1 to 0. */
+  /** The running timers. `left` is the remaining fraction, from 1 to 0. */
   timers?: readonly { node: number; left: number }[];
   /** In a larger box, the ring is magnified together with its texts; default: never. */
   usualSize?: Size;

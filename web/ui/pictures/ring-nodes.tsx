@@ -22,10 +22,10 @@ const BADGES: Partial<Record<string, Sign>> = {
 
 const hasLongName = (node: RingNode) => [...node.name].length > SHORT_NAME_MAX;
 
-/** A long name heads the caption. */
+/** Returns the lines of a node's caption. A name that is too long for the circle comes first. */
 export const captionTexts = (node: RingNode) => (hasLongName(node) ? [node.name, ...node.lines] : node.lines);
 
-/** "store-eu-12" is "s12", and "alpha" is "alp". */
+/** Returns the short name for a node's circle: "store-eu-12" is "s12", and "alpha" is "alp". */
 function monogram(node: RingNode): string {
   if (!hasLongName(node)) return node.name;
   const letters = [...node.name];

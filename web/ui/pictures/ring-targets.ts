@@ -29,7 +29,7 @@ export function canSelect(props: RingProps, kind: Target["kind"]): boolean {
   return props.onSelect !== undefined && (props.selectable?.includes(kind) ?? true);
 }
 
-/** The attributes of a part. */
+/** Returns the SVG attributes that make a node, link or message accessible and selectable. */
 export function targetAttributes(props: RingProps, target: Target, label: string, isTabStop: boolean) {
   const named = { [`data-${target.kind}`]: idOf(target), "aria-label": label };
   if (!canSelect(props, target.kind)) return { ...named, role: "img" as const };

@@ -9,14 +9,14 @@ const SPACING = 27;
 const TOKEN_RADIUS = 13;
 const TOKENS_MAX = 80;
 const SPREAD_ROUNDS = 16;
-/** A narrower ring has the whole label on only one of several equal messages. */
+/** In a ring narrower than this, only one of several equal messages gets its whole label. */
 const NARROW = 380;
 
 export interface Token extends Point {
   message: RingMessage;
   lane: Lane;
   receiver: Point;
-  /** It has room for a larger target. */
+  /** No other message is near, so this one gets a larger area for clicks. */
   isAlone?: boolean;
   label?: Box & { text: string; note?: string; place: number };
 }
@@ -56,7 +56,7 @@ function spread(tokens: Token[], layout: RingLayout, plate?: Box): void {
     for (const token of tokens) {
       for (const other of tokens) if (other !== token && repel(token, other, SPACING, 0.5)) hasMoved = true;
       for (const seat of layout.seats) repel(token, seat, layout.radius + 11, 1);
-      // A moving message soon leaves the plate by itself, and would jump here.
+      // Only held messages are pushed off the plate in the middle. A moving one soon leaves it, and would jump.
       if (plate && token.message.isHeld) leave(token, plate);
       token.x = clamp(token.x, 14, layout.width - 14);
       token.y = clamp(token.y, 14, layout.height - 14);
@@ -66,7 +66,10 @@ function spread(tokens: Token[], layout: RingLayout, plate?: Box): void {
 
 export const isRoutine = (token: Token) => token.message.kind === "routine";
 
-/** Routine messages come first, so they are drawn below the others, and are the first to be left out of a crowd. */
+/**
+ * Returns the places of the messages. Routine messages come first, so they are drawn below the others, and are the
+ * first to be left out of a crowd.
+ */
 export function placeTokens(
   messages: readonly RingMessage[],
   seatOf: (id: number) => Point | undefined,
@@ -99,7 +102,9 @@ function placesAround(token: Token, width: number, height: number): Box[] {
   return [...straight, at(x / 2, y), at(-x / 2, y), at(x / 2, -y), at(-x / 2, -y)];
 }
 
-/** The forms of a label, longest first. The value in a note outlasts the ballot in the first line. */
+/**
+ * Returns the forms of a label, longest first. The ballot in the first line is dropped before the value in the second.
+ */
 function formsOf({ label, note, look }: RingMessage): { text: string; note?: string }[] {
   const words = label.split(" ");
   const plain = [words.length, 2, 1].map((count) => ({ text: words.slice(0, count).join(" ") }));
@@ -111,8 +116,8 @@ function formsOf({ label, note, look }: RingMessage): { text: string; note?: str
 const reportsValue = ({ message }: Token) => message.note !== undefined && message.look !== undefined;
 
 /**
- * A label keeps its side from the last frame if it can. Without room it shrinks, or is left out. One that reports a value
- * comes first, and may cover an obstacle to keep that value.
+ * Places the messages' labels. A label keeps its side from the last frame if it can. Without room it shrinks, or is
+ * left out. One that reports a value comes first, and may cover an obstacle to keep that value.
  */
 export function labelTokens(
   tokens: Token[],

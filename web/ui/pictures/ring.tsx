@@ -102,7 +102,7 @@ function Dragged({ ring, layout, token, at }: { ring: RingProps; layout: RingLay
   );
 }
 
-/** The parts that do not move. */
+/** Returns the parts of the ring that do not move, and the boxes that labels should avoid. */
 function useScenery(ring: RingProps, layout: RingLayout, focused: Target | undefined) {
   const pointing = [targetKey(ring.selected), targetKey(focused), canSelect(ring, "node"), canSelect(ring, "link")];
   return useMemo(() => {

@@ -32,7 +32,7 @@ export function Badge({ sign, at = { x: 0, y: 0 } }: { sign: Sign; at?: Point })
   );
 }
 
-/** The numbers of shapes and colours have no common factor, so 56 values look different. */
+/** The shapes of values. Their number and that of the colours have no common factor, so 56 values look different. */
 const VALUE_SHAPES = [
   "M-5 0a5 5 0 0 0 10 0a5 5 0 0 0-10 0",
   "M-4.5-4.5h9v9h-9z",
@@ -44,7 +44,7 @@ const VALUE_SHAPES = [
 ];
 const VALUE_COLOURS = 8;
 
-/** The class that sets the variable --value. */
+/** Returns the CSS class that sets the variable --value to a value's colour. */
 export const lookClass = (look: ValueLook | undefined) => `look-${look === undefined ? "none" : look % VALUE_COLOURS}`;
 
 export function ValueSign({ look, at = { x: 0, y: 0 } }: { look: ValueLook; at?: Point }) {
@@ -52,7 +52,7 @@ export function ValueSign({ look, at = { x: 0, y: 0 } }: { look: ValueLook; at?:
   return <path class={`sign-value ${lookClass(look)}`} d={shape} transform={translate(at)} />;
 }
 
-/** The same within a line of text. */
+/** A value's sign, for use within a line of text. */
 export function ValueIcon({ look }: { look: ValueLook | undefined }) {
   return look === undefined ? null : (
     <svg class="value-icon" viewBox="-7 -7 14 14" aria-hidden="true">
@@ -63,7 +63,7 @@ export function ValueIcon({ look }: { look: ValueLook | undefined }) {
 
 const KIND_SIGNS = { phase1: "one", phase2: "two", decision: "tick", refusal: "cross", other: "dots" } as const;
 
-/** A drop that points at the receiver. */
+/** A message's sign: a drop that points at the receiver. */
 export function MessageSign(props: Pick<RingMessage, "kind" | "isReply"> & { isHeld?: boolean; angle?: number }) {
   if (props.kind === "routine") return <circle class="sign-routine" r={3} />;
   return (

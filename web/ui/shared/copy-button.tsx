@@ -12,7 +12,7 @@ const CONFIRMATION_MS = 2500;
 interface Props {
   text: string | (() => string);
   label?: string;
-  /** It appears after the copy, and stays until the button loses the focus. */
+  /** A text that appears after the copy, and stays until the button loses the focus. */
   warning?: string;
 }
 
@@ -60,7 +60,7 @@ async function copy(text: string): Promise<boolean> {
   }
 }
 
-/** Browsers offer navigator.clipboard only on https and localhost. */
+/** Copies a text where navigator.clipboard is missing. Browsers offer that only on https and localhost. */
 function copyByCommand(text: string): boolean {
   const fill = (event: ClipboardEvent) => {
     event.clipboardData?.setData("text/plain", text);

@@ -5,7 +5,7 @@ import { signal } from "@preact/signals";
 import { stored } from "./stored";
 import { setTranslation } from "./words";
 
-/** The build defines it: the folders of words/. It joins the tables of each translation into words.LANG.json. */
+/** The build defines this as the names of the folders in words/. It joins each one's tables into words.LANG.json. */
 declare const LANGUAGES: readonly string[];
 
 export const languages = [...new Set(["en", ...LANGUAGES])];
@@ -17,7 +17,10 @@ export const isDark = signal(false);
 const chosenTheme = stored("theme");
 const systemIsDark = matchMedia("(prefers-color-scheme: dark)");
 
-/** A switch to the system's theme forgets the choice, so that the page follows the system again. */
+/**
+ * Switches between light and dark. A switch to the system's theme forgets the choice, so that the page follows the
+ * system again.
+ */
 export function switchTheme(): void {
   const other = isDark.value ? "light" : "dark";
   chosenTheme.value = isDark.value === systemIsDark.matches ? other : "";

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* assert.h -- replaces that of libc in WebAssembly. An assert reports its place to the page, which
+/* assert.h -- replaces libc's header in WebAssembly. An assert reports its place to the page, which
  * ends the run. It omits the text of its condition, which keeps the download small. */
 #ifndef DECREE_LAB_WASM_ASSERT_H
 #define DECREE_LAB_WASM_ASSERT_H

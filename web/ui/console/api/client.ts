@@ -16,7 +16,7 @@ const CALL_TIMEOUT_MS = 10_000;
 const PROOF_LIFE_MS = 2000;
 const ENDPOINTS_MAX = 64;
 const ATTEMPTS_MAX = 4;
-/** Every token of a member opens these. */
+/** These calls accept any token, even that of a login without a quorum. */
 const STATUS_PATHS = /\/v3\/(members|maintenance)\/status$/;
 
 export interface CallOptions {
@@ -49,7 +49,7 @@ export class Client {
     return endpoint.probing;
   }
 
-  /** For calls that change nothing. After a failure, another member is asked. */
+  /** Makes a call that changes nothing. After a failure, it asks another member. */
   async read<Answer>(path: string, body: object, options: CallOptions = {}): Promise<Answer> {
     let failure = new ApiError("unavailable");
     for await (const endpoint of this.candidates(PROOF_LIFE_MS, options.signal)) {
@@ -63,7 +63,10 @@ export class Client {
     throw failure;
   }
 
-  /** Sends a write again only after a member has refused its token, which proves that it had no effect. */
+  /**
+   * Makes a call that changes something. It is sent again only after a member has refused its token, which proves that
+   * it had no effect.
+   */
   async write<Answer>(path: string, body: object, options: CallOptions = {}): Promise<Answer> {
     let failure = new ApiError("unavailable");
     for await (const endpoint of this.candidates(0, options.signal)) {
@@ -79,7 +82,10 @@ export class Client {
     throw failure;
   }
 
-  /** Ends quietly with the signal, and otherwise throws. The caller resumes, because it knows from where. */
+  /**
+   * Yields the results of a stream. It ends quietly when the signal aborts, and otherwise throws. The caller must
+   * resume it, because only the caller knows from where.
+   */
   async *stream<Result extends object>(path: string, body: object, signal: AbortSignal): AsyncGenerator<Result> {
     for await (const endpoint of this.candidates(PROOF_LIFE_MS, signal)) {
       const request = this.request(endpoint, path, body, { signal }, endpoint.abandoned);
@@ -124,7 +130,7 @@ export class Client {
     return undefined;
   }
 
-  /** Members answer, but none knows a leader. They then serve only what they have by themselves. */
+  /** True if members answer, but none knows a leader. They then serve only their local data. */
   get isLeaderless(): boolean {
     const members = [...this.reached().values()];
     return members.length > 0 && !members.some(({ metrics }) => metrics?.get("etcd_server_has_leader"));
@@ -143,7 +149,10 @@ export class Client {
     }
   }
 
-  /** Only a user learns the addresses of the other members, so these get the password in a second round. */
+  /**
+   * Logs in without a quorum, at each member separately. The members' addresses are shown only after a login, so it
+   * logs in at one member first, and then at the others.
+   */
   private async logInAlone(user: string, request: object): Promise<void> {
     const tokens: Record<string, string> = {};
     const call = <Answer>({ url }: Endpoint, path: string, body: object, token?: string) =>
@@ -177,7 +186,10 @@ export class Client {
     return login?.tokens?.[metrics?.memberId ?? ""] ?? login?.token;
   }
 
-  /** A member refuses the token of a login without a quorum for most calls, although the token is valid. */
+  /**
+   * Returns true if a call was refused only because the login was made without a quorum. Such a token is valid, but
+   * opens few calls.
+   */
   private isBeyondLogin({ url }: Request, { kind }: ApiError): boolean {
     return kind === "login" && this.session.login.value?.tokens !== undefined && !STATUS_PATHS.test(url);
   }
@@ -274,7 +286,10 @@ export class Client {
     else this.endRefusedSession();
   }
 
-  /** A member forgets its tokens when it restarts. The session lasts while another voter takes the token. */
+  /**
+   * Ends the session if all reachable voters have refused its token. One refusal is not enough, because a member
+   * forgets its tokens when it restarts.
+   */
   private endRefusedSession(): void {
     const reached = this.endpoints.filter((endpoint) => endpoint.reach === "ok");
     const voters = reached.filter((endpoint) => !endpoint.metrics?.get("etcd_server_is_learner"));

@@ -19,7 +19,10 @@ export type Reach =
 export class Endpoint {
   reach: Reach = "untried";
   error?: ApiError;
-  /** The last page that came from the right cluster, and its time by Date.now(), which goes on while a laptop sleeps. */
+  /**
+   * The last /metrics that named the right cluster, and their time. That is by Date.now(), which continues while a
+   * laptop sleeps.
+   */
   metrics?: Metrics;
   provenAt = 0;
   probing?: Promise<Metrics | undefined>;

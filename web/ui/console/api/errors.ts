@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// Failures of calls, sorted by what the caller may do next.
+// The errors of calls, classified by what the caller may do next.
 
 import { say } from "../say";
 
@@ -10,7 +10,7 @@ export type Failure =
   | "unknown"
   /** The token is missing or invalid. */
   | "login"
-  /** A login without a quorum does not open this. */
+  /** The login was made without a quorum, and does not allow this call. */
   | "alone"
   /** The user lacks a right. */
   | "denied"
@@ -19,7 +19,7 @@ export type Failure =
   /** The answer exceeds the console's limit. */
   | "large";
 
-/** The message is a sentence for people. The reason is the server's own text, and the code is gRPC's. */
+/** A failed call. `message` is a sentence for people, `reason` is the server's own text, and `code` is gRPC's. */
 export class ApiError extends Error {
   constructor(
     readonly kind: Failure,
@@ -33,7 +33,7 @@ export class ApiError extends Error {
 /** CANCELLED, UNKNOWN, DEADLINE_EXCEEDED, INTERNAL and UNAVAILABLE do not prove that a write had no effect. */
 const INDEFINITE_CODES = [1, 2, 4, 13, 14];
 
-/** Sorts an error of the gateway, or the cancel_reason of a watch, which has no code. */
+/** Classifies an error of the gateway, or the cancel_reason of a watch, which has no code. */
 export function refusal(reason: string, code = 0): ApiError {
   if (/user name is empty|invalid auth token|revision of auth store is old/.test(reason))
     return new ApiError("login", reason, code);

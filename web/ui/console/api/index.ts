@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// The page's client. The API is beside the folder of the page, so a proxy may put both below a path.
+// Creates the page's API client. Its URL is relative to the page's folder, so a proxy may put both below a path.
 
 import { Client } from "./client";
 

@@ -6,10 +6,10 @@ export type Int64 = string;
 
 export const int = (number: Int64 | undefined): bigint => BigInt(number ?? 0);
 
-/** For sizes, counts and times, which are far below 53 bits. */
+/** Converts to a number. Use it only for sizes, counts and times, which are far below 53 bits. */
 export const amount = (number: Int64 | undefined): number => Number(number ?? 0);
 
-/** The form of ids in commands and metrics. */
+/** Returns an id in hexadecimal, as commands and metrics show it. */
 export const hex = (id: Int64 | undefined): string => int(id).toString(16);
 
 export interface ResponseHeader {

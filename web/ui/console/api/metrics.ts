@@ -26,12 +26,15 @@ export class Metrics {
     return this.all(name)[0]?.value;
   }
 
-  /** In hexadecimal; empty if the page is not from a member. */
+  /** The member's id in hexadecimal; empty if these metrics are not from a member. */
   get memberId(): string {
     return this.all("etcd_server_id")[0]?.labels.server_id ?? "";
   }
 
-  /** Tells clusters apart, even those with the same names and addresses. It is empty before a member has joined. */
+  /**
+   * A text that distinguishes clusters, even those with the same names and addresses. It is empty before a member has
+   * joined.
+   */
   get cluster(): string {
     const { cluster_id, identity = "0" } = this.all("decree_cluster_info")[0]?.labels ?? {};
     return identity === "0" ? "" : `${cluster_id}/${identity}`;

@@ -1,26 +1,30 @@
 // SPDX-License-Identifier: MIT
-// Whether the cluster demands a login, and the token. The tab keeps the token over a reload, but never the password.
+// Tracks whether the cluster demands a login, and holds the token. The tab keeps the token over a reload, but never the
+// password.
 
 import { batch, computed, signal } from "@preact/signals";
 
 export interface Login {
   user: string;
   token: string;
-  /** After a login without a quorum, each member has a token of its own. They are by member id. */
+  /** After a login without a quorum, each member has a token of its own. This maps member ids to them. */
   tokens?: Readonly<Record<string, string>>;
 }
 
 export class Session {
-  /** Undefined until a member has answered. */
+  /** Whether the cluster demands a login; undefined until a member has answered. */
   readonly isRequired = signal<boolean>();
   readonly login = signal<Login>();
   readonly needsLogin = computed(() => this.isRequired.value === true && !this.login.value);
-  /** The reason why the login has replaced an open console. */
+  /** The reason why the login form has replaced an open console. */
   readonly interruption = signal<"expired" | "enabled">();
   private slot = 0;
   private key = "";
 
-  /** The key names the cluster, because a tunnel's address may lead to another cluster after a reload. */
+  /**
+   * Loads the login that this tab has stored for this cluster. The storage key names the cluster, because a tunnel's
+   * address may lead to another cluster after a reload.
+   */
   restore(cluster: string): void {
     this.key = `decree.login.${cluster}`;
     withTabStorage((storage) => {
@@ -29,7 +33,10 @@ export class Session {
     });
   }
 
-  /** The member with the longest log is right: one that is cut off may have missed the switch. */
+  /**
+   * Records whether a member at this slot demands a login. The highest slot wins, because a member that is cut off may
+   * have missed a change of that setting.
+   */
   noteRequirement(isRequired: boolean, slot: number): void {
     if (slot < this.slot) return;
     this.slot = slot;

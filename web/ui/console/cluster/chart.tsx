@@ -10,9 +10,9 @@ const GAP_MS = 3500;
 export interface Line<Point> {
   label: string;
   isDashed?: boolean;
-  /** Counts from 0. */
+  /** The index of the line's colour, from 0. */
   colour?: number;
-  /** In place of the chart's. */
+  /** The line's own points, in the place of the chart's. */
   points?: readonly Point[];
   value(point: Point): number | undefined;
   /** The text of a value, if the chart's format is not enough. */
@@ -93,7 +93,7 @@ function roundUp(value: number, isBinary: boolean): number {
   return power * ([1, 2, 3, 4, 6, 8].find((factor) => factor * power >= value) ?? 10);
 }
 
-/** Each piece begins with a short stroke, so that a single measurement is visible. */
+/** Returns the SVG path of a line. Each piece begins with a short stroke, so that a single measurement is visible. */
 function pathOf<Point extends { at: number }>(line: Line<Point>, chart: ChartProps<Point>, top: number): string {
   const { from, to, gapMs = GAP_MS } = chart;
   const points = line.points ?? chart.points;

@@ -64,7 +64,7 @@ function Summary({ view }: { view: ClusterView }) {
 }
 
 function Events() {
-  // Only root may read what the members remember.
+  // Only root may read the events that the members have stored.
   const isRoot =
     !api.session.isRequired.value ||
     api.session.login.value?.user === "root" ||

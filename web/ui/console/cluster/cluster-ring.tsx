@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// The cluster in the lab's ring. It has no messages, because members count theirs but do not report single ones.
+// Draws the cluster with the lab's ring picture. It shows no messages, because members report only their counts.
 
 import { Ring } from "../../pictures/ring";
 import type { RingNode } from "../../pictures/ring-model";
@@ -60,7 +60,7 @@ function nodeOf(member: Member, id: number, view: ClusterView): RingNode {
   };
 }
 
-/** A link is cut if its sender runs, and its receiver reports that it does not hear the sender. */
+/** Returns the links that are cut: the sender runs, but the receiver reports that it does not hear the sender. */
 function cutsOf(members: readonly Member[]) {
   return members.flatMap((receiver, to) =>
     members.flatMap((sender, from) => {

@@ -12,7 +12,7 @@ import { Chart, type Line } from "./chart";
 
 const MINUTE_MS = 60_000;
 
-/** All charts show the same whole minutes. */
+/** Returns the points and the time range of a chart. All charts show the same whole minutes. */
 function curveOf(id: string, view: ClusterView) {
   const history = monitor.history.value;
   const age = view.at - (history.get(WHOLE_CLUSTER)?.[0]?.at ?? view.at);

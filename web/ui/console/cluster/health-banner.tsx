@@ -45,7 +45,7 @@ export function HealthBanner() {
   );
 }
 
-/** What a member tells anybody, for those who cannot log in. */
+/** The health banner beside the login form. It shows only what the members report without a login. */
 export function PublicBanner() {
   const verdict = monitor.verdict.value;
   if (!verdict) return null;
@@ -64,7 +64,7 @@ export function PublicBanner() {
   );
 }
 
-/** A login without a quorum opens little, and stays so when the quorum returns. */
+/** Offers a new login when the quorum is back, because a login made without a quorum keeps its few rights. */
 export function LoneLoginNote() {
   if (!api.session.login.value?.tokens || !monitor.view.value?.leader) return null;
   return (

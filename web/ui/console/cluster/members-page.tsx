@@ -20,7 +20,7 @@ export function MembersPage() {
 function Members({ view }: { view: ClusterView }) {
   const chosen = query.value.get("id");
   useEffect(() => document.getElementById(`member-${chosen}`)?.focus(), [chosen]);
-  // Advice for a state that may have passed could do harm.
+  // While the view is out of date, no advice is shown, because advice for a state that has passed could do harm.
   const ifCurrent = (steps: Step[]) => (monitor.outage.value?.tone === "bad" ? [] : steps);
   const urgent = ifCurrent(clusterAdvice(view));
   const routine = ifCurrent(routineAdvice(view));
@@ -95,7 +95,7 @@ export function Steps({ steps, isOrdered = steps.length > 1 }: { steps: readonly
   );
 }
 
-/** A browser would break the line after the dashes of an option. */
+/** Wraps each option of a command in a span. Otherwise a browser would break the line after its dashes. */
 function keepOptionsWhole(command: string) {
   return command
     .split(/(?<= )(-[\w-]{1,20})/)

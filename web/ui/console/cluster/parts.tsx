@@ -54,7 +54,7 @@ export function Fact({ label, children }: { label: Word; children: ComponentChil
   );
 }
 
-/** A member without a fault of its own still serves no write while the quorum is lost. */
+/** True for a member that has no fault of its own, but serves no write because the quorum is lost. */
 export const isStranded = ({ condition }: Member) => condition === "ready" && monitor.view.value?.quorum.isLost;
 
 export function conditionText(member: Member): string {

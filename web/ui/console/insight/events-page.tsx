@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// What the members remember: their events, the earlier leaders, and an hour of figures.
+// The page of events: those that the members have stored, the earlier leaders, and an hour of figures.
 
 import { useMemo, useState } from "preact/hooks";
 import { api } from "../api";
@@ -21,7 +21,7 @@ const MINUTE_MS = 60_000;
 
 type Reports = ReadonlyMap<string, EventsReport>;
 
-/** Keeps the last answer of a member that has failed since. */
+/** Polls the members for their events. It keeps the last answer of a member that has failed since. */
 export function useReports(figures: boolean) {
   return usePolled<Reports>(
     "",

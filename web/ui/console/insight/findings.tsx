@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// What the members find wrong, in their own sentences, each with a link to the page that shows more.
+// Lists the members' findings, in their own sentences, each with a link to the page that shows more.
 
 import { api } from "../api";
 import { amount } from "../api/messages";
@@ -51,7 +51,10 @@ export function Findings() {
   );
 }
 
-/** An idle disk cannot be judged. A probe passes through the log, and changes nothing. */
+/**
+ * Sends probes while the cluster is idle, because the members cannot judge an idle disk. A probe passes through the
+ * log, and changes nothing.
+ */
 export function useDiskProbe(): void {
   useTask("", async (signal) => {
     await pause(IDLE_MS / 5, signal);

@@ -132,7 +132,7 @@ function labelColumn(label: keyof Labels): Column<Labels> {
   return { title: say(`column.${label}`), cell: (row) => <Label text={row[label]} /> };
 }
 
-/** Leaves out the columns that no row fills. */
+/** Returns the columns for these labels, except those that no row fills. */
 function labels(rows: readonly Labels[], ...wanted: (keyof Labels)[]): Column<Labels>[] {
   return wanted.filter((label) => rows.some((row) => row[label])).map(labelColumn);
 }

@@ -9,7 +9,7 @@ import "./insight.css";
 export interface Column<Row> {
   title: string;
   cell(row: Row): ComponentChildren;
-  /** Makes it a column of numbers. */
+  /** If this is given, the column has numbers, and can be sorted by them. */
   number?(row: Row): number;
 }
 
@@ -18,9 +18,9 @@ interface TableProps<Row> {
   rows: readonly Row[];
   columns: readonly Column<Row>[];
   empty: string;
-  /** Further rows wait for a button. */
+  /** Rows beyond this number appear only after a click on a button. */
   limit?: number;
-  /** The order has a meaning, as in a tree. */
+  /** The rows cannot be sorted, because their order has a meaning, as in a tree. */
   isFixed?: boolean;
 }
 
@@ -74,7 +74,7 @@ export function Table<Row>({ title, rows, columns, empty, limit = Infinity, isFi
   );
 }
 
-/** Both are parts of the whole width. The second is paler. */
+/** A horizontal bar. `part` and `more` are fractions of the whole width, and `more` is drawn paler. */
 export function Bar({ part, more = 0 }: { part: number; more?: number }) {
   const width = (some: number) => `${100 * Math.min(1, some || 0)}%`;
   return (

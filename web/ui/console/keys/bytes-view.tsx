@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// Users' bytes as text. Escapes have a frame, so they differ from text that only looks like one.
+// Shows keys and values as text. Escapes have a frame, so they differ from text that only looks like an escape.
 
 import { useMemo, useState } from "preact/hooks";
 import { type Bytes, fromText, head, type Shape, toPieces } from "./bytes";
@@ -10,7 +10,7 @@ import { say } from "./say";
 
 const KEY_BYTES_MAX = 256;
 const VALUE_BYTES_MAX = 16_384;
-/** Indents make a text longer. */
+/** The limit for showing a formatted value. It is higher than that for a raw one, because indentation adds bytes. */
 const RENDERED_BYTES_MAX = 4 * VALUE_BYTES_MAX;
 
 const marked = (bytes: Bytes, shape: Shape) =>
@@ -28,7 +28,7 @@ export function Pieces({ bytes, size, shape }: { bytes: Bytes; size: number; sha
   }, [bytes, size, shape]);
 }
 
-/** A member's text, which may quote a user's. */
+/** Shows a text from a member with escapes, because it may quote a user's bytes. */
 export function PlainText({ text }: { text: string }) {
   return (
     <bdi class="plain-text" dir="ltr">
@@ -50,7 +50,7 @@ export function ValuePreview({ bytes }: { bytes: Bytes }) {
   return <Pieces bytes={resource ? titleOf(resource) : bytes} size={PREVIEW_BYTES} shape="line" />;
 }
 
-/** `name` is the value's key. */
+/** Shows a value, with a button for each format that fits. `name` is the value's key. */
 export function ValueBlock({ bytes, label, name = "" }: { bytes: Bytes; label: string; name?: Bytes }) {
   const [wanted, setFormat] = useState<Format>();
   const formats = useMemo(() => formatsOf(bytes), [bytes]);

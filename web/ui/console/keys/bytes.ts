@@ -7,7 +7,7 @@
 /** One character for each byte, as atob() returns them. Such strings compare as the store compares keys. */
 export type Bytes = string;
 
-/** A field of one line escapes tabs, line ends and outer spaces too. */
+/** Where bytes are shown. In a "line", tabs, line ends and outer spaces are escaped too. */
 export type Shape = "line" | "block";
 
 export interface Piece {
@@ -15,7 +15,7 @@ export interface Piece {
   isEscape: boolean;
 }
 
-/** A bounded run of well-formed UTF-8, or one other byte. */
+/** Matches a bounded run of well-formed UTF-8, or one other byte. */
 const UTF8 =
   /((?:[^\x80-\xff]|(?:[\xc2-\xdf]|\xe0[\xa0-\xbf]|\xed[\x80-\x9f]|(?:[\xe1-\xec\xee\xef]|\xf0[\x90-\xbf]|[\xf1-\xf3][\x80-\xbf]|\xf4[\x80-\x8f])[\x80-\xbf])[\x80-\xbf]){1,65536})|./gs;
 const UNSEEN: Record<Shape, RegExp> = {
@@ -84,7 +84,10 @@ function meaningOf(sequence: string): Bytes | undefined {
   return code > 0x10ffff || (code >= 0xd800 && code <= 0xdfff) ? undefined : fromText(String.fromCodePoint(code));
 }
 
-/** `wrong` is the first backslash that begins no escape, with its letter. Such a backslash stays in the bytes. */
+/**
+ * Parses text with escapes. `wrong` is the first backslash that begins no escape, with its letter. Such a backslash
+ * stays in the bytes.
+ */
 export function fromEscaped(text: string): { bytes: Bytes; wrong?: string } {
   let wrong: string | undefined;
   const bytes = fromText(text).replace(/\\(?:x[\da-fA-F]{2}|u\{[\da-fA-F]{1,6}\}|[!-~]?)/g, (sequence) => {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// A write on its way, its conflict, and the question before a deletion.
+// The parts for changing a key: the pending write, the note about a conflict, and the question before a deletion.
 
 import { useState } from "preact/hooks";
 import { asApiError, type Int64 } from "../api";
@@ -27,7 +27,10 @@ export function useWrite() {
   return { isBusy, problem, setProblem, write };
 }
 
-/** After a conflict, the next write compares with the state that the conflict has shown. */
+/**
+ * Changes a key if it is still as `seen`. After a conflict, the next attempt compares with the state that the conflict
+ * has shown.
+ */
 export function useChange(key: Bytes, seen: Pair | undefined, onDone: () => void) {
   const { write, ...state } = useWrite();
   const [last, setLast] = useState<{ key: Bytes; conflict: Conflict }>();
@@ -41,7 +44,10 @@ export function useChange(key: Bytes, seen: Pair | undefined, onDone: () => void
   return { ...state, conflict, send };
 }
 
-/** The note takes the focus, so a second Enter does not overwrite a value that the user has not seen. */
+/**
+ * Shows that somebody else has changed the key. The note takes the focus, so a second Enter does not overwrite a value
+ * that the user has not seen.
+ */
 export function ConflictNote({ conflict, of }: { conflict: Conflict; of: "new" | "edit" | "delete" }) {
   const { found } = conflict;
   return (

@@ -16,7 +16,10 @@ const LINES_MAX = 400;
 const CHANGE_BYTES_MAX = 1024;
 const CONTEXT_BYTES = 120;
 
-/** `present` is given for an earlier version. */
+/**
+ * Offers to compare a value with its previous version. If `pair` is an earlier version, `present` is the current one,
+ * and is offered too.
+ */
 export function Comparisons({ pair, present }: { pair: Pair; present?: Pair }) {
   const [open, setOpen] = useState<"previous" | "present">();
   const button = (which: "previous" | "present") => (

@@ -3,7 +3,10 @@
 
 import type { Bytes } from "./bytes";
 
-/** With more pairs of differing lines, the middle counts as replaced as a whole. */
+/**
+ * This limits the work of align(): the product of the two numbers of lines. Beyond it, all these lines count as
+ * replaced.
+ */
 const PAIRS_MAX = 4_000_000;
 const CONTEXT_LINES = 2;
 
@@ -24,7 +27,7 @@ function equalEnds(a: ArrayLike<string>, b: ArrayLike<string>): [number, number]
 
 const edits = (sign: Edit["sign"], lines: readonly Bytes[]): Edit[] => lines.map((text) => ({ sign, text }));
 
-/** Keeps a longest common subsequence. */
+/** Returns the edits that turn `a` into `b`, and keep a longest common subsequence of lines. */
 function align(a: readonly Bytes[], b: readonly Bytes[]): Edit[] {
   if (a.length * b.length > PAIRS_MAX) return edits("-", a).concat(edits("+", b));
   const width = b.length + 1;
@@ -44,7 +47,7 @@ function align(a: readonly Bytes[], b: readonly Bytes[]): Edit[] {
   return result;
 }
 
-/** The bounds split no character. */
+/** Marks the bytes in which a removed and an added line differ, without splitting a character. */
 function markChange(removed: Edit, added: Edit): void {
   let [start, end] = equalEnds(removed.text, added.text);
   const isInside = (at: number) => [removed, added].some(({ text }) => /[\x80-\xbf]/.test(text.at(at) ?? ""));
@@ -53,7 +56,7 @@ function markChange(removed: Edit, added: Edit): void {
   for (const line of [removed, added]) line.changed = [start, line.text.length - end];
 }
 
-/** Pairs the lines of each block that is replaced by as many. */
+/** Marks the changes within lines, wherever a block of lines is replaced by the same number of lines. */
 function markChanges(all: readonly Edit[]): void {
   const signs = all.map(({ sign }) => sign).join("");
   for (const { 1: removed = "", 2: added = "", index } of signs.matchAll(/(-+)(\+*)/g)) {
@@ -64,7 +67,7 @@ function markChanges(all: readonly Edit[]): void {
   }
 }
 
-/** Returns no lines for equal texts. */
+/** Returns the changed lines with their context, or no lines for equal texts. */
 export function diff(before: Bytes, after: Bytes): DiffLine[] {
   if (before === after) return [];
   const [a, b] = [before.split("\n"), after.split("\n")];

@@ -9,7 +9,7 @@ import type { Pair } from "./pairs";
 const DRAFTS_MAX = 32;
 
 export interface Draft {
-  /** With escapes. */
+  /** The key as the user has typed it, with escapes. */
   keyText: string;
   text: string;
   hasEscapes: boolean;
@@ -19,10 +19,10 @@ export interface Draft {
 
 const drafts = signal<readonly { id: string; draft: Draft }[]>([]);
 
-/** The next user of the tab must not see the values of this one. */
+/** A draft's id includes the user, so that the next user of the tab does not see it. */
 const idOf = (key: Bytes) => JSON.stringify([api.session.login.value?.user, key]);
 
-/** The draft of a new key has the key "". */
+/** Returns the user's unsaved edit of this key. The draft of a new key has the key "". */
 export function draftOf(key: Bytes): Draft | undefined {
   return drafts.value.find(({ id }) => id === idOf(key))?.draft;
 }
@@ -41,7 +41,7 @@ export function draftValue({ text, hasEscapes }: Draft): { bytes: Bytes; wrong?:
   return hasEscapes ? fromEscaped(text) : { bytes: fromText(text) };
 }
 
-/** Returns the same bytes in the other notation, if it can hold them. */
+/** Switches a draft between plain text and text with escapes. Returns undefined if plain text cannot hold its bytes. */
 export function withOtherNotation(draft: Draft): Draft | undefined {
   const { bytes } = draftValue(draft);
   const text = draft.hasEscapes ? toPlain(bytes) : toEscaped(bytes, "block");

@@ -10,10 +10,10 @@ import { keysLink, leaseIn, placePart } from "./place";
 import { say } from "./say";
 
 interface Props {
-  /** Empty for a new key. */
+  /** The key that is edited; empty for a new key. */
   name: Bytes;
   draft: Draft;
-  /** Gets the key if it was saved. */
+  /** Called when the form closes, with the key if it was saved. */
   onClose(saved?: Bytes): void;
 }
 

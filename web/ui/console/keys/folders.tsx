@@ -26,7 +26,9 @@ export function Path({ prefix, link }: { prefix: Bytes; link(prefix: Bytes): str
   );
 }
 
-/** A key whose name is cut is found by a search for its beginning. */
+/**
+ * Returns the link to a folder or key. If the member has truncated a key's name, it links to a search for that prefix.
+ */
 export const entryLink = ({ name, depth, isCut }: Entry) =>
   keysLink(depth > 0 || isCut ? { prefix: name, end: "" } : { key: name });
 

@@ -26,7 +26,7 @@ export function formatsOf(value: Bytes): [Format, ...Format[]] {
   return raw > Math.min(value.length, SAMPLE_BYTES) / 8 ? ["hex", "text"] : ["text", "hex"];
 }
 
-/** Changes only white space. Parsing would round large numbers, and drop a repeated name. */
+/** Indents JSON by changing only its white space. Parsing would round large numbers, and drop a repeated name. */
 function indent(json: Bytes): Bytes {
   const parts: Bytes[] = [];
   let depth = 0;
@@ -60,7 +60,7 @@ function dump(value: Bytes): Bytes {
   return lines.join("\n");
 }
 
-/** The format must be one of formatsOf(value). */
+/** Returns the value in this format, which must be one of formatsOf(value). */
 export function render(value: Bytes, format: Format): Bytes {
   if (format === "fields") return outline(value);
   if (format === "json") return indent(value);

@@ -17,9 +17,12 @@ import type { Reading } from "./store";
 import { PAGE_VERSIONS, readVersions, type Version, type Versions } from "./versions";
 import { Watch } from "./watch";
 
-/** That watch makes a member read the history of all keys, so in a larger store it waits for the user's request. */
+/**
+ * The watch for deletions makes a member read the history of all keys. So in a store with more revisions than this, it
+ * starts only at the user's request.
+ */
 const UNASKED_REVISIONS_MAX = 200_000n;
-/** The check calls no member unless the key has changed. */
+/** The interval of checking whether the history must be read again. That calls no member unless the key has changed. */
 const STAMP_CHECK_MS = 200;
 
 /** Returns enough deletions for the page that begins at the revision `from`. */

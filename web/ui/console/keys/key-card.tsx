@@ -16,7 +16,7 @@ import { usePolled } from "./polling";
 import { say } from "./say";
 import { type Reading, readKey } from "./store";
 
-/** A text area with more stalls the browser for seconds. */
+/** The largest value that can be edited. A text area with more stalls the browser for seconds. */
 const EDIT_KIB_MAX = 256;
 const TITLE_BYTES_MAX = 2048;
 
@@ -144,7 +144,10 @@ function Version({ pair, present }: { pair: Pair; present?: Pair }) {
   );
 }
 
-/** The key does not name the file, and the type is opaque, so no browser opens a value as a page. */
+/**
+ * A button that saves a value as a file. The file's name is not the key, and its type is opaque, so no browser opens a
+ * value as a page.
+ */
 function Download({ pair }: { pair: Pair }) {
   function save() {
     const bytes = Uint8Array.from(pair.value, (byte) => byte.charCodeAt(0));

@@ -67,7 +67,10 @@ export function spanText({ from, end }: Span): string {
   return say(end === "\0" ? "span.open" : "span.range", parts);
 }
 
-/** The store refuses a whole search if a part of it is forbidden. */
+/**
+ * Lists the ranges that the user may read. It replaces a search that the store has refused because a part of it is
+ * forbidden.
+ */
 function ReadableSpans() {
   const user = api.session.login.value?.user ?? "";
   const spans = usePolled<Span[]>(user, async (signal, last) => last ?? readableSpans(user, signal));

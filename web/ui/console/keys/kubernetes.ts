@@ -14,7 +14,7 @@ const LINES_MAX = 20_000;
 
 export interface Resource {
   kind: Bytes;
-  /** With its namespace, if it has one: default/web. */
+  /** The object's name, with its namespace if it has one: default/web. */
   name: Bytes;
   apiVersion?: Bytes;
   /** The provider that has encrypted it. */
@@ -119,5 +119,5 @@ export function outline(value: Bytes): Bytes {
   return [...lines, ...(lines.length >= LINES_MAX ? ["..."] : [])].join("\n");
 }
 
-/** Most messages begin with the byte of a line end, which few texts do. */
+/** Guesses whether a field is a text or a nested message. Most messages begin with the byte \n, which few texts do. */
 const isText = (bytes: Bytes) => bytes[0] !== "\n" && toPlain(bytes) !== undefined;

@@ -8,7 +8,7 @@ import { ItemHeading, Problem, useFocus } from "./parts";
 import { keysLink } from "./place";
 import { say } from "./say";
 
-/** The store's limit. */
+/** The longest lease that the store grants. */
 const SECONDS_MAX = 9_000_000_000;
 
 export function NewLease() {

@@ -5,7 +5,7 @@ import { api, asApiError, type Int64 } from "../api";
 import type { Bytes } from "./bytes";
 
 export const PAGE_LEASES = 10;
-/** The API has no pages for leases or their keys, so a longer list is read only once. */
+/** A list of leases or keys that is longer than this is read only once, because the API cannot return it in pages. */
 const REPEATED_ITEMS_MAX = 5000;
 
 export interface Lease {
@@ -28,14 +28,14 @@ export async function readLease(id: Int64, signal: AbortSignal, last?: Lease): P
   return { ...(await timeToLive(id, false, signal)), keys: last.keys };
 }
 
-/** The order is that of the ids, so a renewal moves no row. */
+/** Returns the ids of all leases. They are sorted, so a renewal moves no row. */
 export async function readLeaseIds(signal: AbortSignal, last?: Int64[]): Promise<Int64[]> {
   if (last && last.length > REPEATED_ITEMS_MAX) return last;
   const { leases = [] } = await api.read<{ leases?: { ID: Int64 }[] }>("/v3/lease/leases", {}, { signal });
   return Array.from(BigInt64Array.from(leases, ({ ID }) => BigInt(ID)).sort(), String);
 }
 
-/** One call at a time leaves the other connections to the console's probes. */
+/** Reads these leases one at a time, which leaves the browser's other connections to the console's probes. */
 export async function readLeases(
   ids: readonly Int64[],
   signal: AbortSignal,
@@ -46,7 +46,10 @@ export async function readLeases(
   return leases;
 }
 
-/** The browser may send a request twice. The store then refuses the second with this reason. */
+/**
+ * Sends a write, and ignores a refusal with `reasonOfRepeat`. The browser may send a request twice, and the store then
+ * refuses the second with that reason.
+ */
 async function writeOnce(path: string, request: object, reasonOfRepeat: string): Promise<void> {
   try {
     await api.write(path, request);
@@ -55,7 +58,7 @@ async function writeOnce(path: string, request: object, reasonOfRepeat: string):
   }
 }
 
-/** The page draws the id, so a repeated request grants no second lease. */
+/** Grants a lease, and returns its id. The page chooses the id, so a repeated request grants no second lease. */
 export async function grantLease(seconds: number): Promise<Int64> {
   const [bits = 0n] = crypto.getRandomValues(new BigUint64Array(1));
   const id = String((bits >> 1n) | 1n);

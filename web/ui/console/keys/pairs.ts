@@ -20,7 +20,7 @@ export interface Pair {
   value: Bytes;
   created: bigint;
   changed: bigint;
-  /** 0 marks a deletion. */
+  /** The key's version; 0 marks a deletion. */
   version: bigint;
   lease?: Int64;
 }

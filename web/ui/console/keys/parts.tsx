@@ -11,7 +11,7 @@ import { isCompacted } from "./store";
 import "./keys.css";
 import "./values.css";
 
-/** The element with this reference takes the focus when it appears, and at each new subject. */
+/** Returns a ref whose element takes the focus when it appears, and whenever `subject` changes. */
 export function useFocus<Target extends HTMLElement>(subject?: unknown) {
   const target = useRef<Target>(null);
   useLayoutEffect(() => target.current?.focus(), [subject]);
@@ -64,7 +64,7 @@ export function Progress({ of: { data, error } }: { of: Polled<unknown> }) {
 
 type Turn = false | undefined | (() => void);
 
-/** A button without a page stays focusable, so the keyboard keeps its place on the last page. */
+/** The buttons that turn pages. A disabled one stays focusable, so the keyboard keeps its place on the last page. */
 export function Pager({ words, back, forth }: { words: "page" | "history"; back: Turn; forth: Turn }) {
   return (
     <div class="keys-buttons">
@@ -98,7 +98,7 @@ export function usePages<Item>(all: readonly Item[], size: number) {
   return { items, bar };
 }
 
-/** Without a leader, a member serves the keys that it has. */
+/** Warns that the keys may be out of date. Without a leader, a member serves the keys that it has. */
 export function StaleNote() {
   const view = monitor.view.value;
   return view && !view.leader ? <p class="keys-note tone-warn">{say("leaderless")}</p> : null;
@@ -113,7 +113,7 @@ export function Fact({ name, children }: { name: string; children: ComponentChil
   );
 }
 
-/** A field for a key always reads escapes, and says so at the first backslash. */
+/** Explains the escapes as soon as a key's field contains a backslash. Such a field always interprets them. */
 export function EscapesHint({ text }: { text: string }) {
   return text.includes("\\") ? (
     <p role="status" class="muted">
@@ -122,5 +122,5 @@ export function EscapesHint({ text }: { text: string }) {
   ) : null;
 }
 
-/** Phones must not correct keys and values. */
+/** The attributes that keep a phone from correcting keys and values as the user types. */
 export const VERBATIM = { autocomplete: "off", autocapitalize: "off", autoCorrect: "off", spellcheck: false } as const;

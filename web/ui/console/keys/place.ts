@@ -20,7 +20,7 @@ export function searchedSpan(): Span {
   return { from: placePart("prefix"), end: placePart("end") || prefixEnd(placePart("prefix")) };
 }
 
-/** Returns 0 for the present. */
+/** Returns the revision at which the open key is shown, or 0 for the present. */
 export function openRevision(): bigint {
   return /^\d{1,18}$/.test(placePart("at")) ? BigInt(placePart("at")) : 0n;
 }
@@ -29,7 +29,7 @@ export function leaseIn(parameter: "id" | "lease"): Int64 | undefined {
   return /^-?\d{1,19}$/.exec(query.value.get(parameter) ?? "")?.[0];
 }
 
-/** The link keeps the search, unless the place names another. */
+/** Returns a link into the page of keys. It keeps the present search, unless `place` names another. */
 export function keysLink(place: Place = {}): string {
   const parts = Object.entries({ prefix: placePart("prefix"), end: placePart("end"), ...place });
   const given = parts.filter(([, value]) => value).map(([name, value]) => [name, toEscaped(value)]);

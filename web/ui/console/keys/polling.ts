@@ -24,7 +24,7 @@ export function refreshViews(): void {
   refresh = new AbortController();
 }
 
-/** Runs a task while the tab is visible, and starts it again for a new subject. */
+/** Runs a task while the tab is visible, and starts it again whenever `subject` changes. */
 export function useTask(subject: unknown, task: (signal: AbortSignal) => unknown): void {
   const hidden = isHidden.value;
   useEffect(() => {
@@ -34,7 +34,7 @@ export function useTask(subject: unknown, task: (signal: AbortSignal) => unknown
   }, [subject, hidden]);
 }
 
-/** After a failure, the data are those of the last success. */
+/** The result of usePolled(). After a failure, `data` is that of the last success. */
 export interface Polled<Data> {
   data?: Data;
   error?: ApiError;

@@ -9,7 +9,7 @@ export interface Field {
   value: bigint | Bytes;
 }
 
-/** Returns undefined unless all bytes are well-formed fields. */
+/** Returns the fields of a message, or undefined unless all bytes are well-formed fields. */
 export function readFields(bytes: Bytes): Field[] | undefined {
   let at = 0;
   function varint(): bigint | undefined {

@@ -26,7 +26,7 @@ async function readPage(name: Bytes, last: bigint | undefined, signal: AbortSign
     const end = last ?? int((await api.read<{ found?: Wire }>("/v3/register/get", { key }, { signal })).found?.version);
     const from = end < PAGE_VERSIONS ? 0n : end - BigInt(PAGE_VERSIONS - 1);
     const found: Version[] = [];
-    // An answer has a limit of size, so large versions need several.
+    // The size of an answer is limited, so large versions need several requests.
     for (let next = from; next <= end; ) {
       const request = { key, from: String(next), limit: Number(end - next) + 1 };
       const { versions = [] } = await api.read<{ versions?: Wire[] }>("/v3/register/history", request, { signal });

@@ -71,7 +71,7 @@ function figure(name: "keys" | "live" | "history" | "revisions"): Column<Entry> 
   return { title: say(`space.${name}`), number: (entry) => entry[name], cell: (entry) => format(entry[name]) };
 }
 
-/** Returns each folder before its own, and the larger of two neighbours first. */
+/** Sorts folders as a tree: each comes before its subfolders, and the larger of two siblings comes first. */
 function asTree(folders: readonly Entry[], parent: Bytes, depth: number): Entry[] {
   return folders
     .filter((folder) => folder.depth === depth && folder.name.startsWith(parent))

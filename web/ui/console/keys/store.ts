@@ -20,7 +20,10 @@ export interface Listing {
   next?: Bytes;
 }
 
-/** Reads no values, and only the present revision, whose keys the store counts without visiting them. */
+/**
+ * Returns one page of keys. It reads no values, and only the present revision, whose keys the store counts without
+ * visiting them.
+ */
 export async function listKeys(span: Span, signal: AbortSignal): Promise<Listing> {
   const request = { ...rangeOf(span), limit: PAGE_KEYS + 1, keys_only: true, serializable: api.isLeaderless };
   const { kvs = [], count = "0" } = await api.read<RangeResponse>("/v3/kv/range", request, { signal });
@@ -34,7 +37,7 @@ export interface Reading {
   storeRevision: bigint;
 }
 
-/** Revision 0 is the present. */
+/** Reads a key at the revision `at`, where 0 is the present. */
 export async function readKey(key: Bytes, at: bigint, withValue: boolean, signal: AbortSignal): Promise<Reading> {
   const request = { key: btoa(key), revision: String(at), keys_only: !withValue, serializable: api.isLeaderless };
   const { header, kvs = [] } = await api.read<RangeResponse>("/v3/kv/range", request, { signal });
@@ -46,7 +49,7 @@ export function isCompacted(error: ApiError): boolean {
 }
 
 export interface Conflict {
-  /** Undefined if the key was deleted. */
+  /** The key as it is now; undefined if it was deleted. */
   found?: Pair;
 }
 

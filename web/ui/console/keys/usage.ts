@@ -7,13 +7,13 @@ import { amount } from "../api/messages";
 import type { Bytes } from "./bytes";
 
 export const PAGE_ENTRIES = 50;
-/** A member cuts longer names. */
+/** A member truncates names that are longer than this. */
 export const NAME_BYTES_MAX = 512;
 const SCAN_TIMEOUT_MS = 600_000;
 
 export interface Entry {
   name: Bytes;
-  /** 0 for a key. */
+  /** The depth of a folder; 0 for a key. */
   depth: number;
   isCut: boolean;
   keys: number;
@@ -44,7 +44,7 @@ export interface Level {
   next?: Bytes;
 }
 
-/** Returns one page of a folder, without what has only a history. */
+/** Returns one page of a folder's entries, without those that have only deleted keys. */
 export async function readLevel(prefix: Bytes, from: Bytes, signal: AbortSignal): Promise<Level> {
   const found = new Map<Bytes, Entry>();
   let start: string | undefined = btoa(from);
@@ -57,7 +57,9 @@ export async function readLevel(prefix: Bytes, from: Bytes, signal: AbortSignal)
   return { entries: entries.slice(0, PAGE_ENTRIES), next: entries[PAGE_ENTRIES]?.name };
 }
 
-/** Returns the folders that contain a prefix, the outermost first. As for the members, a leading slash ends none. */
+/**
+ * Returns the folders that contain a prefix, the outermost first. A leading slash ends no folder, as at the members.
+ */
 export function foldersOf(prefix: Bytes): Bytes[] {
   return [...prefix.slice(0, NAME_BYTES_MAX).matchAll(/.[^/]*\//gs)].map(({ 0: name, index }) =>
     prefix.slice(0, index + name.length),

@@ -13,7 +13,10 @@ const PAGE_BYTES_MAX = 256 << 10;
 
 export interface Version {
   changed: bigint;
-  /** The last revision that has this version; compaction takes it later than `changed`. Undefined for a deletion. */
+  /**
+   * The last revision at which this version was current; undefined for a deletion. The version can be read there even
+   * when `changed` is compacted.
+   */
   until?: bigint;
   value?: Bytes;
 }
@@ -24,7 +27,10 @@ export interface Versions {
   end: bigint | "compacted" | "absent";
 }
 
-/** `from` is 0 for the present. `deletions` is in ascending order. */
+/**
+ * Returns one page of a key's versions, backwards from the revision `from`, where 0 is the present. `deletions` is in
+ * ascending order.
+ */
 export async function readVersions(
   key: Bytes,
   from: bigint,

@@ -20,14 +20,16 @@ export interface WatchResponse {
 
 export interface WatchListener {
   onChanges(changes: KeyValue[]): void;
-  /** Changes before this revision are lost to the watch, which continues there. */
+  /** Called if the changes before this revision are compacted. The watch misses them, and continues there. */
   onCompacted(revision: bigint): void;
-  /** The watch runs if there is no error. It tries again if the error's kind is "unavailable". */
+  /**
+   * Called without an error when the watch runs, and with one when it fails. It retries if the kind is "unavailable".
+   */
   onState(error?: ApiError): void;
 }
 
 export class Watch {
-  /** A large revision comes in fragments. This many changes of the revision `next` are delivered. */
+  /** The number of changes of the revision `next` that were delivered. A large revision comes in fragments. */
   private delivered = 0;
 
   /** `next` is the first revision to report; 0 is the one after the present. */

@@ -43,7 +43,10 @@ export function clusterAdvice(view: ClusterView): Step[] {
   return steps;
 }
 
-/** Recovery loses writes, and the console does not know the data folder. So it offers the help, not the command. */
+/**
+ * Returns the steps for a lost quorum. For recovery it offers only the help, not the command, because recovery loses
+ * writes, and the console does not know the data directory.
+ */
 function quorumAdvice(view: ClusterView): Step[] {
   const { members, witnessName } = view;
   const missing = members.filter((member) => isVoter(member) && !CONDITIONS[member.condition].votes);
@@ -68,7 +71,9 @@ function survivorOf({ members }: ClusterView): Member | undefined {
 const snapshotCommand = (view: ClusterView, source: Member) =>
   decreeCommand({ ...view, members: [source] }, "snapshot", "save", "decree.snapshot");
 
-/** A snapshot needs no quorum, but the login for it does. */
+/**
+ * Returns the step that saves a snapshot of a surviving member. A snapshot needs no quorum, but the login for it does.
+ */
 function rescue(view: ClusterView, survivor: Member): Step {
   const needsLogin = view.witness.metrics.get("decree_auth_enabled");
   const command = snapshotCommand(view, survivor).replace(/ --user root$/, "");

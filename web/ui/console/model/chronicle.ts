@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MIT
-// Joins the events that the members remember.
+// Merges the events that the members have stored into one list.
 
 import type { EventsReport, MemberEvent } from "../api/insight";
 import { amount } from "../api/messages";
 import type { Tone } from "./view";
 
-/** Members that report the same within this time mean one event. */
+/** If several members report the same text within this time, that is one event. */
 const SAME_MS = 5000;
 /** Peers hear a member again within this time of the end of its stall. */
 const STALL_END_MS = 2000;
@@ -24,7 +24,7 @@ export interface Remembered {
   witnesses: string[];
 }
 
-/** The reports are by member id. Returns the newest event first. */
+/** Merges the reports, which are by member id, into one list with the newest event first. */
 export function mergeEvents(reports: ReadonlyMap<string, EventsReport>): Remembered[] {
   const all = [...reports].flatMap(([witness, { events = [] }]) =>
     events.map(({ last_at_ms, first_at_ms, count = 1, level, kind, subject, text }) => ({
@@ -52,7 +52,10 @@ export function mergeEvents(reports: ReadonlyMap<string, EventsReport>): Remembe
   });
 }
 
-/** The peers of a member that stalls lose it and find it again. Only the member knows the cause, so its event stands for theirs. */
+/**
+ * Drops the events peer_lost and peer_back that a member's stall has caused at its peers. The member's own event
+ * "stalled" replaces them, because only it names the cause.
+ */
 function foldStalls(newestFirst: Remembered[]): Remembered[] {
   const folded = new Set<Remembered | undefined>();
   for (const stall of newestFirst.filter(({ kind }) => kind === "stalled")) {
@@ -69,7 +72,9 @@ function foldStalls(newestFirst: Remembered[]): Remembered[] {
   return newestFirst.filter((event) => !folded.has(event));
 }
 
-/** A member that returns learns of a leader long after its election, so only the first report of each counts. */
+/**
+ * Returns the elections. Only the first report of each counts, because a member that returns learns of a leader late.
+ */
 export function leadersOf(events: readonly Remembered[]): Remembered[] {
   const elections = events.filter(({ kind }) => kind === "leader_changed");
   return elections.filter(({ text }, index) => elections.findLastIndex((other) => other.text === text) === index);

@@ -13,7 +13,10 @@ export function argumentFor(member: Member, view: ClusterView): string {
   return isShared || member.name.startsWith("-") ? member.id : member.name;
 }
 
-/** The endpoints are the voters that serve, because a command would wait for a frozen one, and learners refuse it. */
+/**
+ * Returns a command line of decree for this cluster. Its endpoints are the voters that serve, because a command would
+ * wait for a frozen one, and learners refuse it.
+ */
 export function decreeCommand(view: ClusterView, ...words: string[]): string {
   const serving = view.members.filter((member) => isVoter(member) && CONDITIONS[member.condition].votes);
   const urls = (serving.length > 0 ? serving : view.members).flatMap(({ row }) => bestUrl(row.client_urls) ?? []);
@@ -22,7 +25,7 @@ export function decreeCommand(view: ClusterView, ...words: string[]): string {
   return ["decree", ...words, ...endpoints, ...user].map(quote).join(" ");
 }
 
-/** Prefers an address that means the same on all machines. */
+/** Returns one of a member's URLs. It prefers one that is not on loopback, and so works from all machines. */
 function bestUrl(urls: readonly string[] = []): string | undefined {
   return urls.find((url) => /^https?:\/\/(?!127\.|localhost:|\[::1\])/.test(url)) ?? urls[0];
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// The changes between two views. They serve those who may not read the events that the members remember.
+// Derives events from the changes between two views, for users who may not read the members' own events.
 
 import type { Statement } from "./health";
 import { growth, hasRestarted } from "./measures";

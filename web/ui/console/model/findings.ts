@@ -12,7 +12,7 @@ export const SEVERITIES = {
   notice: { gravity: 0, tone: "plain" },
 } as const satisfies Record<Finding["severity"], { gravity: number; tone: Tone }>;
 
-/** The age is 0 if it is unknown. */
+/** A finding with its age, which is 0 if it is unknown. */
 export type AgedFinding = Finding & { ageMs: number };
 
 const gravityOf = ({ severity }: Finding) => SEVERITIES[severity].gravity;
@@ -30,7 +30,7 @@ export function bestOf(diagnoses: readonly Diagnosis[]): Diagnosis | undefined {
 export const diagnosisOf = (diagnoses: readonly Diagnosis[], id: string) =>
   diagnoses.find(({ member_id }) => hex(member_id) === id);
 
-/** Returns the gravest first. */
+/** Returns the findings of all members, the gravest first. */
 export const findingsOf = (verdict?: Verdict): AgedFinding[] =>
   verdict?.findings?.map(({ finding, age_ms }) => ({ ...finding, ageMs: amount(age_ms) })) ?? [];
 

@@ -24,10 +24,13 @@ export type Risk = (typeof RISKS)[keyof typeof RISKS];
 const hasFound = ({ findings }: Member, ...kinds: string[]) => findings.some(({ kind }) => kinds.includes(kind));
 export const isStuck = ({ members }: ClusterView) => members.some((member) => hasFound(member, "undecided"));
 
-/** A member that nobody could ask may belong to a quorum elsewhere. */
+/** False if nobody could ask some member. That member may belong to a quorum elsewhere. */
 const isCertain = ({ members }: ClusterView) => !members.some(({ verdict }) => verdict?.state === "unheard");
 
-/** The sentence has no running figures, because a screen reader reads each change aloud. */
+/**
+ * Returns the cluster's health as one sentence. It has no figures that keep changing, because a screen reader reads
+ * each change aloud.
+ */
 export function healthOf(view: ClusterView, hasFindings = false): Statement {
   const { leader, quorum, members, witness } = view;
   const fallen = members.find(
@@ -63,7 +66,10 @@ export function healthOf(view: ClusterView, hasFindings = false): Statement {
   return state("good", members.length === 1 ? "health.alone" : "health.ready", { count: members.length });
 }
 
-/** The members compute the margin. It is undefined until they have. */
+/**
+ * Returns the sentence on how many more failures the cluster survives, or undefined until the members have computed
+ * that.
+ */
 export function marginOf(view: ClusterView): Statement | undefined {
   const { verdict } = view;
   if (!verdict) return undefined;
@@ -84,7 +90,7 @@ export function risksOf(member: Member): Risk[] {
   return Object.entries(RISKS).flatMap(([kind, risk]) => (hasFound(member, kind) ? [risk] : []));
 }
 
-/** Returns sentences. A cause of a lag is named only if a figure shows it. */
+/** Returns the sentences that explain a member's condition. The cause of a lag is named only if a figure shows it. */
 export function reasonsOf(member: Member, view: ClusterView): string[] {
   const { condition, name, row } = member;
   if (condition === "ready") return view.quorum.isLost ? [say("why.stranded", { name })] : [];

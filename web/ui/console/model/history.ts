@@ -10,7 +10,7 @@ export const WHOLE_CLUSTER = "";
 
 export type Point = { at: number; slots?: number } & Partial<Record<LatencyKind, Latency>>;
 
-/** By the member's id, or WHOLE_CLUSTER. */
+/** The points of each curve, by the member's id or WHOLE_CLUSTER. */
 export type History = ReadonlyMap<string, readonly Point[]>;
 
 /** Adds the readings that the previous view did not have. */

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MIT
-// Adds the members' reports of load. Each covers a time of its own, so rates are added, not amounts.
+// Adds up the members' reports of load. Each report covers another interval, so rates are added, not amounts.
 
 import type { LoadReport, LoadRow, LoadTable } from "../api/insight";
 import { amount } from "../api/messages";
 
-/** Each is per second. */
+/** Each of these figures is per second. */
 export interface Rates {
   calls: number;
   received: number;
@@ -14,7 +14,7 @@ export interface Rates {
 
 export type Labels = Pick<LoadRow, "client" | "user" | "method" | "prefix">;
 
-/** The share is the largest of the row's parts of all calls, bytes and time; `of` tells which. */
+/** A row of the table. `share` is the largest of its fractions of all calls, bytes and time, and `of` says which. */
 export type Load = Labels & Rates & { id: string; share: number; of: "calls" | "bytes" | "time" };
 
 const NO_RATES: Rates = { calls: 0, received: 0, sent: 0, ms: 0 };
@@ -33,7 +33,10 @@ function add(sum: Rates, row: LoadRow, { covered_ms }: LoadReport): Rates {
 export const totalLoad = (reports: readonly LoadReport[]): Rates =>
   reports.reduce((sum, report) => add(sum, report.total ?? {}, report), NO_RATES);
 
-/** Returns the largest share first. A client keeps its port while all its calls came from one. */
+/**
+ * Adds up the members' rows of one table, and returns the largest share first. A client is shown with its port if all
+ * its calls came from that port.
+ */
 export function mergeLoad(reports: readonly LoadReport[], table: LoadTable): Load[] {
   const rows = new Map<string, Labels & Rates>();
   for (const report of reports) {

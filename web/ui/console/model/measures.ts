@@ -3,7 +3,10 @@
 
 import type { Metrics, Series } from "../api/metrics";
 
-/** The console's own polls are neither reads nor writes of keys, so these curves do not contain them. */
+/**
+ * The metrics behind the curves of latency. They do not contain the console's own polls, which are neither reads nor
+ * writes of keys.
+ */
 const HISTOGRAMS = {
   write: { name: "grpc_server_handling_seconds", methods: ["Put", "DeleteRange", "Txn"] },
   read: { name: "grpc_server_handling_seconds", methods: ["Range"] },
@@ -14,7 +17,7 @@ const HISTOGRAMS = {
 export type LatencyKind = keyof typeof HISTOGRAMS;
 export const LATENCY_KINDS = Object.keys(HISTOGRAMS) as LatencyKind[];
 
-/** In seconds. */
+/** All times are in seconds. */
 export interface Latency {
   mean: number;
   /** The upper bound of the bucket that holds the 99th percentile. A value inside the bucket would be a guess. */
@@ -32,12 +35,15 @@ export function growth({ before, after }: Interval, name: string): number {
   return (after.get(name) ?? 0) - (before.get(name) ?? 0);
 }
 
-/** Counters begin at zero after a restart, and may have passed their old values by the next poll. */
+/**
+ * Returns true if the member has restarted in this interval. The start time is checked too, because the counters may
+ * have passed their old values by the next poll.
+ */
 export function hasRestarted(interval: Interval): boolean {
   return Math.abs(growth(interval, "process_start_time_seconds")) > 1 || growth(interval, "decree_turns_total") < 0;
 }
 
-/** Returns undefined if nothing was timed in these intervals. */
+/** Returns the latency over these intervals, or undefined if nothing was timed in them. */
 export function latency(kind: LatencyKind, intervals: readonly Interval[]): Latency | undefined {
   const { name, methods } = HISTOGRAMS[kind];
   const growths = (suffix: string) =>

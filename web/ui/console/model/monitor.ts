@@ -23,9 +23,9 @@ export class Monitor {
   /** The reason why the view is missing or old. */
   readonly outage = signal<Statement | undefined>(WAITING);
   readonly history = signal<History>(new Map());
-  /** The newest is first. */
+  /** The events, the newest first. */
   readonly events = signal<readonly LoggedEvent[]>([]);
-  /** Of the members that have answered last time. They need no login. */
+  /** The diagnoses of the members that have answered the last poll. They need no login. */
   readonly diagnoses = signal<readonly Diagnosis[]>([]);
   readonly verdict = signal<Verdict>();
   readonly findings = computed(() => findingsOf(this.verdict.value));
@@ -37,7 +37,7 @@ export class Monitor {
 
   constructor(private readonly client: Client) {
     this.poller = new Poller(client);
-    // The findings for one user are not for the next.
+    // Forget the findings at each login or logout, because the next user may not be allowed to see them.
     client.session.login.subscribe(() => {
       this.diagnoses.value = [];
       this.verdict.value = undefined;
@@ -49,7 +49,7 @@ export class Monitor {
     if (isActive && !this.isLooping) void this.loop();
   }
 
-  /** One round. Members that have not answered by the deadline do not hold up the news of the others. */
+  /** Polls the members once, and publishes the result. It does not wait for members that miss the deadline. */
   async refresh(deadline = pause(ROUND_MS)): Promise<void> {
     await Promise.race([this.poller.poll().then(() => this.diagnose()), deadline]);
     batch(() => this.publish(Date.now()));

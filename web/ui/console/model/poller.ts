@@ -28,7 +28,7 @@ export class Poller {
     this.round++;
     await this.pollAll(this.client.endpoints.filter((endpoint) => this.isDue(endpoint)));
     if (this.rows.length > 0) return;
-    // The first view already has the figures of all members.
+    // After the first answer, poll the members that it names at once, so that the first view has all their figures.
     const report = [...this.readings.values()][0]?.reading.report;
     if (report) this.setMembers(report.members ?? []);
     await this.pollAll(
@@ -61,7 +61,7 @@ export class Poller {
     return contacts;
   }
 
-  /** One working address of a member is enough. */
+  /** Returns true if the endpoint should be polled now. One working address of each member is enough. */
   private isDue(endpoint: Endpoint): boolean {
     if (this.open.has(endpoint) || this.round < (this.backOffs.get(endpoint)?.until ?? 0)) return false;
     const { endpoints } = this.client;
@@ -91,7 +91,7 @@ export class Poller {
     this.readings.set(id, { endpoint, reading: nextReading(this.readings.get(id)?.reading, answers) });
   }
 
-  /** An address that has never worked is probably out of the browser's reach. */
+  /** Polls an address less often if it has never worked, because it is probably out of the browser's reach. */
   private backOff(endpoint: Endpoint): void {
     if (endpoint.metrics || endpoint === this.client.home) return;
     const rounds = Math.min(BACK_OFF_ROUNDS_MAX, 2 * (this.backOffs.get(endpoint)?.rounds ?? 0.5));

@@ -5,7 +5,7 @@ import type { MembersReport } from "../api/messages";
 import type { Metrics } from "../api/metrics";
 import { hasRestarted, type Interval } from "./measures";
 
-/** After a longer break, an average would pass for a present rate. */
+/** Rates are computed only between polls that are at most this far apart. An average over more is no present rate. */
 const INTERVAL_MS_MAX = 6000;
 
 export interface Answers {
@@ -13,14 +13,14 @@ export interface Answers {
   metrics: Metrics;
   /** Absent if the member refuses the calls, for instance because it has forgotten the token. */
   report?: MembersReport;
-  /** Of the ballot of the report's leader. */
+  /** The round of the ballot of the report's leader. */
   round?: number;
-  /** Those of Status. */
+  /** The errors that the member's Status lists. */
   errors: readonly string[];
 }
 
 export interface Reading extends Answers {
-  /** Absent at first, after a break, and after a restart. */
+  /** The metrics of this poll and the previous one. Absent at first, after a gap in the polls, and after a restart. */
   interval?: Interval;
   slotsPerSecond?: number;
 }
@@ -36,7 +36,7 @@ export function nextReading(previous: Reading | undefined, answers: Answers): Re
 
 export const ALARM = /^memberID:(\d+) alarm:(NOSPACE|CORRUPT)/;
 
-/** Status lists the member's own problem last before the alarms. */
+/** Returns the text of the member's own problem, if it has one. Status lists that last before the alarms. */
 export function troubleOf({ metrics, errors }: Answers): string | undefined {
   return metrics.get("decree_trouble") ? errors.findLast((text) => !ALARM.test(text)) : undefined;
 }

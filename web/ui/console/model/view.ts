@@ -15,7 +15,7 @@ const SUCCESSION_MS = 5000;
 
 export type { Tone };
 
-/** Whether a member in this condition runs, whether the witness can count on its vote, and its colour. */
+/** For each condition of a member: whether it runs, whether its vote can be counted on, and its colour. */
 export const CONDITIONS = {
   ready: { runs: true, votes: true, tone: "good" },
   behind: { runs: true, votes: true, tone: "warn" },
@@ -36,7 +36,7 @@ export type Condition = keyof typeof CONDITIONS;
 /** The browser's contact with one member. */
 export interface Contact {
   reach: Reach;
-  /** The last one. It is current only if the reach is "ok". */
+  /** The member's last answers. They are current only if `reach` is "ok". */
   reading?: Reading;
   /** The answer to the latest poll is overdue. */
   isLate?: boolean;
@@ -44,7 +44,7 @@ export interface Contact {
 }
 
 export interface Member extends Contact {
-  /** In hexadecimal. */
+  /** The member's id in hexadecimal. */
   id: string;
   name: string;
   row: MemberReport;
@@ -82,7 +82,7 @@ export const isHeard = ({ state }: MemberReport) => state === "ready" || state =
 export const rowOf = (report: MembersReport | undefined, id: string) =>
   report?.members?.find((row) => hex(row.id) === id);
 
-/** Returns undefined if no member has a current report. The contacts are by member id. */
+/** Builds the view from the contacts, which are by member id. Returns undefined if no member has a current report. */
 export function viewOf(
   contacts: ReadonlyMap<string, Contact>,
   at: number,
@@ -118,7 +118,10 @@ export function viewOf(
   };
 }
 
-/** A successor may be known before the failure is. So a former leader is forgotten only when it runs a while later. */
+/**
+ * Returns the previous leader, so that the page can report its failure. Its successor may be known before that failure
+ * is, so it is forgotten only when it is seen running a while later.
+ */
 function formerLeaderOf(previous: ClusterView | undefined, members: readonly Member[], leader?: Member) {
   if (previous?.leader && previous.leader.id !== leader?.id) return { id: previous.leader.id, ledAt: previous.at };
   if (!previous?.formerLeader) return undefined;
@@ -127,7 +130,10 @@ function formerLeaderOf(previous: ClusterView | undefined, members: readonly Mem
   return runs && previous.at - ledAt > SUCCESSION_MS ? undefined : previous.formerLeader;
 }
 
-/** Returns the best informed first. A deposed leader may not know it yet, so the round counts more than the claim. */
+/**
+ * Returns the members' reports, the best informed first. A deposed leader may still claim to lead, so the ballot's
+ * round counts more than that claim.
+ */
 function witnessesOf(contacts: readonly Contact[]): Witness[] {
   const reporting = contacts.filter((contact) => currentReading(contact)?.report);
   const punctual = reporting.filter(isPunctual);
@@ -158,7 +164,7 @@ function conditionOf(
   if (row.state === "emptied" || row.state === "replaced" || row.state === "unstarted") return row.state;
   const own = currentReading(contact);
   if (!isHeard(row) && verdict?.state !== "indirect") {
-    // Only the members that have met an emptied one report it.
+    // Only the peers that have connected to an emptied member report that state, so all reports are searched.
     if (!own && witnesses.some(({ report }) => rowOf(report, hex(row.id))?.state === "emptied")) return "emptied";
     if (verdict?.state === "cut_off") return "cutOff";
     return verdict?.state === "down" ? "down" : "unheard";

@@ -5,7 +5,7 @@
 import { isMoving } from "./pace";
 import type { Player } from "./player";
 
-/** Returns the function that ends it. */
+/** Installs the listeners, and returns the function that removes them. */
 export function catchMessages(page: HTMLElement, player: Player): () => void {
   const ending = new AbortController();
   const options = { signal: ending.signal };

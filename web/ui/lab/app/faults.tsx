@@ -8,7 +8,7 @@ import { nodeName, timeText } from "../views/format";
 import type { Player } from "./player";
 import { say } from "./say";
 
-/** The slider has so many places for marks. The first fault at a place stands for the others. */
+/** The slider has this many places for marks. Of several faults at one place, only the first gets a mark. */
 const PLACES = 50;
 const LISTED_MAX = 200;
 const FAULT_SIGNS: Record<Fault["kind"], Sign> = {
@@ -33,7 +33,7 @@ function FaultIcon({ fault }: { fault: Fault }) {
   );
 }
 
-/** The keyboard has “[” and “]” for them, so they are no stops of Tab. */
+/** The marks of faults below the slider. Tab skips them, because the keys “[” and “]” go from fault to fault. */
 export function FaultMarks({ player }: { player: Player }) {
   const faults = useFaults(player);
   const length = (faults.length > 0 && player.furthest.value) || 1;

@@ -3,7 +3,7 @@
 
 import type { Player } from "./player";
 
-/** After a hidden tab or a slow frame, time goes on where it was. */
+/** A frame counts as at most this long. So after a hidden tab or a slow frame, time continues where it was. */
 const FRAME_MS_MAX = 100;
 
 export function driveByFrames(player: Player): void {

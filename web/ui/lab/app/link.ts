@@ -6,7 +6,7 @@ import type { Action, HandSetup, Setup, Time, TimedAction } from "../run/script"
 import { say } from "./say";
 
 export type Subject = { setup: Setup } | { shelf: "lesson" | "puzzle"; id: string; scene: number; step?: number };
-/** The actions of an exercise are those after its scene's preparation. */
+/** The contents of a link. For an exercise, `actions` has only those that follow the scene's preparation. */
 export type Link = Subject & { actions: readonly TimedAction[]; at?: Time };
 
 export const PROTOCOLS = ["synod", "register", "log"] as const;
@@ -62,13 +62,15 @@ function actionField(action: TimedAction): string {
   return ["at", "do", ...ARGUMENTS[action.do]].map((name) => encode(String(parts[name]))).join(":");
 }
 
-/** Chat programs and Markdown end a link at some characters that encodeURIComponent() leaves alone. */
+/** Works as encodeURIComponent(), but also encodes the characters at which chat programs and Markdown end a link. */
 function encode(text: string): string {
   const wellFormed = text.replace(/\p{Surrogate}/gu, "\ufffd");
   return encodeURIComponent(wellFormed).replace(/[!'()*]/g, (mark) => `%${mark.charCodeAt(0).toString(16)}`);
 }
 
-/** Returns undefined for the home page. Throws an Error for the reader. */
+/**
+ * Parses a link. Returns undefined for the home page. Throws an Error with a text for the reader if it is malformed.
+ */
 export function linkFromHash(hash: string): Link | undefined {
   if (/^#?\/?$/.test(hash)) return undefined;
   if (hash.length > LENGTH_MAX) throw new Error(say("link.long", { max: LENGTH_MAX }));
@@ -78,7 +80,7 @@ export function linkFromHash(hash: string): Link | undefined {
   return link;
 }
 
-/** Chat programs encode a link again, escape it as HTML, or take the punctuation after it for a part of it. */
+/** Repairs a link that a chat program has encoded again, escaped as HTML, or extended by the punctuation after it. */
 function unmangled(text: string): string {
   const fields = (text.includes("=") ? text : decode(text)).replaceAll("&amp;", "&");
   const endsWithValue = /:propose:\d+:[^,&:]*$/.test(fields);
@@ -176,7 +178,7 @@ function decode(text: string): string {
   }
 }
 
-/** On another computer, such a name means that computer. */
+/** Returns true for a loopback host. A link with such a name does not work on another computer. */
 export function isLocalHost(name: string): boolean {
   return /^(127(\.\d+){3}|0\.0\.0\.0|\[::1?\]|(.+\.)?localhost\.?)$/.test(name);
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// The list of the messages under way, with the two commonest tools of each. Its name selects a message.
+// The list of the messages under way, with the two commonest tools of each. A click on a message's name selects it.
 
 import type { Flight } from "../run/recording";
 import type { Action } from "../run/script";

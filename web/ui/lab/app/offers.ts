@@ -8,7 +8,9 @@ import { nodeName, timeText } from "../views/format";
 import { sayTool } from "./say";
 
 export interface Offer {
-  /** A tool and its opposite share a key, and so a button, which keeps the focus. */
+  /**
+   * A tool and its opposite, such as cut and mend, have the same key. So they share a button, which keeps the focus.
+   */
   key: string;
   label: string;
   help?: string;
@@ -81,7 +83,7 @@ function bothWays(a: NodeId, b: NodeId): Direction[] {
   ];
 }
 
-/** Cuts those of the links that work, or mends them all if none works. */
+/** Returns the actions that cut the working ones of these links, or that mend them all if none works. */
 function toggle(links: readonly Direction[], now: Moment): { verb: "cut" | "mend"; actions: Action[] } {
   const working = links.filter(({ from, to }) => !now.cuts.some((cut) => cut.from === from && cut.to === to));
   const verb = working.length > 0 ? "cut" : "mend";

@@ -17,7 +17,7 @@ export interface Mark {
   kept: number;
 }
 
-/** The reader's part of a scene. The default of `at` is the time of the last action. */
+/** The reader's progress in a scene, from which it can be resumed. The default of `at` is the last action's time. */
 export interface Resume {
   actions: readonly TimedAction[];
   at?: Time;
@@ -35,7 +35,9 @@ export interface Opening {
 }
 
 export const START: Mark = { at: 0, kept: 0 };
-/** A finding of the simulator opens so many trips of a message before its violation. */
+/**
+ * A failed run of the simulator opens shortly before its violation: by this many times the travel time of a message.
+ */
 const LEAD_TRIPS = 3;
 
 export async function openScript(open: Open, script: Script, wanted?: Time): Promise<Opening> {

@@ -3,7 +3,7 @@
 
 import { batch } from "@preact/signals";
 
-/** The changes of the signals that an operation has prepared. */
+/** The result of an operation: a function that writes its changes to the signals. */
 export type Changes = (() => void) | undefined;
 
 export class Operations {
@@ -12,7 +12,7 @@ export class Operations {
 
   constructor(private readonly onFailure: (reason: string) => void) {}
 
-  /** Resolves to true if the work has had an effect. */
+  /** Queues an operation. Resolves to true if it has had an effect. */
   add(work: (signal: AbortSignal) => Promise<Changes>): Promise<boolean> {
     const { signal } = this.current;
     const result = this.last.then(async () => {
@@ -30,7 +30,7 @@ export class Operations {
     return result;
   }
 
-  /** Operations that have not finished lose their effect, so a slow run never delays the next one. */
+  /** Cancels all operations that have not finished, so a slow run never delays the next one. */
   abandon(): void {
     this.current.abort();
     this.current = new AbortController();

@@ -8,18 +8,21 @@ import { type Action, MILLISECOND, type Time } from "../run/script";
 export interface Pace {
   /** The time that a typical message takes. */
   trip: Time;
-  /** Heartbeats count as events. */
+  /** Whether heartbeats count as events. */
   routine: boolean;
 }
 
 export const HAND_TRIP = 10 * MILLISECOND;
-/** The real time of a trip, and of a wait of any length, at normal speed. */
+/** At normal speed, a message's trip takes TRIP_MS of real time, and a wait of any length takes WAIT_MS. */
 const TRIP_MS = 1200;
 const WAIT_MS = 500;
-/** A wait that ends within so many trips of a timeout takes longer, so that the reader sees the timers run out. */
+/**
+ * A wait that ends within this many trips of a timeout is shown more slowly, so that the reader sees the timers run
+ * out.
+ */
 const TIMEOUT_TRIPS = 6;
 const TIMEOUT_WAIT_MS = 2500;
-/** Longer than any timer of a calm cluster. */
+/** After this time without an event, the cluster counts as quiet. It is longer than any timer of a calm cluster. */
 const QUIET = 5000 * MILLISECOND;
 /** These actions show their effect only when time passes. */
 const SLOW_ACTIONS: readonly Action["do"][] = [
@@ -38,7 +41,7 @@ const SLOW_ACTIONS: readonly Action["do"][] = [
 export const isMoving = (flight: Flight): boolean => flight.due !== null && flight.kind !== "routine";
 export const needsTime = (action: Action): boolean => SLOW_ACTIONS.includes(action.do);
 
-/** The next recorded event or action; Infinity if none is known. */
+/** Returns the time of the next recorded event or action; Infinity if none is known. */
 export function nextRecorded(run: Run, at: Time, routine: boolean): Time {
   return Math.min(
     run.next(at, routine) ?? Infinity,
@@ -62,7 +65,7 @@ export async function nextEvent(run: Run, at: Time, { trip, routine }: Pace): Pr
   }
 }
 
-/** The time to show after so many real milliseconds. It is `at` itself if time rests. */
+/** Returns the simulated time to show after `elapsedMs` of real time. It is `at` itself if no event is ahead. */
 export async function timeAfter(run: Run, at: Time, elapsedMs: number, pace: Pace): Promise<Time> {
   const stride = Math.ceil((elapsedMs * pace.trip) / TRIP_MS);
   const settled = previousEvent(run, at + 1, pace.routine) + pace.trip;

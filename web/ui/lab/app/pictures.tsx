@@ -18,7 +18,9 @@ const reducedMotion = matchMedia("(prefers-reduced-motion: reduce)");
 
 const NOTHING_CHOSEN: Moment["chosen"] = [];
 
-/** The parts that the reader has not met yet, or that would answer the open question. */
+/**
+ * Returns which parts the pictures hide: those that the reader has not met yet, or that would answer the open question.
+ */
 function hidden({ scene, secret }: Player) {
   return {
     hidesPromises: scene.value?.hidesPromises || secret.value === "promises",

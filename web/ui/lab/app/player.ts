@@ -17,41 +17,44 @@ export type { Mark };
 /** Returns the first time in (from, to] at which the player must pause, if there is one. */
 export type Stop = (from: Time, to: Time) => Time | undefined;
 
-/** The lab itself pauses with "waiting", which the next action ends. Only the reader ends "paused". */
+/**
+ * The lab itself pauses with "waiting", which the next action ends. "paused" is the reader's, and only the reader ends
+ * it.
+ */
 export type Mode = "playing" | "waiting" | "paused";
 
 export class Player {
   readonly run = signal<Run>();
   readonly time = signal<Time>(0);
-  /** It changes with each action and undo. */
+  /** The run's script. It changes with each action and undo. */
   readonly script = signal<Script>();
   readonly now = computed(() => this.script.value && this.run.value?.moment(this.time.value));
   private readonly lastEventTime = computed(() =>
     this.script.value && this.run.value ? previousEvent(this.run.value, this.time.value + 1, true) : 0,
   );
-  /** The same moment without the motion since the last event, for views that need no frames. */
+  /** The state at the last event, without the motion since then, for views that are not drawn in each frame. */
   readonly lastEvent = computed(() => this.script.value && this.run.value?.moment(this.lastEventTime.value));
   readonly isViolated = computed(() => this.now.value?.violation !== undefined);
   readonly end = signal<Time>();
   readonly selected = signal<Target>();
-  /** The link carries it. It changes together with `run`. */
+  /** The open exercise and scene, which are part of the page's link. This changes together with `run`. */
   readonly place = signal<{ exercise: Exercise; scene: number }>();
   readonly scene = computed(() => this.place.value?.exercise.scenes[this.place.value.scene]);
-  /** The step of the scene that the guide shows. The link carries it. */
+  /** The step of the scene that the guide shows. It is part of the page's link. */
   readonly page = signal<number>();
   /** The first task of the scene that is not done. The browser's history notes a change of it at once. */
   readonly openTask = signal(0);
-  /** It counts the pages that the reader has turned, so that each gets an entry in the browser's history. */
+  /** The number of pages that the reader has turned in the guide. Each gets an entry in the browser's history. */
   readonly turns = signal(0);
   /** The reader's answers in this exercise. */
   readonly picks = signal<ReadonlyMap<Question, Question["choices"][number]>>(new Map());
-  /** The pictures leave this out, because it would answer the open question. */
+  /** What the pictures must leave out, because it would answer the open question. */
   readonly secret = signal<Question["hides"]>();
   /** The guide's current goal, which small screens keep above the picture. */
   readonly goal = signal("");
   /** The actions on offer; undefined: all. */
   readonly tools = computed(() => this.scene.value?.tools);
-  /** Where the reader took over. The reader may look at earlier times, but cannot change them. */
+  /** The point at which the reader took over. The reader may look at earlier times, but cannot change them. */
   readonly floor = signal(START);
   /** The latest time that the reader has seen or can jump to. */
   readonly furthest = signal<Time>(0);
@@ -60,13 +63,13 @@ export class Player {
   readonly mode = signal<Mode>("waiting");
   readonly speed = signal(1);
   readonly showRoutine = signal(false);
-  /** No event is ahead. */
+  /** True if no event is ahead. */
   readonly isResting = signal(false);
-  /** The reader points at a moving message, or drags one. */
+  /** True while the reader points at a moving message; `isGrabbed` is true while the reader drags one. */
   readonly isHeld = signal(false);
   readonly isGrabbed = signal(false);
   readonly error = signal<string>();
-  /** Time passes until here even in a pause, to show the effect of an action. */
+  /** The player runs up to this time even when it is paused, to show the effect of an action. */
   private readonly glide = signal<Time>(0);
   /** While it is true, the page calls advance() for each frame. */
   readonly isRunning = computed(
@@ -111,7 +114,7 @@ export class Player {
     return this.loadScene(place.exercise, place.scene + direction, this.visits.get(next));
   }
 
-  /** The reader's part of the run. */
+  /** Returns the reader's own actions and position, from which loadScene() can resume. */
   resume(): Resume {
     const actions = this.script.peek()?.actions.slice(this.floor.peek().kept) ?? [];
     return { actions, at: this.time.peek(), step: this.page.peek(), seen: this.seen.peek() };
@@ -161,7 +164,7 @@ export class Player {
     if (this.mode.peek() === "playing") this.mode.value = "waiting";
   }
 
-  /** A moving message stops when it is selected. */
+  /** Selects a node, link or message. Selecting a moving message stops the time. */
   select(target: Target | undefined): void {
     this.selected.value = target;
     this.error.value = undefined;
@@ -183,7 +186,8 @@ export class Player {
         this.glide.value = effectTime(run, at, actions, this.trip);
         const endsMessage = actions.some((action) => action.do === "deliver" || action.do === "drop");
         if (endsMessage && this.selected.peek()?.kind === "message") this.selected.value = undefined;
-        // The reader who has stopped one message may want to stop its siblings too.
+        // After the reader has stopped one message, time does not resume by itself: the reader may want to stop others
+        // too.
         const mayGoOn = actions.some(needsTime) || !run.moment(at).flights.some(isMoving);
         if (this.mode.peek() === "waiting" && mayGoOn) this.play();
       };
@@ -250,7 +254,7 @@ export class Player {
     return this.jump((run) => previousEvent(run, this.time.peek(), this.showRoutine.peek()));
   }
 
-  /** Lets so many real milliseconds pass. */
+  /** Advances the simulated time by what corresponds to `elapsedMs` of real time. */
   advance(elapsedMs: number): Promise<boolean> {
     return this.enqueue(async (run) => {
       const from = this.time.peek();

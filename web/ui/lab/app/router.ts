@@ -10,7 +10,7 @@ import { say } from "./say";
 
 export type Page = { name: "home" | "loading" | "lab" } | { name: "failure"; reason: string };
 
-/** Safari allows 100 changes of the address in 30 seconds. */
+/** The address is written at most this often. Safari allows 100 changes in 30 seconds. */
 const WRITE_INTERVAL_MS = 400;
 
 export class Router {
@@ -24,7 +24,8 @@ export class Router {
     this.follow();
     let last = { run: player.run.peek(), turns: player.turns.peek() };
     effect(() => {
-      // A task that is done cannot wait for the timer, because an entry that the reader has left cannot be written.
+      // A finished task is written to the address at once. By the next interval, the reader may have left this entry of
+      // the history, and then it cannot be written.
       const now = {
         run: player.run.value,
         turns: player.turns.value,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// Changes of the playground's setup, which keep it one that the lab can run.
+// Changes the playground's setup, and adjusts its other fields so that the lab can run it.
 
 import type { HandSetup } from "../run/script";
 

@@ -47,7 +47,10 @@ export const SHORTCUTS = [
   { keys: ["Escape"], name: "clear", run: clear },
 ] as const;
 
-/** A control keeps Space and the arrows if the keyboard has gone to it. After a click on “Crash”, Space must not restart. */
+/**
+ * Returns true if a key belongs to the focused control, and is no shortcut. A control keeps Space and the arrows only
+ * if the keyboard has focused it. After a click on “Crash”, Space must not restart the node.
+ */
 function isForControl(key: string, target: Element, clicked: Element | null): boolean {
   if (target.matches("input:not([type=range], [type=checkbox])")) return true;
   if (target === clicked) return target.matches("select") && key !== " ";
@@ -56,7 +59,7 @@ function isForControl(key: string, target: Element, clicked: Element | null): bo
   return target.matches(key === " " ? CONTROLS : "[type=range], [role=tab], [role=button]");
 }
 
-/** Returns the function that ends it. */
+/** Installs the shortcuts, and returns the function that removes them. */
 export function listenToKeys(player: Player): () => void {
   let clicked: Element | null = null;
   function onKey(event: KeyboardEvent): void {

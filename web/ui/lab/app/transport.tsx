@@ -63,7 +63,7 @@ export function Transport({ player }: { player: Player }) {
   );
 }
 
-/** A control that is off keeps the focus, which a disabled button would lose. */
+/** A button with an icon. It uses aria-disabled, because a disabled button would lose the focus. */
 function Control({ name, isOff, onClick }: { name: IconName & ("back" | "step"); isOff?: boolean; onClick(): void }) {
   const label = say(`control.${name}`);
   return (

@@ -104,7 +104,7 @@ function Stage({ player, run, withLog }: ViewProps & { withLog: boolean }) {
   );
 }
 
-/** A violation moves the invariant above the tools, which even a small window shows beside the ring. */
+/** Shows a violated invariant above the tools, where even a small window has it beside the ring. */
 function Alarm(props: ViewProps) {
   const alarm = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {

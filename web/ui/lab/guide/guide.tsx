@@ -17,7 +17,7 @@ interface Props {
   player: Player;
 }
 
-/** So much of the text above a new remark stays in sight. */
+/** This much of the text above a new remark stays in sight. */
 const CONTEXT_PIXELS = 80;
 
 const countSteps = (scenes: Scene[]) => scenes.reduce((sum, scene) => sum + scene.steps.length, 0);
@@ -51,8 +51,8 @@ function pinnedLine(tour: Tour): string {
 const newsIn = (guide: HTMLElement) => [...guide.querySelectorAll<HTMLElement>("[aria-live] > *")].at(-1);
 
 /**
- * Keeps the focus in the guide when its button goes away, and the news in sight. The page itself scrolls only to news
- * that the reader has asked for, because other news come while the reader watches the picture.
+ * Keeps the focus in the guide when its button disappears, and scrolls new text into sight. The whole page scrolls only
+ * for text that the reader has asked for, because other text appears while the reader watches the picture.
  */
 function useAttention(tour: Tour) {
   const root = useRef<HTMLDivElement>(null);

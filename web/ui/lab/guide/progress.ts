@@ -5,7 +5,7 @@ import { stored } from "../../shared/stored";
 
 const completed = stored("lab.completed");
 
-/** A component that calls it is drawn again after a change. */
+/** Returns true if the reader has completed this exercise. A component that calls it is drawn again after a change. */
 export function isCompleted(id: string): boolean {
   return completed.value.split(" ").includes(id);
 }

@@ -42,7 +42,10 @@ export class Referee {
     this.cursor = start;
   }
 
-  /** It checks only the events that are new since the last call, so it is cheap enough for each frame. */
+  /**
+   * Returns which task is open at this time. It checks only the events that are new since the last call, so it is cheap
+   * enough for each frame.
+   */
   verdict(at: Time): Verdict {
     this.forgetChangedFuture();
     this.checkUpTo(Math.min(at, this.run.horizon));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// The reader's way through one scene: the step on show, and the guide's operations on the player.
+// Tracks the reader's way through one scene: the step that is shown, and the guide's operations on the player.
 
 import { batch, computed, effect, type ReadonlySignal, signal } from "@preact/signals";
 import { words } from "../../shared/words";
@@ -19,7 +19,10 @@ export class Tour {
   /** The last step that the reader has ever been on. */
   private visited: number;
   private readonly hintCounts = signal<Record<number, number>>({});
-  /** A task stays done while the reader looks back. Only a change of the past opens it again. */
+  /**
+   * The first task that is not done. A task stays done while the reader looks back; only a change of the past opens it
+   * again.
+   */
   private readonly open = computed(() => this.referee.verdict(this.seen()).open);
 
   /** The step on show. A question stays even if the task before it is undone. */
@@ -30,7 +33,7 @@ export class Tour {
   readonly step = computed(() => this.scene.steps[this.index.value] as Task | Question);
   readonly picked = computed(() => this.player.picks.value.get(this.step.value as Question));
   readonly hintCount = computed(() => this.hintCounts.value[this.index.value] ?? 0);
-  /** It changes only when the reader picks an answer or asks for a hint. */
+  /** This signal changes only when the reader picks an answer or asks for a hint. */
   readonly requests = computed(() => [this.player.picks.value, this.hintCounts.value]);
   readonly isDone = computed(() =>
     isTask(this.step.value) ? this.index.value < this.open.value : this.picked.value?.isRight === true,
@@ -82,7 +85,7 @@ export class Tour {
     this.hintCounts.value = { ...this.hintCounts.value, [this.index.value]: this.hintCount.value + 1 };
   }
 
-  /** Returns false if the scene has no further step. */
+  /** Shows the next step. Returns false if the scene has no further step. */
   turnPage(): boolean {
     const next = this.index.value + 1;
     if (next === this.scene.steps.length) return false;
@@ -111,7 +114,9 @@ export class Tour {
     await this.player.rewind(isUseful ? mark : undefined);
   }
 
-  /** Plays the solution. If it does not fit the reader's way through earlier tasks, it replaces that way too. */
+  /**
+   * Plays the solution of the task. If it does not fit how the reader has solved earlier tasks, it replays those too.
+   */
   async showMe(): Promise<void> {
     const index = this.index.value;
     const solveFrom = (first: number) => async (hand: Hand) => {
@@ -126,7 +131,9 @@ export class Tour {
     if (await this.player.perform(solveFrom(0), this.player.floor.peek())) this.reached.value = index;
   }
 
-  /** A signal that reads it follows the time and the script. The player may have gone on to another run. */
+  /**
+   * Returns the shown time, or 0 if the player has another run by now. A signal that calls it also follows the script.
+   */
   private time(): Time {
     return this.player.run.value === this.run && this.player.script.value ? this.player.time.value : 0;
   }
@@ -156,7 +163,7 @@ export class Tour {
     return { at: since + 1, kept: this.run.script.actions.filter((action) => action.at <= since).length };
   }
 
-  /** A link opens at the task that its author was working on, or had just done. */
+  /** Returns the step at which a link opens: the task that its author was working on, or had just done. */
   private stepOfLink(): number {
     const at = this.player.time.peek();
     const { open, since } = this.referee.verdict(at);
@@ -167,8 +174,9 @@ export class Tour {
   }
 
   /**
-   * Timers would change the picture while the reader reads the outcome. The pause comes a nanosecond late, so that the
-   * next action cannot change the moment at which the task was done.
+   * Returns the time at which to pause because a task is done, if any. Otherwise timers would change the picture while
+   * the reader reads the outcome. The pause comes a nanosecond late, so that the next action cannot change the moment
+   * at which the task was done.
    */
   private pauseBetween(from: Time, to: Time): Time | undefined {
     const { setup } = this.scene;

@@ -9,7 +9,7 @@ import { BY_HAND, carry, chooseWith, dropAll, getPromise, propose, rest } from "
 
 const { lesson, question, say, task } = lessonWords("duels", english);
 
-/** n2 has the promise of n1, and has voted for tea. Its requests for votes are under way. */
+/** Prepares a scene in which n2 has the promise of n1, and has voted for tea. Its requests for votes are under way. */
 async function almostTea(hand: Hand): Promise<void> {
   await propose(hand, 2, "tea");
   await getPromise(hand, 2, 1);

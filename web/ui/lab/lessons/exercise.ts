@@ -7,16 +7,19 @@ import type { Action, Setup, Time } from "../run/script";
 /** A text in the reader's language. It may have paragraphs, **strong** and `code`. */
 export type Text = () => string;
 
-/** Plays a run, for the beginning of a scene and for "Show me". It fails if the awaited thing does not happen. */
+/**
+ * Acts on a run in the place of the reader, to prepare a scene and for "Show me". Its methods fail if what they wait
+ * for does not happen.
+ */
 export interface Hand {
   readonly now: Moment;
   act(...actions: Action[]): Promise<void>;
   /** Lets time pass. */
   wait(duration: Time): Promise<void>;
   until(condition: (now: Moment) => boolean): Promise<void>;
-  /** Waits until such a message is under way. */
+  /** Waits until a message with these fields is under way. */
   message(like: Partial<Pick<Flight, "type" | "from" | "to" | "ballot">>): Promise<Flight>;
-  /** Waits for such a message, delivers it, and waits until its receiver has synced and answered. */
+  /** Waits for a message with these fields, delivers it, and waits until its receiver has synced and answered. */
   deliver(like: Partial<Pick<Flight, "type" | "from" | "to" | "ballot">>): Promise<void>;
 }
 
@@ -39,7 +42,7 @@ export interface Task {
 export interface Question {
   question: Text;
   choices: { text: Text; isRight: boolean; reason: Text }[];
-  /** The pictures leave this out until the reader has found the answer. */
+  /** What the pictures leave out until the reader has found the answer. */
   hides?: "chosen" | "promises";
   /** The right answer reveals the lines of C that the scene's mutant changes. */
   showsMutation?: boolean;
@@ -59,7 +62,7 @@ export interface Scene {
 }
 
 export interface Exercise {
-  /** Its name in links. That of a puzzle does not reveal the missing rule. */
+  /** The exercise's name in links. That of a puzzle does not reveal the missing rule. */
   id: string;
   title: Text;
   summary: Text;

@@ -23,20 +23,23 @@ export const successes = (now: Moment, request: Answer["request"]) =>
 export const isCut = (now: Moment, a: NodeId, b: NodeId) =>
   now.cuts.some(({ from, to }) => (from === a && to === b) || (from === b && to === a));
 
-/** The nodes that run, and have a whole link to this one. */
+/** The nodes that run, and whose link to this one works in both directions. */
 export const neighbours = (now: Moment, id: NodeId) =>
   now.nodes.filter((node) => node.id !== id && !isDown(node) && !isCut(now, id, node.id));
 
 export const proposals = (now: Moment) => now.actions.filter((action) => action.do === "propose");
 
-/** In a synod with held timers: nothing happens any more, because each node proposes only once. */
+/** For a synod with held timers: returns true if nothing can happen any more, because each node proposes only once. */
 export function isExhausted(now: Moment): boolean {
   const hasProposed = (node: NodeState) => proposals(now).some((action) => action.node === node.id);
   const isSpent = (node: NodeState) => isDown(node) || knowsDecision(node) || hasProposed(node);
   return now.flights.length === 0 && now.nodes.every((node) => node.disk !== "syncing" && isSpent(node));
 }
 
-/** In a synod: too few nodes are left to choose another value, because a node that knows the decision never votes. */
+/**
+ * For a synod: returns true if too few nodes are left to choose another value. A node that knows the decision never
+ * votes.
+ */
 export function isSettled(now: Moment): boolean {
   const rest = now.nodes.filter((node) => !knowsDecision(node));
   const mayVote = (node: NodeState) =>

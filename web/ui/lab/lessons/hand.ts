@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
-// A Hand over a Run. It moves from event to event, so it finds the first time at which a condition holds.
+// Implements the Hand of exercise.ts, which acts on a run. It moves from event to event, so it finds the first time at
+// which a condition holds.
 
 import type { Flight, Moment, Run } from "../run/recording";
 import { say } from "../run/run-words";
@@ -42,7 +43,7 @@ class RunHand implements Hand {
     return this.seek(condition, String(condition));
   }
 
-  /** Of several such messages, it takes the oldest. */
+  /** Waits for a matching message. Of several, it returns the oldest. */
   async message(like: Pattern): Promise<Flight> {
     const find = (now: Moment) => now.flights.find((flight) => matches(flight, like));
     await this.seek((now) => find(now) !== undefined, JSON.stringify(like));
@@ -58,7 +59,10 @@ class RunHand implements Hand {
     );
   }
 
-  /** `cause` shows the author of an exercise which wait has failed. */
+  /**
+   * Advances to the first time at which the condition holds. If there is none, `cause` shows the author of the exercise
+   * which wait has failed.
+   */
   private async seek(condition: (now: Moment) => boolean, cause: string): Promise<void> {
     const { run } = this;
     let at = this.at;
@@ -77,7 +81,7 @@ class RunHand implements Hand {
   }
 }
 
-/** The hand begins at the time `at`. It awaits `onMove` after each action and each wait. */
+/** Returns a Hand that begins at the time `at`. It awaits `onMove` after each action and each wait. */
 export function handOver(run: Run, at: Time = 0, onMove?: OnMove): Hand {
   return new RunHand(run, Math.floor(at), onMove);
 }

@@ -7,12 +7,12 @@ import { nodeOf, successes } from "./facts";
 
 type Link = readonly [NodeId, NodeId];
 
-/** A synod in which the reader carries each message. */
+/** The setup of a synod in which the reader delivers each message. */
 export const BY_HAND = { protocol: "synod", nodes: 3, seed: 1, holdTimers: true, holdMessages: true } as const;
 
 export const propose = (hand: Hand, node: NodeId, value: string) => hand.act({ do: "propose", node, value });
 
-/** Held messages come to rest on their links, where the reader can see them. */
+/** Waits until held messages have come to rest on their links, where the reader can see them. */
 export const rest = (hand: Hand) => hand.wait(20 * MILLISECOND);
 
 /** Proposes, and waits for the client's answer. */
@@ -34,7 +34,7 @@ export async function getPromise(hand: Hand, proposer: NodeId, acceptor: NodeId)
   await carry(hand, "promise", acceptor, proposer);
 }
 
-/** Both phases, with one other node. The proposer does not hear of its vote. */
+/** Runs both phases with one other node. The proposer does not hear of that node's vote. */
 export async function chooseWith(hand: Hand, proposer: NodeId, acceptor: NodeId, value: string): Promise<void> {
   await propose(hand, proposer, value);
   await getPromise(hand, proposer, acceptor);
@@ -71,7 +71,7 @@ export async function electFirst(hand: Hand): Promise<void> {
   await calm(hand);
 }
 
-/** n1 leads, slot 1 holds the members, and slot 2 tea. */
+/** Prepares a log in which n1 leads, slot 1 holds the members, and slot 2 holds tea. */
 export async function beginWithTea(hand: Hand): Promise<void> {
   await electFirst(hand);
   await order(hand, 1, "tea");

@@ -10,12 +10,12 @@ type PuzzleNumber = 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11;
 export interface Puzzle {
   number: PuzzleNumber;
   protocol: HandSetup["protocol"];
-  /** Default: 3. */
+  /** The number of nodes; default: 3. */
   nodes?: number;
   /** These moves are made before the player takes over. */
   opening?: Move[];
   solution: Move[];
-  /** The question offers the rules that these puzzles lack. */
+  /** The final question offers the rules that these puzzles lack as its choices. */
   choices: PuzzleNumber[];
 }
 

@@ -21,7 +21,7 @@ const TOOLS: Scene["tools"] = [
   "unstall",
 ];
 
-/** The nodes of a log or a register greet each other first. */
+/** A puzzle begins at this time, because the nodes of a log or a register first greet each other. */
 const START = 200 * MILLISECOND;
 
 const isBroken = (now: Moment) => now.violation?.checker === "agreement";
@@ -38,7 +38,10 @@ async function prepare(hand: Hand, { protocol, opening }: Puzzle): Promise<void>
   await hand.act(...hand.now.flights.map(({ id }) => ({ do: "drop" as const, message: id })));
 }
 
-/** A node of a synod votes no more once it has stored the decision. But a ballot in phase 2 may have its vote already. */
+/**
+ * Returns true if no second value can be chosen any more. A node of a synod stops voting once it has stored the
+ * decision, but a ballot in phase 2 may have its vote already.
+ */
 function isSettled({ nodes, members, flights, chosen }: Moment): boolean {
   const open = nodes.filter(({ acceptor, disk }) => disk !== "idle" || !acceptor.votes.some((vote) => vote.decided));
   const hasRival = flights.some(({ type, votes }) => type === "accept" && votes[0]?.value !== chosen[0]?.value);

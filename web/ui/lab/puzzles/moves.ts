@@ -11,7 +11,9 @@ export type Move =
   | { do: "timeout" | "crash" | "restart" | "stall" | "unstall"; node: NodeId }
   | { do: "deliver" | "duplicate"; type: string; from: NodeId; to: NodeId; ballot?: string };
 
-/** Disks finish their writes in this time, and new messages come to rest. A person is no faster. */
+/**
+ * The pause between two moves. Disks finish their writes in it, and new messages come to rest. A person is no faster.
+ */
 const PAUSE = 10 * MILLISECOND;
 
 export async function playMove(hand: Hand, move: Move): Promise<void> {

@@ -5,7 +5,7 @@ import type { Run, SourceChange } from "../run/recording";
 import { say } from "./puzzle-words";
 import "./mutation.css";
 
-/** The panel is narrow, so a line keeps half of its indentation, and wraps. */
+/** One line of the diff. The panel is narrow, so the line keeps half of its indentation, and wraps. */
 function Line({ line, margin }: { line: string; margin: number }) {
   const sign = line[0];
   const Tag = sign === "-" ? "del" : sign === "+" ? "ins" : "span";

@@ -15,7 +15,10 @@ export interface Instance {
   key?: string;
 }
 
-/** A value is the player's text, unless `special` is set: then it describes the members, or is empty. */
+/**
+ * A vote in a ballot. `value` is the player's text, unless `special` is set: then it describes the members, or is
+ * empty.
+ */
 export interface Vote extends Instance {
   ballot: Ballot;
   value: string;
@@ -30,7 +33,7 @@ export interface Message {
   from: NodeId;
   to: NodeId;
   protocol: "synod" | "register" | "log" | "roster";
-  /** Its name in the public headers: "prepare", "p2a". */
+  /** The message's name in the public headers: "prepare", "p2a". */
   type: string;
   kind: MessageKind;
   ballot: Ballot;
@@ -41,7 +44,7 @@ export interface Message {
   copyOf?: MessageId;
 }
 
-/** A node that is down shows the promise and the votes on its disk. */
+/** The state of a node. One that is down shows the promise and the votes on its disk. */
 export interface NodeState {
   id: NodeId;
   process: "up" | "down" | "frozen";
@@ -50,7 +53,7 @@ export interface NodeState {
   member: "voter" | "learner" | "emptied" | "outside";
   acceptor: {
     promised: Ballot;
-    /** Of the last few instances. `decided`: this node knows that the value is chosen. */
+    /** The votes in the last few instances. `decided` means that this node knows that the value is chosen. */
     votes: (Vote & { decided: boolean })[];
   };
   /** In phase 2, the proposer of a log is its leader. */
@@ -61,7 +64,7 @@ export interface NodeState {
     votes: NodeId[];
     value?: string;
   };
-  /** Only with a log. `leader` is 0 if the node knows none. */
+  /** Present only if the protocol is a log. `leader` is 0 if the node knows none. */
   replica?: { slotIn: number; slotOut: number; leader: NodeId; reachesQuorum: boolean };
 }
 
@@ -105,13 +108,16 @@ export interface Answer {
   asked: Time;
   value?: string;
   slot?: number;
-  /** Round trips of a register. */
+  /** The number of round trips that a register's request took. */
   rounds?: number;
   /** A key of words/en/refusals.json. */
   error?: string;
 }
 
-/** The run ends here. The checker is "agreement" if two values are chosen or decided, and "assert" if the code stops itself. */
+/**
+ * A broken invariant, which ends the run. `checker` is "agreement" if two values are chosen or decided, and "assert" if
+ * the code stops itself.
+ */
 export interface Violation {
   checker: string;
   text: string;
@@ -128,7 +134,7 @@ export type RunEvent = { at: Time } & (
   /** A new time of arrival; null: it is held. */
   | { event: "due"; id: MessageId; due: Time | null }
   | { event: "ended"; id: MessageId; fate: Fate }
-  /** At the start, and after each change. */
+  /** A node's state is reported at the start, and after each change. */
   | ({ event: "node" } & NodeState)
   /** Unless its timer changes first, the node times out after this wait; 0: it has no timer, or the timer is held. */
   | { event: "timer"; node: NodeId; wait: Time }

@@ -8,11 +8,11 @@ import { countUpTo } from "./timeline";
 
 type Sent = Extract<RunEvent, { event: "sent" }>;
 
-/** A part of the way, at an even speed. */
+/** A part of a message's way along its link, at an even speed. */
 interface Leg {
   at: Time;
   due: Time | null;
-  /** At its start; default: 0. */
+  /** How far the message has come when this leg begins, from 0 to 1; default: 0. */
   progress?: number;
   previous?: Leg;
 }
@@ -47,9 +47,12 @@ function endOf(journey: Journey): Time {
 
 export class Flights {
   private readonly journeys: Journey[] = [];
-  /** The latest end in each block of journeys, computed on demand. A search skips the blocks that are over. */
+  /**
+   * For each block of `journeys`, the time at which its last message ends, computed on demand. A search skips the
+   * blocks that are over.
+   */
   private blockEnds: (Time | undefined)[] = [];
-  /** The flights that queries have returned lately, so that they keep their identity. */
+  /** The flights that queries have returned lately. An unchanged one is returned as the same object again. */
   private readonly shown = new Map<Journey, Flight>();
 
   send(message: Sent): void {

@@ -11,7 +11,7 @@ export const TIME_MAX: Time = 60 * MINUTE;
 export const ACTIONS_MAX = 1000;
 export const VALUE_BYTES_MAX = 32;
 export const LINE_LENGTH_MAX = 2000;
-/** Of all events of a run, as JSON. */
+/** The limit for all events of a run, counted as JSON. */
 export const RECORDING_BYTES_MAX = 512 * 2 ** 20;
 /** The real time that the worker may take for one request. */
 export const WORK_SECONDS_MAX = 60;

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: MIT
-// Runs the C code. Each request carries the whole script, so a new machine can take over at any time.
-// A machine continues its lab if the request begins where the last one ended; otherwise it repeats the run silently.
+// Runs the lab's C code in WebAssembly. Each request carries the whole script, so a new Machine can take over at any
+// time. A Machine continues its run if the request begins where the last one ended; otherwise it repeats the run
+// silently.
 
 import type { Time } from "./script";
 
 export interface Request {
-  /** The setup, then the actions. */
+  /** The script: the line of setup, then the actions. */
   lines: string[];
-  /** Both times are included. */
+  /** The events from `from` to `until` are wanted, both included. */
   from: Time;
   until: Time;
   bytesMax: number;
@@ -17,13 +18,13 @@ export type Stop =
   { cause: "end" | "size" } | { cause: "assert"; file: string; line: number } | { cause: "trap"; error: string };
 
 export interface Stretch {
-  /** Each holds whole lines of JSON. */
+  /** The events. Each chunk holds whole lines of JSON. */
   chunks: Uint8Array<ArrayBuffer>[];
   reached: Time;
   stop?: Stop;
 }
 
-/** A machine in this thread or in a worker. It takes one request at a time. */
+/** Computes runs, with a Machine in this thread or in a worker. It takes one request at a time. */
 export interface Computer {
   compute(request: Request): Stretch | Promise<Stretch>;
   close(): void;
@@ -42,7 +43,10 @@ type Exports = {
 };
 
 const CHUNK_BYTES = 256 * 1024;
-/** The simulator asserts that it gets memory. So near the limit, a failed assert is no finding. */
+/**
+ * Above this use of memory, a failed assert counts as a lack of memory, not as a bug: the simulator asserts that its
+ * allocations succeed.
+ */
 const MEMORY_FULL_BYTES = 768 * 2 ** 20;
 const WASI_BAD_FILE = 8;
 
@@ -74,7 +78,7 @@ function instantiate(module: WebAssembly.Module, onEvent: (line: Uint8Array) => 
   return lab;
 }
 
-/** Returns false if the lab refuses a line. */
+/** Passes the script to the C code. Returns false if that refuses a line. */
 function loadScript(lab: Exports, { lines, from }: Request): boolean {
   return lines.every((line, index) => {
     new Uint8Array(lab.memory.buffer, lab.line(), lab.lineBytesMax() + 1).set(new TextEncoder().encode(`${line}\0`));

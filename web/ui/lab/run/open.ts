@@ -45,7 +45,7 @@ class WorkerComputer implements Computer {
 
 let variants: Promise<Variants> | undefined;
 
-/** Compiles from bytes, so the server need not know the media type of WebAssembly. */
+/** Fetches lab.wasm. It compiles from bytes, so the server need not know the media type of WebAssembly. */
 async function download(): Promise<Variants> {
   try {
     const response = await fetch(new URL("lab.wasm", import.meta.url));
@@ -56,7 +56,10 @@ async function download(): Promise<Variants> {
   }
 }
 
-/** Records up to the last action. Rejects with an Error for the reader if the setup or an action is impossible. */
+/**
+ * Opens a run, and records it up to the last action. Rejects with an Error for the reader if the setup or an action is
+ * impossible.
+ */
 export async function openRun(script: Script): Promise<Run> {
   variants ??= download();
   const { module, mutation } = await (await variants)(script.setup.mutant);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// Turns the output of a machine into events.
+// Parses the output of the C code into events.
 
 import type { RunEvent } from "./events";
 import type { Stretch } from "./machine";
@@ -7,11 +7,11 @@ import { refusalText, say } from "./run-words";
 
 export interface Batch {
   events: RunEvent[];
-  /** Their size as JSON. */
+  /** The size of these events as JSON. */
   bytes: number;
 }
 
-/** Lets the page draw. A timer would be slow in a hidden tab. */
+/** Yields to the browser, so that the page can draw. A timer would be slow in a hidden tab. */
 function nextTask(): Promise<void> {
   const { port1, port2 } = new MessageChannel();
   return new Promise((resolve) => {
@@ -26,7 +26,10 @@ function readEvent(line: string): RunEvent {
   return event;
 }
 
-/** Consumes the chunks. Rejects with an Error for the reader if the lab has refused a part of the script. */
+/**
+ * Parses the chunks, and empties their list. Rejects with an Error for the reader if the lab has refused a part of the
+ * script.
+ */
 export async function readEvents({ chunks, reached, stop }: Stretch): Promise<Batch[]> {
   const batches: Batch[] = [];
   for (let chunk = chunks.shift(); chunk; chunk = chunks.shift()) {

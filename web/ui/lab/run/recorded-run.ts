@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
-// A Run: it asks a computer for stretches of events, and records a stretch only if the lab has refused nothing in it.
+// Implements Run. It asks a Computer for the events of an interval, and records them only if the lab has refused
+// nothing in that interval.
 
 import type { RunEvent } from "./events";
 import { HAND_TIME_MAX, MINUTE, RECORDING_BYTES_MAX, TIME_MAX } from "./limits";
@@ -18,7 +19,7 @@ export class RecordedRun extends Recorder implements Run {
   horizon: Time = -1;
   end: Time | undefined;
   endNotice: string | undefined;
-  /** The size of the recording, with the batch that begins at this time. */
+  /** The total size of the recording after each batch of events, by the time at which the batch begins. */
   private readonly sizes = new Timeline<Timed<{ bytes: number }>>();
   private queue: Promise<unknown> = Promise.resolve();
   private isClosed = false;
@@ -31,7 +32,7 @@ export class RecordedRun extends Recorder implements Run {
     super();
   }
 
-  /** The run owns the computer. */
+  /** Opens a run, which takes ownership of the computer. */
   static async open(script: Script, computer: Computer, mutation: readonly SourceChange[]): Promise<Run> {
     const run = new RecordedRun(script, computer, mutation);
     try {
@@ -48,7 +49,7 @@ export class RecordedRun extends Recorder implements Run {
   reach(at: Time): Promise<void> {
     return this.inTurn(async () => {
       if (at <= this.horizon || this.end !== undefined) return;
-      // The simulator starts again for each stretch, so its stretches double.
+      // The simulator starts from the beginning for each request, so each request doubles the recorded time.
       const ahead = this.script.setup.protocol === "sim" ? this.horizon : AHEAD;
       try {
         await this.compute(this.script, this.horizon + 1, Math.max(Math.ceil(at), this.horizon + ahead));
@@ -88,7 +89,10 @@ export class RecordedRun extends Recorder implements Run {
     return result;
   }
 
-  /** The new actions equal the old ones before the time `from`. */
+  /**
+   * Replaces the actions, and computes the run again from the time `from`. Before that time, they must equal the old
+   * ones.
+   */
   private async rewrite(from: Time, actions: readonly TimedAction[]): Promise<void> {
     const script = { setup: this.script.setup, actions };
     await this.compute(script, from, Math.max(from, actions.at(-1)?.at ?? 0) + AHEAD);

@@ -17,7 +17,7 @@ export interface Flight extends Message {
   ended?: { at: Time; fate: Fate };
 }
 
-/** It was set at the time `at`. */
+/** A node's timer, which was set at the time `at` and expires after `wait`. */
 export type Timer = Timed<{ node: NodeId; wait: Time }>;
 
 /** The beginning of a fault, whether the player or the simulator has caused it. */
@@ -49,13 +49,16 @@ export interface Span {
   states: readonly Timed<NodeState>[];
 }
 
-/** All queries are cheap enough for each frame. */
+/** The events of a run, by time. All queries are cheap enough for each frame. */
 export interface Recording {
   moment(at: Time): Moment;
-  /** Routine messages are left out if `routine` is false: a long silence has thousands of them. */
+  /**
+   * Returns what happens between two times. Routine messages are left out if `routine` is false: a long silence has
+   * thousands of them.
+   */
   span(from: Time, to: Time, routine?: boolean): Span;
   flight(id: MessageId, at: Time): Flight | undefined;
-  /** Links that are cut together are one fault. */
+  /** Returns the faults up to this time. Links that are cut together are one fault. */
   faults(upTo: Time): readonly Fault[];
   /** The time of the nearest recorded event after or before `at`. Routine messages count only if `routine` is set. */
   next(at: Time, routine?: boolean): Time | undefined;
@@ -69,7 +72,10 @@ export interface SourceChange {
   lines: string[];
 }
 
-/** Its methods reject with an Error for the reader, and then change nothing. Calls run in their order. */
+/**
+ * A recording that can be extended and changed. Its calls run in their order. If one fails, it rejects with an Error
+ * for the reader, and changes nothing.
+ */
 export interface Run extends Recording {
   readonly script: Script;
   /** The recording is complete up to here. */
@@ -84,7 +90,7 @@ export interface Run extends Recording {
   reach(at: Time): Promise<void>;
   /** Discards the actions after this time, and adds these. */
   act(at: Time, ...actions: Action[]): Promise<void>;
-  /** Keeps only the first so many actions. */
+  /** Keeps only the first `count` actions. */
   keep(count: number): Promise<void>;
   close(): void;
 }

@@ -3,9 +3,9 @@
 
 /** Simulated nanoseconds since the start; a whole number. */
 export type Time = number;
-/** From 1. The pages show node 2 as "n2". */
+/** A node's number, from 1. The pages show node 2 as "n2". */
 export type NodeId = number;
-/** From 1, in the order of sending. A copy has an id of its own. */
+/** A message's number, from 1, in the order of sending. A duplicate has a number of its own. */
 export type MessageId = number;
 
 export const MILLISECOND: Time = 1_000_000;
@@ -13,12 +13,12 @@ export const MILLISECOND: Time = 1_000_000;
 /** A calm cluster, in which all requests and faults come from the player. A message takes about 10 ms, a sync 3 ms. */
 export interface HandSetup {
   protocol: "synod" | "register" | "log";
-  /** 3 to 7. */
+  /** The number of nodes, from 3 to 7. */
   nodes: number;
   seed: number;
-  /** The first so many nodes are members at the start; default: all. Not for a synod. */
+  /** The number of nodes that are members at the start; default: all. Not for a synod. */
   founders?: number;
-  /** Default: majorities. */
+  /** Both quorums are majorities by default. */
   prepareQuorum?: number;
   voteQuorum?: number;
   /** Nodes begin no ballot and repeat no message by themselves: they wait for the action "timeout". */
@@ -57,7 +57,10 @@ export type Action =
   /** The message arrives at this time instead. */
   | { do: "delay"; message: MessageId; until: Time };
 
-/** It happens after everything else of its time, including earlier actions and their immediate effects. */
+/**
+ * An action with its time. It happens after everything else of that time, including earlier actions and their immediate
+ * effects.
+ */
 export type TimedAction = Action & { at: Time };
 
 export interface Script {

@@ -19,7 +19,7 @@ function isValue(value: string): boolean {
   return /^[^\0\p{Surrogate}]+$/u.test(value) && new TextEncoder().encode(value).length <= VALUE_BYTES_MAX;
 }
 
-/** The line omits the mutant. */
+/** Returns the line of setup. It omits the mutant, which is another build of the C code. */
 function setupToText(setup: Setup): string {
   if (setup.protocol === "sim") return ["sim", ...setup.options.map(encodeURIComponent)].join(" ");
   return [
@@ -43,7 +43,7 @@ function actionToText(action: TimedAction): string {
   return [action.at, action.do, ...operands(action)].join(" ");
 }
 
-/** Throws an Error for the reader if the script is too large. The C code checks all the rest. */
+/** Returns the script's lines. Throws an Error for the reader if it is too large. The C code checks all the rest. */
 export function scriptLines({ setup, actions }: Script): string[] {
   const first = setupToText(setup);
   if (first.length > LINE_LENGTH_MAX) throw new Error(say("longOptions"));

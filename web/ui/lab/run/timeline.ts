@@ -43,12 +43,12 @@ export class Timeline<Item extends { at: Time }> {
     return this.latest(Math.ceil(at) - 1);
   }
 
-  /** Both times are included. */
+  /** Returns the items between two times, both included. */
   between(from: Time, to: Time): Item[] {
     return this.items.slice(this.count(Math.ceil(from) - 1), this.count(to));
   }
 
-  /** Returns the same array as the last call, if it has the same items. */
+  /** Returns the items up to this time. If they are those of the last call, it returns the same array. */
   upTo(at: Time): readonly Item[] {
     const count = this.count(at);
     if (count !== this.prefix.length) this.prefix = this.items.slice(0, count);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// A machine in a worker. Its first message is the module, and all others are requests.
+// Runs a Machine (machine.ts) in a web worker. The first message to it is the module, and all others are requests.
 
 import { Machine, type Request } from "./machine";
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
-// The ring of a moment. It turns drags into actions, and shows the card of the message at the pointer.
+// Draws the cluster at one time as a ring. It turns drags into actions, and shows the card of the message at the
+// pointer.
 
 import { useMemo, useRef, useState } from "preact/hooks";
 import type { Point } from "../../pictures/plane";
@@ -18,7 +19,10 @@ import { lastChoices, type Quorums, quorumsOf } from "./quorums";
 import { say, sayOfMessage } from "./say";
 import "./views.css";
 
-/** A larger ring is magnified. Beside the log, its captions are shorter. */
+/**
+ * In a box larger than this, the ring is magnified. Beside the log it needs less room, because its captions are
+ * shorter.
+ */
 const USUAL_SIZE = { width: 470, height: 300 };
 const USUAL_SIZE_WITH_LOG = { width: 390, height: 290 };
 
@@ -46,7 +50,7 @@ function plateOf(moment: Moment, protocol: Protocol, looks: Looks): RingPlate | 
   );
 }
 
-/** The parts that change only at events. */
+/** Returns the parts of the ring that change only at events, not in each frame. */
 function stillParts({ moment, protocol, hidesPromises, hidesChosen }: Props) {
   const { members } = moment;
   const looks = looksOf(moment.actions);

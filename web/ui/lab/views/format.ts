@@ -11,7 +11,7 @@ export const nodeName = (id: NodeId) => `n${id}`;
 export const nodeNames = (ids: readonly NodeId[]) => ids.map(nodeName).join(", ");
 export const ballotText = (ballot: Ballot | undefined) => ballot || say("none");
 export const timeText = (time: Time, digits = 1) => say("time", { ms: (time / MILLISECOND).toFixed(digits) });
-/** The events of the simulator are microseconds apart. */
+/** Returns the number of decimals for times. The events of the simulator are only microseconds apart. */
 export const timeDigits = (protocol: Protocol) => (protocol === "sim" ? 3 : 1);
 export const isSameInstance = (a: Instance, b: Instance) => a.slot === b.slot && a.key === b.key;
 
@@ -40,7 +40,7 @@ export function membersText(list: string): string {
   return short.replace(/( –)+ /g, "–");
 }
 
-/** Without quotes. */
+/** Returns a value without quotes, shortened to `lettersMax`. */
 export function bareValue(value: string, lettersMax: number): string {
   const letters = [...value];
   return isolated(letters.length > lettersMax ? `${letters.slice(0, lettersMax - 1).join("")}…` : value);
@@ -56,7 +56,7 @@ export function voteText(vote: Vote, lettersMax?: number): string {
   return vote.ballot ? say("vote", { value, ballot: vote.ballot }) : value;
 }
 
-/** Names the instance of a text, unless the protocol has only one. */
+/** Adds the slot or version to a text, unless the protocol has only one instance. */
 export function inInstance(text: string, instance: Instance, protocol: string): string {
   return protocol === "synod" || !instance.slot
     ? text

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// The invariant that is at stake, with the chosen values; or the checker's shout if an invariant is broken.
+// Shows the invariant that matters now, with the chosen values, or the checker's report if an invariant is broken.
 
 import { useMemo } from "preact/hooks";
 import type { Violation, Vote } from "../run/events";

@@ -18,7 +18,7 @@ const NAMES_WIDTH = 5.6;
 const SLOT_WIDTH = 5.3;
 const ROW_HEIGHT = 2.9;
 const ROW_HEIGHT_MAX = 3.9;
-/** The numbers of the slots, and the key. */
+/** The height for the numbers of the slots, and for the legend. */
 const MARGINS_HEIGHT = 3.8;
 const USUAL_WIDTH = 39;
 const FONT_PIXELS_MIN = 11;

@@ -5,7 +5,7 @@ import type { NodeState, Vote } from "../run/events";
 import type { Moment } from "../run/recording";
 import type { Protocol } from "./format";
 
-/** A node reports the votes of so many slots: LAB_VOTES_MAX in web/lab/lab_events.h. */
+/** A node reports its votes in this many slots: LAB_VOTES_MAX in web/lab/lab_events.h. */
 export const SLOTS_MAX = 8;
 
 export interface LogCell {
@@ -22,7 +22,10 @@ export interface LogTable {
   rows: { node: NodeState; cells: LogCell[]; behind: number }[];
 }
 
-/** The registers of the simulator have many keys, and each node reports another one. */
+/**
+ * Returns true if the run can be shown as a table of slots. The simulator's registers cannot, because each node reports
+ * another of their many keys.
+ */
 export const hasLog = ({ nodes }: Moment, protocol: Protocol) =>
   protocol === "register" || nodes.some((node) => node.replica);
 
@@ -45,7 +48,7 @@ function cellOf(node: NodeState, slot: number, chosen: Vote | undefined, { fligh
   return { state: isNeeded && node.member !== "outside" ? "missing" : "empty", isApplied };
 }
 
-/** The table ends with a free slot. It has `count` slots, so a young log has more free ones. */
+/** Returns the table of the last `count` slots. It ends with a free slot, or with several if the log is still short. */
 export function logTable(moment: Moment, count: number): LogTable {
   const lastChosen = moment.chosen.reduce((highest, { slot }) => Math.max(highest, slot), 0);
   const last = Math.max(lastChosen, ...moment.nodes.map(({ acceptor }) => acceptor.votes.at(-1)?.slot ?? 0));

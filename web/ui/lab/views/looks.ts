@@ -5,13 +5,16 @@ import type { ValueLook } from "../../pictures/ring-model";
 import type { Vote } from "../run/events";
 import type { Moment } from "../run/recording";
 
-/** Values are data that lessons check and links carry, so they are the same in each language. */
+/** The values that the lessons propose. They are not translated, because lessons check them and links carry them. */
 export const DRINKS = ["tea", "coffee", "water"];
 const LOOKS = 56;
 
 export type Looks = (vote: Pick<Vote, "value" | "special"> | undefined) => ValueLook | undefined;
 
-/** The player's values are numbered in the order of their proposals, and the simulator's by their text. */
+/**
+ * Returns the function that gives a value its colour and shape. The player's values get them in the order of their
+ * proposals, and the simulator's by a hash of their text.
+ */
 export function looksOf(actions: Moment["actions"]): Looks {
   const known = [...new Set([...DRINKS, ...actions.flatMap((action) => ("value" in action ? [action.value] : []))])];
   return (vote) => {

@@ -44,7 +44,7 @@ export function MessageCard({ flight }: { flight: Flight }) {
   return useMemo(() => <Card flight={flight} />, [flight.id, flight.fields, flight.due, flight.ended?.at]);
 }
 
-/** It appears beside a point of the window, above everything else. Escape hides it. */
+/** Shows a message's card beside a point of the window, above everything else. Escape hides it. */
 export function MessageTooltip({ flight, near }: { flight: Flight; near: Point }) {
   const ref = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {

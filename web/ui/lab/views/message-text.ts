@@ -21,7 +21,9 @@ const REPLIES = new Set([
 ]);
 const ASKS_FOR_VALUE = new Set(["accept", "decided", "p2a", "propose"]);
 const REPORTS_VOTE = new Set(["promise", "state", "p1b"]);
-/** The log's code has the names of its paper. The lab calls equal messages the same in all protocols. */
+/**
+ * The log's code names its messages as its paper does. The lab shows these names instead, which all protocols share.
+ */
 const COMMON_NAMES: Partial<Record<string, string>> = {
   p1a: "prepare",
   p1b: "promise",
@@ -42,10 +44,13 @@ export function carriedVote({ type, votes }: Message): Vote | undefined {
   return ASKS_FOR_VALUE.has(type) || REPORTS_VOTE.has(type) || type === "decision" ? votes[0] : undefined;
 }
 
-/** A reported vote has a line of its own, because its ballot differs from that of the message. */
+/**
+ * Returns a message's label. A vote that it reports gets a second line, because its ballot differs from the message's.
+ */
 export function labelLines(message: Message): { label: string; note?: string } {
   const { protocol, type, kind, ballot, votes } = message;
-  // The ballot of a refusal is the one in the way, but a reader would take it for the refused one.
+  // A refusal carries the higher ballot that caused it. That is left out, since a reader would take it for the refused
+  // one.
   if (kind === "refusal") return { label: typeName(message) };
   const hasBallot = kind === "phase1" || kind === "phase2";
   const [vote] = votes;
@@ -62,7 +67,9 @@ export function messageLabel(message: Message): string {
   return note ? sayOfMessage("label.noted", { label, note }) : label;
 }
 
-/** Of a message that reports a vote, the vote matters most. */
+/**
+ * Returns a label of one line. For a message that reports a vote, it shows that vote instead of the message's ballot.
+ */
 export function briefLabel(message: Message): string {
   const [vote] = message.votes;
   return vote && REPORTS_VOTE.has(message.type)
@@ -74,7 +81,7 @@ export function messageName(message: Message): string {
   return sayOfMessage("name", { label: messageLabel(message), from: nodeName(message.from), to: nodeName(message.to) });
 }
 
-/** The cases that may have a sentence of their own, the most special first. */
+/** Returns the special cases that apply to a message, the most special first. Each may have a sentence of its own. */
 function casesOf({ kind, votes, ballot, fields }: Message): string[] {
   const cases = {
     refusal: kind === "refusal",

@@ -11,10 +11,10 @@ export const isProposing = (node: NodeState) => node.process !== "down" && node.
 export const isLeader = (node: NodeState) =>
   isProposing(node) && node.proposer.phase === "phase2" && node.replica !== undefined;
 
-/** A node outside the cluster that does not run has not failed. */
+/** True for a node that is not a member and does not run. It is not shown as failed. */
 export const isSpare = (node: NodeState) => node.member === "outside" && node.process === "down";
 
-/** Everything unusual about a node. */
+/** Returns a word for each unusual thing about a node, such as a stalled disk. */
 export function conditions(node: NodeState): string[] {
   if (isSpare(node)) return [say("node.outside")];
   const { process, disk, member } = node;
@@ -61,7 +61,7 @@ interface NodeOptions {
   looks: Looks;
 }
 
-/** The ring has no line for the vote if the log is drawn beside it. */
+/** Returns a node as the ring draws it. Its caption omits the vote if the log is drawn beside the ring. */
 export function ringNode(node: NodeState, members: Members, protocol: Protocol, options: NodeOptions): RingNode {
   const { hidesPromises, hasLog, looks } = options;
   const promised = hidesPromises ? "" : node.acceptor.promised;

@@ -13,9 +13,9 @@ export interface Pointing {
   protocol: Protocol;
   selected?: Target;
   onSelect(target: Target | undefined): void;
-  /** Time should rest while the player holds a message. */
+  /** Called when the reader picks up a message or lets it go. Time should rest in between. */
   onGrab?(isGrabbed: boolean): void;
-  /** A drag has ended. */
+  /** Called with the action that a drag has led to. */
   onAct?(action: Action): void;
   /** The actions that a drag may lead to; default: all. */
   tools?: readonly Action["do"][];

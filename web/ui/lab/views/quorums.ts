@@ -15,15 +15,15 @@ export interface Tally {
 }
 
 export interface Quorums {
-  /** Those that the proposer of the highest ballot has heard of. */
+  /** The promises that the proposer of the highest ballot has received. */
   promises?: { ballot: Ballot; nodes: NodeId[] };
-  /** There are two only if two values are chosen. */
+  /** The votes for one value. There are two tallies only if two values are chosen. */
   tallies: Tally[];
   /** These nodes have voted, and then promised a higher ballot. So they carry the value into that ballot. */
   shared: NodeId[];
 }
 
-/** The choice of the latest instance, with its rival if it has one. */
+/** Returns the value chosen in the latest instance, or both values of a conflict. */
 export function lastChoices({ chosen, violation }: Moment): Moment["chosen"] {
   const instance = violation?.conflict?.[0] ?? chosen.at(-1);
   return instance ? chosen.filter((each) => isSameInstance(each, instance)) : [];

@@ -10,7 +10,7 @@ export const say = words("views", views);
 export const sayOfMessage = words("messages", messages);
 export const sayInStory = words("story", story);
 
-/** The first of these keys that the table of messages has. Their parts come from the C code. */
+/** Returns the first of these keys that the table of messages has. The keys are built from names in the C code. */
 export function messageKey(...keys: string[]) {
   return keys.find((key): key is keyof typeof messages => Object.hasOwn(messages, key));
 }

@@ -21,7 +21,7 @@ import { say } from "./say";
 import "./space-time.css";
 
 const ZOOM_STEP = 1.5;
-/** A larger diagram is magnified. */
+/** In a box wider than this, the diagram is magnified. */
 const USUAL_WIDTH = 480;
 const usualHeight = (nodes: number) => 100 + 20 * nodes;
 

@@ -58,7 +58,7 @@ function answerLine({ at, node, request, value, error, rounds }: Timed<Answer>):
 
 export const answerText = (answer: Timed<Answer>) => answerLine(answer).text;
 
-/** A message to several nodes is one line. */
+/** Returns the lines about sent messages. Equal messages to several nodes share a line. */
 function sendingLines(flights: readonly Flight[]): Line[] {
   const groups = new Map<string, [Flight, ...Flight[]]>();
   for (const flight of flights.filter(({ copyOf }) => !copyOf)) {
@@ -83,7 +83,7 @@ function endingLines(flight: Flight): Line[] {
   return [{ at: flight.ended.at, text: sayInStory(flight.ended.fate, parts), tone: "detail" }];
 }
 
-/** Oldest first. Lines of the same time have causes before effects. */
+/** Returns the last lines of the story, the oldest first. Among lines of the same time, causes come before effects. */
 export function storyUntil(recording: Recording, moment: Moment, protocol: Protocol): Line[] {
   let from = moment.at;
   for (let count = 0; count < LINES_MAX && from > 0; count++) from = recording.previous(from) ?? 0;

@@ -16,7 +16,9 @@ export function partsOf(page: Page) {
     status: page.locator(".run-status"),
     slider: page.getByRole("slider", { name: "Time" }),
     hurry: () => page.getByLabel("Speed").selectOption("64"),
-    /** The address has only the actions that the run has accepted. */
+    /**
+     * Waits until the page's address ends with this action. The address has only the actions that the run has accepted.
+     */
     expectLastAction: (action: Record<string, unknown>) =>
       expect.poll(async () => (await actions()).at(-1) ?? {}, { intervals: [10] }).toMatchObject(action),
   };

@@ -8,7 +8,7 @@ import { partsOf } from "./page";
 const PREPARES_UNDER_WAY = "#play=synod&holdTimers=1&do=0:propose:1:tea&at=7000000";
 const MARKUP = "<img src=x onerror=alert(1)>";
 
-/** n3 is down while two values are chosen. */
+/** In this run, n3 is down while two values are chosen. */
 const MISSED_SLOTS =
   "#play=log&do=600000000:crash:3,1200000000:propose:1:tea,1300000000:propose:1:coffee&at=1800000000";
 
@@ -35,7 +35,7 @@ async function lecture(page: Page, labUrl: string): Promise<void> {
   await node(3).click();
   await tool("Restart").click();
   await expect(status).toHaveAttribute("data-state", "paused");
-  await keyboard.press(" "); // it plays, and does not press the clicked button, which is now "Crash"
+  await keyboard.press(" "); // Space plays, and does not press the clicked button, which is now "Crash"
   await expect(status).toHaveAttribute("data-state", "resting");
   await expect(row).toContainText(/tea.*coffee/);
   await keyboard.press("?");

@@ -10,7 +10,7 @@ import { arePagesEmbedded, builtPage } from "../support/places";
 import { fileAnswer } from "../support/static-server";
 import { listen, shell, startLoad } from "./scenes";
 
-/** On a busy machine, the members may have found a stall or a slow disk. */
+/** The text of a healthy cluster. It allows findings, because a busy machine may cause a stall or a slow disk. */
 const HEALTHY = /3 of 3 voters work.* members keep up/;
 const card = (page: Page, name: string) => page.getByRole("article", { name });
 const worksWithout = (name: string) => new RegExp(`${name} does not answer(\\.|.*taken over)`);

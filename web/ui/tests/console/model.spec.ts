@@ -30,7 +30,10 @@ const metricsOf = (figures: Figures) =>
       .join("\n"),
   );
 
-/** Member `id` has answered twice, 4 s apart, with the states of n1, n2, ... By default, n1 leads. */
+/**
+ * Returns the contact with member `id`, which has answered twice, 4 s apart, and reports these states of n1, n2, ... By
+ * default, n1 leads.
+ */
 function answering(
   id: number,
   states: string,
@@ -55,7 +58,7 @@ function answering(
 
 const see = (...contacts: Contact[]) => seeJudged([], undefined, ...contacts);
 
-/** Each member has found troubles of these kinds, 4 s ago. */
+/** Returns the view in which each member has found troubles of these kinds, 4 s ago. */
 function seeJudged(kinds: string[][], verdict: Verdict | undefined, ...contacts: Contact[]): ClusterView {
   const diagnoses = kinds.map(
     (own, index) =>

@@ -52,7 +52,7 @@ test("folders, search, history, registers and rights", async ({ page, startClust
   await page.route("**/v3/kv/range", async (route) => {
     const request = route.request().postDataJSON();
     if (request.key !== btoa("app0") || request.revision !== "0") return route.continue();
-    await route.fulfill({ json: { header: { revision: "200001" } } }); // as in a large store
+    await route.fulfill({ json: { header: { revision: "200001" } } }); // pretend that the store is large
   });
   await cluster.decree("del", "app0");
   await page.goto(`${member.consoleUrl}#/keys?key=app0`);

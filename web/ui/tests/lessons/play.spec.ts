@@ -46,10 +46,10 @@ const DESKTOP = { input: "click", width: 1024, height: 600 } as const;
 const PHONE = { input: "tap", width: 320, height: 568 } as const;
 const LOW_WINDOW = { input: "keys", width: 500, height: 300 } as const;
 
-/** The other lessons use the low window, because keys and few pixels cost least. */
+/** The devices of some lessons. The others use the low window, because a keyboard and few pixels cost least time. */
 const DEVICES: Record<string, Device> = { "one-phase": PHONE, "fail-over": DESKTOP, partitions: PHONE };
 
-/** Its last link leads to the next lesson. */
+/** Plays a lesson to its end, and follows the last link to the next lesson. */
 async function playLesson(page: Page, reader: Reader, id: string): Promise<void> {
   const steps = STEPS[id] as string[];
   const next = reader.guide.locator(".guide-next");
@@ -109,7 +109,7 @@ function pressNextAtOnce(guide: Element): void {
   }).observe(guide, { childList: true });
 }
 
-/** It begins at the second step of the duels. The third is in the same scene. */
+/** Tests going back, from the second step of the lesson "duels". The third step is in the same scene. */
 async function goBack(page: Page, reader: Reader): Promise<void> {
   const expectStep = (number: number, label: string) =>
     expect(reader.guide).toContainText(new RegExp(`Step ${number} of 4.*${label}`));
@@ -131,7 +131,7 @@ async function goBack(page: Page, reader: Reader): Promise<void> {
 
 test.use({ hasTouch: true, colorScheme: "dark", contextOptions: { reducedMotion: "reduce" } });
 
-// One page serves the whole story, because a new page costs as much as a lesson.
+// All lessons share one test, because opening a new page takes as long as playing a lesson.
 test("a reader plays all lessons, and then goes wrong in one", async ({ page, labUrl }) => {
   const reader = new Reader(page);
   await reader.open(`${labUrl}#lesson=${lessons[0]?.id}`);

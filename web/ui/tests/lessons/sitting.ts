@@ -31,7 +31,7 @@ export function actionsOf(move: string, now: Moment): Action[] {
   return [{ do: "deliver", message: flight.id }];
 }
 
-/** The name is a lesson's id and the number of its scene, from 1: "duels 3". */
+/** Opens a scene. The name is a lesson's id and the number of its scene, from 1: "duels 3". */
 export async function sitDown(name: string) {
   const [id = "", number] = name.split(" ");
   const scene = lessonOf(id).scenes[Number(number) - 1] as Scene;
@@ -51,7 +51,7 @@ export async function sitDown(name: string) {
     result(at = hand.now.at): string {
       return referee.verdict(at).open === scene.steps.length ? "done" : (referee.deadEnd(at) ?? "open");
     },
-    /** A comma lets the cluster settle; a plus joins moves that are made in one pause. */
+    /** Plays a list of moves. A comma lets the cluster settle; a plus joins moves that are made in one pause. */
     async play(moves: string): Promise<void> {
       for (const group of moves.split(", ")) {
         const actions = group.split(" + ").flatMap((move) => actionsOf(move, hand.now));

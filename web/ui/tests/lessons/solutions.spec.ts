@@ -25,7 +25,9 @@ const gapOfThird = (now: Moment) =>
     .map(({ state }) => state)
     .join(" ");
 
-/** For a scene: a view of the cluster, as the story describes it, and as the outcome does. */
+/**
+ * For each scene: a function that describes the cluster, what the story claims it gives, and what the outcome claims.
+ */
 const CLAIMS: Record<string, [(now: Moment) => unknown, unknown, unknown]> = {
   "one-phase 2": [votes, "tea coffee water", "tea coffee water"],
   "one-phase 3": [votes, "tea tea -", "tea coffee coffee"],

@@ -134,7 +134,7 @@ test("a run that grows too large ends, and goes on after a change in its past", 
   expect([run.end, run.moment(run.horizon).chosen.at(-1)?.value]).toEqual([undefined, "tea"]);
 });
 
-/** A cluster grows until an allocation fails, in 8 MiB instead of 1 GiB. */
+/** Opens a run whose cluster grows until an allocation fails. It has 8 MiB of memory instead of 1 GiB. */
 async function openStarvedRun(): Promise<Run> {
   // The memory section ends with the limit, in pages as LEB128.
   const bytes = readFileSync(builtModule());

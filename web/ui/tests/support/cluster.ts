@@ -18,7 +18,7 @@ export function spawnDecree(words: readonly string[]) {
   return spawn("setpriv", ["--pdeathsig", "KILL", decreePath, ...words]);
 }
 
-/** The addresses have a loopback host of their own, so no other test takes a port while its member is down. */
+/** Returns free addresses on a random loopback host, so no other test takes a port while its member is down. */
 export async function freeAddresses(count: number): Promise<string[]> {
   const host = `127.${randomInt(1, 255)}.${randomInt(256)}.${randomInt(1, 255)}`;
   const servers = Array.from({ length: count }, () => createServer().listen(0, host));
@@ -47,7 +47,7 @@ export class Member {
     return this.child?.exitCode === null && this.child.signalCode === null;
   }
 
-  /** Returns once the member listens. */
+  /** Starts the member, and returns once it listens. */
   async start(): Promise<void> {
     const child = spawnDecree(["serve", "--name", this.name, "--listen", this.endpoint, ...this.flags]);
     this.child = child;
@@ -87,7 +87,7 @@ export class Cluster {
   readonly members: Member[] = [];
   readonly folder = mkdtempSync(join(tmpdir(), "decree-ui-"));
 
-  /** Returns once all members serve clients. */
+  /** Starts the members, and returns once all serve clients. */
   async start(size: number, flags: readonly string[]): Promise<void> {
     const addresses = await freeAddresses(2 * size);
     const peers = addresses.slice(size).map((address, index) => `n${index + 1}=${address}`);
@@ -100,7 +100,7 @@ export class Cluster {
     for (const member of this.members) await expect.poll(() => member.log, OFTEN).toContain("ready to serve");
   }
 
-  /** Returns n1 for 1. */
+  /** Returns a member by its number: n1 for 1. */
   member(number: number): Member {
     const member = this.members[number - 1];
     if (!member) throw new Error(`The cluster has no member n${number}.`);

@@ -24,7 +24,7 @@ export function builtPage(page: "lab" | "console"): string {
   return join(pagesFolder, page);
 }
 
-/** The headless shell comes first, because the whole browser spends much CPU on a window for each test. */
+/** Returns the browser to use. It prefers the headless shell, because the whole browser spends much CPU on windows. */
 export function chromiumPath(): string {
   const folders = (process.env.PATH ?? "").split(delimiter);
   const names = ["chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"];

@@ -66,7 +66,10 @@ function labelLanes(scene: Scene, place: Place): void {
 
 const lanesCrossed = ({ flight }: Arrow) => Math.abs(flight.to - flight.from) || 1;
 
-/** The points for the label of a round, best first: between two lines, and far from the arrows of other rounds. */
+/**
+ * Returns the places for the label of a group of equal messages, best first: between two nodes' lines, and far from
+ * other arrows.
+ */
 function spotsOf(round: Arrow[], strangers: Arrow[], laneGap: number) {
   const spots = round.flatMap((arrow) => {
     const { tail, head, flight } = arrow;
@@ -84,7 +87,7 @@ function spotsOf(round: Arrow[], strangers: Arrow[], laneGap: number) {
   return spots.sort((a, b) => a.cost - b.cost);
 }
 
-/** A label stays where it was in the last frame if it can, which is both calmer and cheaper. */
+/** Labels the arrows. A label stays where it was in the last frame if it can, which is both calmer and cheaper. */
 function labelArrows(scene: Scene, lastFrame: Label[], place: Place): void {
   const arrows = scene.arrows
     .filter(({ flight, head }) => flight.kind !== "routine" && head.x > 0)
@@ -114,7 +117,7 @@ function labelArrows(scene: Scene, lastFrame: Label[], place: Place): void {
   }
 }
 
-/** Times stand at the roundest numbers between events, so they stay where they are while the diagram moves. */
+/** Labels the time axis. It uses round times near events, so the labels stay where they are while the diagram moves. */
 function labelTimes({ axis, height, moment }: Scene, protocol: Protocol, place: Place): void {
   const below = (x: number, margin: number) => (width: number) => [
     boxAround({ x, y: height - FOOT_HEIGHT / 2 + 1 }, width + margin, 16),
@@ -130,7 +133,7 @@ function labelTimes({ axis, height, moment }: Scene, protocol: Protocol, place: 
   }
 }
 
-/** The flags of the chosen values stand above their lines, or as near to them as the buttons and later flags allow. */
+/** Places a flag for each chosen value above its time, or as near to it as the buttons and later flags allow. */
 function labelChosen(scene: Scene, protocol: Protocol, place: Place): void {
   let limit = scene.width - BUTTONS_WIDTH;
   for (const chosen of since(scene.moment.chosen, scene).reverse()) {
@@ -150,7 +153,7 @@ function labelChosen(scene: Scene, protocol: Protocol, place: Place): void {
   }
 }
 
-/** Labels beyond the left edge are included, so that they keep their places. */
+/** Places all labels of the diagram. Those beyond the left edge are included, so that they keep their places. */
 export function placeLabels(
   scene: Scene,
   protocol: Protocol,

@@ -82,7 +82,7 @@ function paintEvents(pen: Pen, scene: Scene): void {
   }
 }
 
-/** `marked` has the ids of the messages that stand out. */
+/** Paints the whole diagram. `marked` has the ids of the messages to highlight. */
 export function paintScene(pen: Pen, scene: Scene, labels: Label[], marked: (number | undefined)[]): void {
   pen.clear(scene);
   paintLanes(pen, scene);
@@ -110,13 +110,13 @@ function paintHint(pen: Pen, scene: Scene, text: string, at: Point): void {
   pen.label({ ...boxAround({ x, y: at.y }, width, 20), text, colour: "accent", isFilled: true });
 }
 
-/** The time that a click would go to. */
+/** Marks the time that a click would go to. */
 export function paintSeek(pen: Pen, scene: Scene, x: number, text: string): void {
   upright(pen.ink("accent"), scene, x, 1);
   paintHint(pen, scene, text, { x, y: scene.height - FOOT_HEIGHT / 2 });
 }
 
-/** The arrow as it would be after a drag. */
+/** Paints an arrow as it would be after the drag that is under way. */
 export function paintPull(pen: Pen, scene: Scene, { flight, tail }: Arrow, x: number, text: string): void {
   const head = { x: clamp(x, scene.axis.nowX, scene.heldX), y: scene.yOf(flight.to) };
   pen.ink("accent").line(tail, head, 2);

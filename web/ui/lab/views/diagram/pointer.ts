@@ -16,7 +16,10 @@ interface Hit {
   node?: number;
 }
 
-/** A finger finds times only on the axis, so that missing an arrow does not turn back the clock. */
+/**
+ * Returns the node, arrow or time at a point. A finger selects times only on the axis, so that missing an arrow does
+ * not turn back the clock.
+ */
 function hitAt(scene: Scene, labels: Label[], at: Point, isFinger: boolean): Hit {
   if (at.x < NAMES_WIDTH) return { node: scene.moment.nodes.find(({ id }) => Math.abs(scene.yOf(id) - at.y) < 16)?.id };
   const arrow =

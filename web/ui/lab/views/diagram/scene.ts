@@ -25,7 +25,7 @@ const BANDS = {
   syncing: (node: NodeState) => node.disk === "syncing",
 };
 
-/** A stretch of a node's line. */
+/** A part of a node's line that is coloured, for example while the node leads or is down. */
 export interface Band {
   kind: keyof typeof BANDS;
   node: NodeState;
@@ -45,7 +45,7 @@ export interface Arrow {
 export interface Scene extends Size {
   moment: Moment;
   axis: TimeAxis;
-  /** Held messages wait here. */
+  /** The x at which the heads of held messages wait. */
   heldX: number;
   laneGap: number;
   yOf(node: NodeId): number;
@@ -73,7 +73,10 @@ function bandsOf(states: Span["states"], { axis, yOf }: Scene): Band[] {
   return bands;
 }
 
-/** `held` has the heads of earlier held messages. Heads at the same place queue up to the left. */
+/**
+ * Returns the arrow of a message. `held` has the heads of earlier held messages. Heads at the same place queue up to
+ * the left.
+ */
 function arrowOf(flight: Flight, { axis, yOf, heldX, laneGap }: Scene, held: Point[]): Arrow {
   const end = flight.ended?.at ?? flight.due;
   const tail = { x: axis.xOf(flight.sent), y: yOf(flight.from) };

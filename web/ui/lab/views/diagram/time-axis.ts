@@ -6,11 +6,14 @@ import { clamp } from "../../../pictures/plane";
 import type { Time } from "../../run/script";
 
 const KNOTS_MAX = 1200;
-/** In widths of a trip: a gap is true to scale from EVENT_GAP to SILENCE, and then grows by at most FOLD. */
+/**
+ * These widths are multiples of that of a message's trip. The gap between two events is drawn to scale from EVENT_GAP
+ * to SILENCE. A longer one grows by at most FOLD.
+ */
 const SILENCE = 0.7;
 const FOLD = 0.4;
 const EVENT_GAP = 0.03;
-/** The axis reaches so far beyond the left edge, so that labels do not jump when an arrow leaves. */
+/** The axis reaches this far beyond the left edge, so that labels do not jump when an arrow leaves. */
 const OVERHANG = 250;
 
 interface Knot {
@@ -35,7 +38,7 @@ export interface TimeAxis {
   knots: Knot[];
   folds: { left: number; right: number }[];
   xOf(at: Time): number;
-  /** Infinity at the right edge. */
+  /** Returns the time at this x; Infinity at the right edge. */
   timeAt(x: number): Time;
 }
 
