@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* messages.c -- the codec of messages.h. */
+/* messages.c -- encodes and decodes the messages of messages.h. */
 #include "messages.h"
 
 #include <assert.h>

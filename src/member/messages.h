@@ -53,7 +53,8 @@
 /* A greeting may report no higher incarnation, because the registers allow none. */
 #define GREETING_INCARNATION_MAX (UINT64_C(1) << 24)
 #define SAMPLES_IN_NOTE 16u
-/* A piece of a checkpoint has the same size as in its file, so nothing is copied. */
+/* A checkpoint is sent in pieces of this size. Its file has pieces of the same size, so nothing is
+ * copied. */
 #define PIECE_BYTES (128u << 10)
 #define STAMP_RUN_MASK ((UINT64_C(1) << 28) - 1)
 
@@ -63,37 +64,40 @@ struct packed { /* a message for a peer; it can be copied until packed_seal() */
         carrier; /* carries the message's bytes, if any, and has a reference on them */
 };
 
-/* The first function completes the message for the transport. The second drops its bytes
- * afterwards. */
+/* packed_seal() completes the message for the transport. packed_release() drops the reference on
+ * its bytes after it is sent. */
 const struct decree_message *packed_seal(struct packed *packed, decree_node_id from);
 void packed_release(struct packed *packed);
 
-/* ---- notes ---- */
+/* ---- notes: greetings, and checksums for the comparison of members ---- */
 
 struct greeting_mark {    /* how far a node's journal has come */
     uint64_t run;         /* a random number for this start; never 0 in the sender's own mark */
-    uint64_t incarnation; /* 0: the sender gives no marks yet */
+    uint64_t incarnation; /* 0: the sender does not report its journal's progress yet */
     decree_lsn lsn;       /* the last durable record */
 };
 
 struct greeting { /* what a node reports of itself to a peer, and what it remembers of that peer */
     enum feature_level level;
     bool can_load, has_registers;
-    /* Its machine implements machine_exchange.h. */
+    /* The sender's machine implements machine_exchange.h. */
     bool can_exchange;
     bool is_fresh;                /* see standing.h */
     bool is_volatile, lacks_base; /* see engine_members.h */
-    /* The sender is in doubt, and asks the leader to begin a new era (member_repair.h). */
+    /* The sender has lost records, and asks the leader to begin a new era; see RENEWAL in
+     * member_repair.h. */
     bool wants_renewal;
-    bool leads_first, leads_last;  /* its rank, see preference.h */
-    bool is_stalled;               /* it leads, and decides nothing; see stall.h */
+    bool leads_first, leads_last;  /* The sender's priority for leading; see preference.h. */
+    bool is_stalled;               /* The sender leads, but gets nothing decided; see stall.h. */
     struct version_range versions; /* the versions of its machine */
     /* The sender has durably agreed to the next_version of its roster; see switcher.h. */
     bool agrees;
-    /* The sender's program has dropped the version that is in force at its applied slot. */
+    /* The sender's program no longer supports the version of the machine that is in force at its
+     * applied slot. */
     bool is_before_oldest;
     bool asks; /* The sender asks for a greeting in return. */
-    /* The sender has found the receiver's mark of it among its own starts (marks.h). */
+    /* The sender has checked what the receiver remembers of its journal, and has all of that. So
+     * its data directory is no old copy as far as the receiver knows (marks.h). */
     bool recognises;
     uint64_t identity, former, epoch; /* These describe the sender's latest roster. */
     uint64_t applied_epoch;
@@ -102,10 +106,10 @@ struct greeting { /* what a node reports of itself to a peer, and what it rememb
     uint64_t moved_era;
     uint64_t folder, doubt;
     struct greeting_mark mark;
-    /* The sender remembers this run and this data directory of the receiver. 0 means that it knows
-     * none. */
+    /* The ids of the receiver's start and of its data directory, as the sender remembers them. 0
+     * means that it knows none. */
     uint64_t your_run, your_folder;
-    /* The latest mark that the sender has seen from the receiver; see marks.h. */
+    /* How far the sender has last seen the receiver's journal come; see marks.h. */
     struct greeting_mark your_mark;
     struct roster_contact contact;
 };
@@ -113,19 +117,21 @@ struct greeting { /* what a node reports of itself to a peer, and what it rememb
 struct sample {
     decree_slot slot;
     uint64_t digests[SAMPLE_PARTS];
-    /* In a message, this has a bit for each part whose digest a majority of the voters has. */
+    /* In a message, this has a bit for each of the digests that a majority of the voters shares. */
     uint32_t backed;
 };
 
 struct samples_note {
-    uint64_t run, epoch; /* the sender's run, and the epoch of its latest roster */
-    decree_slot base;    /* only sums with equal bases can be compared */
-    uint64_t kind;       /* Only digests of equal kinds can be compared. */
+    uint64_t run, epoch; /* the id of the sender's start, and its roster's epoch */
+    /* The sums cover the commands after this slot. Only sums with the same base can be compared. */
+    decree_slot base;
+    uint64_t kind; /* Only digests of equal kinds can be compared. */
     uint32_t count;
     struct sample samples[SAMPLES_IN_NOTE];
 };
 
-/* These return NULL without memory. roster may be NULL. */
+/* These encode a greeting and a list of samples. They return NULL without memory. `roster` may be
+ * NULL. */
 struct decree_value *greeting_encode(const struct greeting *greeting, const struct roster *roster);
 struct decree_value *samples_encode(const struct samples_note *note);
 
@@ -136,7 +142,8 @@ bool greeting_decode(const struct decree_value *bytes, struct greeting *greeting
 bool samples_decode(const struct decree_value *bytes, struct samples_note *note);
 bool note_is_of_registers(const struct decree_value *bytes);
 
-/* Takes over the reference on bytes. */
+/* note_pack() wraps encoded bytes in a message, and takes over the reference on them. note_unpack()
+ * returns the bytes of such a message. */
 struct packed note_pack(decree_node_id to, struct decree_value *bytes);
 const struct decree_value *note_unpack(const struct decree_message *message);
 
@@ -165,7 +172,8 @@ struct stamp { /* the short form of the sender's struct greeting_mark */
     uint64_t run; /* only the bits of STAMP_RUN_MASK */
 };
 
-/* Returns true for a vote, and for the messages that announce a decision in which the leader's vote counts. */
+/* Returns true if messages of this type carry a struct stamp. These are votes, and the messages
+ * that announce a decision in which the leader's vote counts. */
 static inline bool stamp_travels_with(enum decree_message_type type)
 {
     return type == DECREE_P2A || type == DECREE_P2B || type == DECREE_DECISION;
@@ -209,25 +217,27 @@ struct packed piece_pack(decree_node_id to, const struct journal_piece *piece);
 /* Returns false if the piece is invalid. Its value is borrowed from the message. */
 bool piece_unpack(const struct decree_message *message, struct journal_piece *piece);
 
-/* ---- streams; see taker.h ---- */
+/* ---- a state transfer as a stream; see taker.h ---- */
 
 #define STREAM_HEAD_BYTES 42u
 /* A message of a stream has at most this many bytes in its body. */
 #define STREAM_BODY_BYTES (PIECE_BYTES - STREAM_HEAD_BYTES)
-#define STREAM_PIECES_FIRST 2u /* The sender sends this many pieces before the first ask. */
+/* The sender of a state sends this many pieces before the first STREAM_ASK. */
+#define STREAM_PIECES_FIRST 2u
 #define STREAM_PIECES_MAX 32u /* At most this many pieces are under way, or wait for the machine. */
 
 enum stream_kind {
-    /* To the sender: */
-    /* In a request, index is the lowest slot that is of use, number is the slot that the machine
-     * has, and the body is the hint. */
+    /* The receiver of the state sends these three. */
+    /* Asks for a state. `index` is the lowest slot that is of use, and `number` is the slot that
+     * the receiver's machine has. The body describes what that machine has already (struct
+     * exchange_hint). */
     STREAM_REQUEST = 1,
     /* All pieces before `index` have come, and all pieces before `number` may be sent. */
     STREAM_ASK,
     STREAM_STOP,
-    /* To the receiver: */
-    STREAM_OFFER, /* number: the applied slot */
-    /* This is piece `index`. `number` is about the size of the whole stream. */
+    /* The sender of the state sends the remaining kinds. */
+    STREAM_OFFER, /* `number` is the sender's applied slot. */
+    /* Carries the piece with this `index`. `number` is the approximate size of the whole stream. */
     STREAM_PIECE,
     /* The sender answers a repeated STREAM_ASK with this, to show that the stream still exists. */
     STREAM_ALIVE,
@@ -236,50 +246,55 @@ enum stream_kind {
 
 struct stream_message {
     enum stream_kind kind;
-    bool is_part;     /* A request or an ask concerns a part of the machine, without the core. */
-    bool is_repeated; /* This ask is repeated after a silence. */
+    /* In STREAM_REQUEST and STREAM_ASK, this asks for only a part of the machine's state, without
+     * that of the Paxos core. */
+    bool is_part;
+    bool is_repeated; /* This STREAM_ASK is repeated, because no answer has come. */
     bool is_last;     /* This piece is the last one. */
-    /* The receiver numbers the stream with `request`, and the sender with `making`. 0 means
-     * unknown. */
+    /* Two ids identify a stream. The receiver chooses `request`, and the sender chooses `making`
+     * for each attempt to answer it. 0 means unknown. */
     uint64_t request, making;
     uint64_t index, number;
     const uint8_t *body; /* borrowed */
     size_t size;
 };
 
-/* Writes the head and the checksum into a value from value_new(), which has the body in its place
- * already. */
+/* Writes the header and the checksum of a message into `bytes`. That value comes from value_new(),
+ * and has the body in its place already. */
 void stream_seal(struct decree_value *bytes, const struct stream_message *message);
 
-/* Copies the body. Returns NULL without memory. */
+/* Encodes a message of a stream into a new value, with a copy of its body. Returns NULL without
+ * memory. */
 struct decree_value *stream_encode(const struct stream_message *message);
 
-/* Takes over the reference on bytes. is_again becomes the field `again` of struct
- * decree_message. */
+/* Wraps an encoded message of a stream for the transport, and takes over the reference on `bytes`.
+ * is_again becomes the field `again` of struct decree_message. */
 struct packed stream_pack(decree_node_id to, struct decree_value *bytes, bool is_again);
 
-/* Returns the bytes, which are borrowed from the message. Returns NULL if the message belongs to no
- * stream, or is damaged. */
+/* Decodes a message of a stream, and returns its bytes, which are borrowed from `message`. Returns
+ * NULL if it belongs to no stream, or is damaged. */
 struct decree_value *stream_unpack(const struct decree_message *message,
                                    struct stream_message *ret_stream);
 
-/* ---- the survey of a repair; see member_repair.h ---- */
+/* ---- a damaged member asks the others for their votes; see member_repair.h ---- */
 
 struct survey_ask {
     uint64_t question; /* the number of the question */
     uint64_t epoch;    /* the epoch of the sender's roster */
-    decree_slot first; /* the first slot of a page of votes; 0 asks for the bounds */
+    /* Asks for the votes from this slot on. With 0, it asks only how far the peer's promises,
+     * decisions and votes go. */
+    decree_slot first;
     bool is_repeated;
 };
 
 struct survey_answer {
-    struct survey_ask ask; /* only question and first reach the peer */
+    struct survey_ask ask; /* Of this struct, only `question` and `first` are sent. */
     decree_slot decided;
-    /* These fields answer a question for the bounds. */
+    /* These fields answer a question with `first` = 0. */
     struct decree_ballot promised;
     decree_slot last; /* the last slot with a vote */
     bool is_damaged;
-    /* These fields answer a question for a page of votes. */
+    /* These fields answer a question for the votes in a range of slots. */
     uint32_t slot_count, vote_count;
     const struct decree_pvalue *votes; /* borrowed */
 };

@@ -35,12 +35,13 @@ struct view {
     decree_slot applied;
     /* The machine was loaded with a state that has all slots up to this one. */
     decree_slot machine_slot;
-    /* The machine lacks the commands from this slot on (holder.h). It is 0 if the machine lacks
-     * none. */
+    /* The machine lacks the commands from this slot on, because they wait for its repair
+     * (holder.h). It is 0 if the machine lacks none. */
     decree_slot held_slot;
     decree_lsn persisted; /* the last durable record, in the journal's numbers */
     decree_lsn awaited;   /* the last record that a sync was asked for, in the same numbers */
-    uint32_t seats;       /* the seats of this member and of those that get messages, as a set */
+    /* A bit for the seat of this member, and of each member that gets messages. */
+    uint32_t seats;
     enum feature_level level;      /* the feature level that all members have */
     struct version_range versions; /* the versions that this program's machine can run */
     /* This version of the machine is in force at the applied slot, or at machine_slot if that is
@@ -50,18 +51,19 @@ struct view {
     /* The following fields are all zero if the members cannot change. */
     bool has_roster;
     bool is_volatile, lacks_base; /* see engine_members.h */
-    bool is_repairing;            /* the node is in doubt, or recovering */
-    bool took_effect;             /* The configuration that was decided last has taken effect. */
+    bool is_repairing; /* The node has lost records, or is making a new cluster of itself. */
+    bool took_effect;  /* The configuration that was decided last has taken effect. */
     enum engine_fate fate;
     uint64_t run, folder;
     uint64_t started_ns, heartbeat_ns, election_ns;
     uint64_t applied_epoch;
-    struct membership configured; /* the members as the core knows them, in that epoch */
+    struct membership configured; /* the members as the core knows them in applied_epoch */
     struct roster_contact contact;
     struct standing standing;
 };
 
-/* Returns false while the core must stay silent: the node is a newcomer there, or in doubt. */
+/* Returns false while the Paxos core must stay silent, because the node has not yet applied the
+ * slot that added it, or has lost records. */
 static inline bool view_takes_part(const struct view *view)
 {
     return !view->is_repairing && view->configured.self != DECREE_MEMBERS_MAX;
@@ -73,8 +75,9 @@ static inline bool view_is_in_step(const struct view *view)
     return view->applied >= view->machine_slot && view->held_slot == 0;
 }
 
-/* Returns true if a node must begin with a checkpoint instead of this slot. lacks_base is what that node
- * reports of itself. */
+/* Returns true if the node `id` cannot begin with this slot, and needs a checkpoint, because it
+ * lacks the restored state that the cluster began with. lacks_base is what that node reports of
+ * itself. */
 static inline bool view_needs_base(const struct view *view, decree_node_id id, bool lacks_base,
                                    decree_slot slot)
 {
@@ -85,7 +88,7 @@ static inline bool view_needs_base(const struct view *view, decree_node_id id, b
 enum effect_type {
     EFFECT_SEND = 1,
     EFFECT_EVENT,      /* reports an event to the owner */
-    EFFECT_DIFFERENCE, /* reports a difference to the owner */
+    EFFECT_DIFFERENCE, /* reports an incompatible peer to the owner */
     EFFECT_END,        /* the node takes no further part */
     EFFECT_WRITE,      /* the next piece of a checkpoint goes to the journal */
     EFFECT_FINISH,     /* the journal completes the checkpoint */
@@ -96,7 +99,7 @@ enum effect_type {
 
 struct ending {
     enum engine_fate fate;
-    decree_node_id peer; /* the peer that has revealed the fate, or 0 */
+    decree_node_id peer; /* the peer that has revealed the reason, or 0 */
     /* For ENGINE_FATE_OUTDATED, this is the highest incarnation that the node is known to have
      * had. */
     uint64_t twin;
@@ -129,13 +132,14 @@ struct effect { /* an effect holds a reference on its value */
     } u;
 };
 
-/* Effects without data or order. Several parts may want the same, and the engine then does it once. */
+/* Requests of a part to the engine that need no data and no order. If several parts make the same
+ * one, the engine carries it out once. */
 enum want {
     /* The parts that depend on the roster get a turn before the next heartbeat. */
     WANT_TURN = 1 << 0,
-    WANT_GREETINGS = 1 << 1, /* that turn greets all peers */
-    WANT_PEERS = 1 << 2,     /* that turn notifies the owner that the peers have changed */
-    WANT_SAVE = 1 << 3       /* that turn stores the standing */
+    WANT_GREETINGS = 1 << 1, /* The next turn greets all peers. */
+    WANT_PEERS = 1 << 2,     /* The next turn notifies the owner that the peers have changed. */
+    WANT_SAVE = 1 << 3       /* The next turn stores the standing. */
 };
 
 struct effects {
@@ -165,8 +169,8 @@ static inline void effects_send_stream(struct effects *out, decree_node_id to,
         effects_send(out, stream_pack(to, bytes, false));
 }
 
-/* Returns when to call a machine again after this step: in the owner's next turn, or in a
- * millisecond. */
+/* Returns when to call the machine again during a state transfer, given the result of its last
+ * step: in the owner's next turn, or in a millisecond. */
 static inline uint64_t stream_next_ns(const struct view *view, int step)
 {
     return view->now_ns + (step == EXCHANGE_WAIT ? UINT64_C(1000000) : UINT64_C(1000));

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* applier.c -- the queue and its jobs; see applier.h. */
+/* applier.c -- queues the work for a machine on disk, and runs it as jobs; see applier.h. */
 #include "applier.h"
 
 #include <stdio.h>
@@ -11,8 +11,8 @@
 #include "quick_checksum.h"
 
 #define QUEUE_MAX_DEFAULT 16384u
-/* This limits the commands that wait for the machine. The member's own proposals stop at half of
- * it. */
+/* At most this many bytes of commands wait for the machine. The member's own proposals stop at half
+ * of that. */
 #define QUEUE_BYTES_MAX (UINT64_C(32) << 20)
 #define BATCH_MAX_DEFAULT 1024u             /* decree/disk.h promises this default. */
 #define BATCH_BYTES_MAX (UINT64_C(4) << 20) /* A batch exceeds this size by at most one command. */
@@ -21,7 +21,7 @@
 #define WARN_NS UINT64_C(10000000000)
 #define NO_SLOT UINT64_MAX
 
-/* ---- trouble ---- */
+/* ---- errors of the machine ---- */
 
 static void applier_note(struct applier *applier, enum machine_trouble_kind kind, int error,
                          const char *text)
@@ -197,7 +197,7 @@ static void applier_end_digest(struct applier *applier, struct apply_item item)
         return;
     applier->digest = applier->job.number;
     applier->digest_slot = applier->machine_slot;
-    if (applier->digest == 0) /* the next sample asks again */
+    if (applier->digest == 0) /* The next comparison of members asks again. */
         applier->digest_slot = applier->digest_asked = NO_SLOT;
     compare_on_digest(applier->compare, item.slot, applier->digest);
 }
@@ -226,8 +226,8 @@ void applier_end_stream(struct applier *applier)
     applier->stream = (struct applier_stream){.state = STREAM_NONE};
 }
 
-/* Finishes JOB_CONVERT. That job ends a save that is under way, so the peer that waits for the save
- * must ask again. */
+/* Finishes the job that converts the machine to a new version. It aborts any save that is under
+ * way, so a peer that waits for the state must ask again. */
 static void applier_end_convert(struct applier *applier)
 {
     struct applier_stream *stream = &applier->stream;
@@ -296,8 +296,8 @@ static bool applier_is_own(const struct applier *applier, const struct decree_co
            command->incarnation == applier->view->incarnation;
 }
 
-/* Fills the job with the next commands of the queue. Reads do not end the batch, because a later
- * state is as good for them. Returns false without memory. */
+/* Fills the job with the next commands of the queue. A read between them does not end the batch,
+ * because it may be answered from a later state. Returns false without memory. */
 static bool applier_fill_batch(struct applier *applier)
 {
     struct machine_job *job = &applier->job;
@@ -431,7 +431,8 @@ void applier_drain(struct applier *applier)
 
 /* ---- commands and reads ---- */
 
-/* Gives the machine the version of the state that it has opened. */
+/* Tells the machine which version its opened state has. Fails if the program cannot run that
+ * version. */
 static void applier_enter(struct applier *applier, uint32_t version)
 {
     if (!version_range_has(applier->view->versions, version))
@@ -440,8 +441,9 @@ static void applier_enter(struct applier *applier, uint32_t version)
         (void)applier_push(applier, (struct apply_item){.kind = JOB_ENTER, .version = version});
 }
 
-/* Call this when the log has reached applier->last, where this version is in force. Returns true if
- * the machine's state has that position already. */
+/* Returns true if the machine's files already contain the step at applier->last, so that it must
+ * not be applied again. When the log arrives at the machine's position, this checks that both have
+ * the same history, and gives the machine `version`. */
 static bool applier_skips(struct applier *applier, uint32_t version)
 {
     if (applier->found.slot == 0)
@@ -456,8 +458,8 @@ static bool applier_skips(struct applier *applier, uint32_t version)
     return true;
 }
 
-/* The state that was found at the start cannot contain a command of this run. If it seems to, it
- * belongs to another history. */
+/* The files that the machine had at the start cannot contain a command that was proposed after the
+ * start. If they seem to, they belong to another history. */
 void applier_on_command(struct applier *applier, const struct decree_pvalue *decision)
 {
     const struct decree_value *value = decision->command.value;
@@ -498,7 +500,8 @@ void applier_on_switch(struct applier *applier, decree_slot slot, uint32_t versi
                                                     .version = version});
 }
 
-/* The log has all slots that were decided before the read. So a machine that is still ahead has other commands. */
+/* By now the log has every slot that was decided before the read. A machine whose files are still
+ * ahead of the log must therefore have other commands, which is fatal. */
 void applier_on_read(struct applier *applier, uint64_t name)
 {
     assert(!applier->lacks_state);

@@ -20,7 +20,7 @@
  *     (history + slot) * 0x9e3779b97f4a7c15 + quick_checksum(the command's bytes), modulo 2^64
  *
  * A switch of the version is a step with a position too, and has the new version in place of the checksum. So the machine's
- * version is the one in force at its position, and the machine hears it when the log has arrived there.
+ * version is the one in force at its position, and the machine is given that version when the log has reached the position.
  *
  * A start finds the machine at one of these places:
  *
@@ -43,17 +43,18 @@
 #define APPLIER_HEAD_BYTES 20u
 
 struct apply_item {
-    enum job_kind kind; /* 0 stands for a read */
-    /* For an item with a position, this is its slot. Otherwise it is the last slot that the core
-     * had delivered. */
+    enum job_kind kind; /* 0 means that the item is a read, and no job. */
+    /* For a command or a switch of the version, this is its slot. For other items it is the last
+     * slot that the core had delivered. */
     decree_slot slot;
-    /* Depending on the kind, this is a position's history, a read's name, or a digest's version. */
+    /* Depending on the kind, this is the checksum of all commands so far (the `history` of struct
+     * decree_position), the id of a read, or the version for a digest. */
     uint64_t number;
     struct decree_command command; /* the item holds a reference on the value */
     uint32_t from, version;        /* versions of the machine, as in struct machine_job */
 };
 
-/* The records of one append, which are not durable yet. */
+/* Describes one append to the journal whose records are not durable yet. */
 struct pending_votes {
     decree_lsn lsn;
     decree_slot first;
@@ -63,23 +64,24 @@ enum stream_state {
     STREAM_NONE = 0,
     STREAM_GIVE_WAITS, /* The stream waits for the job that begins the save. */
     STREAM_GIVES,
-    STREAM_GIVEN, /* the buffer has the last bytes, or the save has failed */
+    STREAM_GIVEN, /* The buffer has the last bytes, or the save has failed. */
     STREAM_TAKES,
     STREAM_TAKEN /* the job that ends the load is in the queue */
 };
 
-/* The stream of a state to a peer (a give) or from a peer (a take). */
+/* A transfer of the machine's state. The code calls sending to a peer a "give", and receiving from
+ * a peer a "take". */
 struct applier_stream {
     enum stream_state state;
     /* The engine has ended this stream to a peer. */
     bool is_ended;
     /* The job that begins to load the peer's state is queued, or done. */
     bool is_begun;
-    bool is_lent; /* a job uses the buffer, or is about to */
+    bool is_lent; /* A job uses the buffer, or is about to. */
     int error;
     uint8_t *buffer;
-    /* In a give, [at, size) is not read by the engine yet. In a take, the engine has written `size`
-     * bytes. */
+    /* When sending, the engine has yet to read the bytes [at, size) of the buffer. When receiving,
+     * it has written `size` bytes into it. */
     size_t at, size;
     uint64_t bytes; /* the size that save_begin has reported */
     uint8_t head[APPLIER_HEAD_BYTES];
@@ -95,8 +97,8 @@ struct applier {
 
     struct engine_disk config;
     struct decree_position last; /* the position after the last decided command */
-    /* This is the position at which open has found the machine. It becomes all zeros once the log
-     * has reached it. */
+    /* The machine's files were at this position when they were opened. It becomes all zeros once
+     * the log has reached that position. */
     struct decree_position found;
     decree_slot machine_slot; /* the slot of the machine's last command */
     bool lacks_state;
@@ -104,7 +106,7 @@ struct applier {
     bool has_failed;
     struct machine_trouble trouble;
 
-    struct apply_item *items; /* a ring */
+    struct apply_item *items; /* The queue, as a ring buffer. */
     uint32_t first, count, room;
     uint32_t commands;
     uint64_t bytes;
@@ -122,39 +124,39 @@ struct applier {
      * one. */
     struct decree_position synced;
     struct engine_checks checks;
-    uint64_t digest, digest_version; /* the digest is that of the state after digest_slot */
+    uint64_t digest, digest_version; /* `digest` is for the state after digest_slot. */
     decree_slot digest_slot, digest_asked;
     struct applier_stream stream;
     uint8_t head[APPLIER_HEAD_BYTES]; /* the head of the checkpoint that is being loaded */
     size_t head_at;
 };
 
-/* Opens the machine. The caller has set the first five pointers, and the view has its standing. If
- * this call or a later one fails, has_failed is set, and a started node ends. */
+/* Opens the machine. The caller must have set the first five pointers of the struct, and
+ * view->standing. If this call or a later one fails, has_failed is set, and a started node ends. */
 void applier_open(struct applier *applier, const struct engine_disk *config,
                   const struct decree_machine_versions *versions);
 
 /* Waits for the running job, and closes the machine. Completes no request. */
 void applier_close(struct applier *applier);
 
-/* Applies everything that is queued. Call it before the start. */
+/* Applies everything that is queued. Call it before the node starts. */
 void applier_drain(struct applier *applier);
 
-/* Reports that these records are appended, and that the last has this lsn. Returns true if they
- * need a sync. */
+/* Notes that these records were appended to the journal. `lsn` is the number of the last one.
+ * Returns true if they need a sync. */
 bool applier_on_records(struct applier *applier, const struct decree_record *records,
                         uint32_t count, decree_lsn lsn);
 
-/* The first function queues a decided command for the machine. The second queues a read, which is
- * answered after all earlier commands. */
+/* applier_on_command() queues a decided command for the machine. applier_on_read() queues a read,
+ * which is answered after all earlier commands. */
 void applier_on_command(struct applier *applier, const struct decree_pvalue *decision);
 void applier_on_read(struct applier *applier, uint64_t name);
 
-/* Reports that a switch to a version that the program can run is decided in this slot. The view
- * still has the earlier version. */
+/* Queues a switch of the machine to `version`, which was decided in this slot. The program must be
+ * able to run that version. view->version still has the earlier one. */
 void applier_on_switch(struct applier *applier, decree_slot slot, uint32_t version);
 
-/* Reports the position at which the checkpoint of a start ends. */
+/* Sets the log's position to that of the checkpoint which the node has loaded at its start. */
 void applier_on_checkpoint(struct applier *applier, struct decree_position position);
 
 /* Returns false if the member must take no further command. is_own means that the command comes
@@ -164,17 +166,17 @@ bool applier_has_room(const struct applier *applier, bool is_own);
 /* Returns false while the machine's files have no state that a restart could use. */
 bool applier_is_whole(const struct applier *applier);
 
-/* Returns a copy of `checks` whose digest function runs through the queue, for the comparison of
- * members. */
+/* Returns a copy of `checks` whose digest function queues a job, and does not call the machine
+ * directly. Members use the digest to compare their states. */
 struct engine_checks applier_wrap_checks(struct applier *applier,
                                          const struct engine_checks *checks);
 
-/* Ends the job that is done, calls completions, and starts the next job. */
+/* Finishes the running job if it is done, calls the completions, and starts the next job. */
 void applier_turn(struct applier *applier);
 bool applier_is_due(const struct applier *applier);
 
-/* These are for applier_state.c. applier_push() returns false if the applier has failed, or fails
- * now for lack of memory. */
+/* Only applier_state.c calls these two from outside. applier_push() queues an item. It returns
+ * false if the applier has failed, or fails now for lack of memory. */
 bool applier_push(struct applier *applier, struct apply_item item);
 void applier_end_stream(struct applier *applier);
 

@@ -19,7 +19,8 @@ static void head_write(struct decree_position position, uint8_t *head)
     write_u64(&writer, position.history);
 }
 
-/* Decodes the position in a head. Errors: VERSION, for the state of a machine of another kind. */
+/* Decodes the machine's position from the first bytes of a saved state. Errors: VERSION, if a
+ * machine of another kind has saved it. */
 static int head_read(const uint8_t *head, size_t size, struct decree_position *ret_position)
 {
     struct reader reader;
@@ -32,7 +33,7 @@ static int head_read(const uint8_t *head, size_t size, struct decree_position *r
     return 0;
 }
 
-/* Returns the number of bytes that it has copied. */
+/* Copies `size` bytes, but at most `room`. Returns how many it has copied. */
 static size_t copy_some(uint8_t *to, size_t room, const uint8_t *from, size_t size)
 {
     size = size < room ? size : room;
@@ -114,8 +115,8 @@ static void *stream_begin(struct applier *applier, enum stream_state state)
     return &applier->stream;
 }
 
-/* Begins a stream to a peer. It fails if the machine is ahead of the log, because it then has no
- * state for the core's slot. */
+/* Begins to send the state to a peer. This fails if the machine is ahead of the log, because it
+ * then has no state for the slot that the Paxos core has reached. */
 static void *give_begin(void *context, const struct exchange_hint *hint)
 {
     struct applier *applier = context;
@@ -175,8 +176,8 @@ static void *take_begin(void *context, bool wants_all, struct exchange_hint *hin
     return stream_begin(context, STREAM_TAKES);
 }
 
-/* Queues a job that loads the buffer. The load begins only with the first bytes, because the peer
- * may have no state to send. */
+/* Queues a job that loads the buffered bytes into the machine. The load begins only when the first
+ * bytes have come, because the peer may have no state to send. */
 static void take_lend(struct applier *applier)
 {
     struct applier_stream *stream = &applier->stream;
@@ -190,8 +191,8 @@ static void take_lend(struct applier *applier)
     stream->is_lent = stream->size > 0;
 }
 
-/* Buffers the next bytes of a peer's state. The machine gets no byte of a stream with a wrong
- * head. */
+/* Buffers the next bytes of a peer's state. If the stream begins with an invalid header, none of it
+ * reaches the machine. */
 static int take_next(void *context, void *take, const uint8_t *data, size_t size, size_t *ret_taken)
 {
     struct applier_stream *stream = take;

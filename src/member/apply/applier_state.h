@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* applier_state.h -- implements machine_exchange.h with the applier, for checkpoints and state transfers of a machine
- * on disk.
+/* applier_state.h -- writes checkpoints of a machine on disk, and transfers its state. It implements
+ * machine_exchange.h with the applier's queue.
  *
  *     head     0  4  "DPOS"
  *              4  8  the slot of the last command
@@ -18,8 +18,8 @@
 #include "applier.h"
 #include "machine_exchange.h"
 
-/* These return the machine and the port for the engine. The machine's apply and save_begin are
- * NULL. */
+/* These return the callbacks through which the engine saves and transfers the state of a machine on
+ * disk. In the struct decree_machine, apply and save_begin are NULL. */
 struct decree_machine applier_machine(struct applier *applier);
 struct machine_exchange applier_exchange(struct applier *applier);
 

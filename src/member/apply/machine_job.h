@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* machine_job.h -- one call of a machine on disk, with its arguments and its answer.
+/* machine_job.h -- describes one call of a machine on disk (decree/disk.h), with its arguments and its result.
  *
  * A job uses nothing outside of itself but the machine and the bytes of its commands, so any thread can run it.
  */
@@ -54,7 +54,7 @@ struct machine_job {
      * has more bytes. */
     uint64_t number;
     int error;
-    char text[MACHINE_TEXT_BYTES]; /* after an error: the call and its reason */
+    char text[MACHINE_TEXT_BYTES]; /* After an error, this names the call and the reason. */
 };
 
 void machine_job_init(struct machine_job *job, const struct decree_disk_machine *machine,

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* steward.c -- proposes rosters, for operators' requests and for the leader's own steps; see
- * steward.h. */
+/* steward.c -- proposes changes of the roster, which is the list of members; see steward.h. */
 #include "steward.h"
 
 #include <stdlib.h>
@@ -12,11 +11,11 @@
 #define REQUESTS_MAX 64u
 /* A member that has just started is heard within this many heartbeats. */
 #define HEALTH_HEARTBEATS 3u
-/* The answer to a removal waits at most this long until the remaining voters have copied what they
- * need. That is less than the timeouts of clients. */
+/* After a voter is removed, the answer waits at most this long for the remaining voters to copy its
+ * data. That is less than the timeouts of clients. */
 #define HANDOVER_NS UINT64_C(1500000000)
-/* A request waits at most this long behind others. That is longer than HANDOVER_NS, which the
- * request before it may take. */
+/* A request waits in the queue for at most this long. That is longer than HANDOVER_NS, which the
+ * request ahead of it may take. */
 #define QUEUE_NS UINT64_C(2000000000)
 
 struct change_request {
@@ -32,9 +31,9 @@ struct change_request {
     struct roster_change change;
 };
 
-/* ---- the leader's own steps ---- */
+/* ---- changes that the leader makes by itself ---- */
 
-/* Returns the last greeting of a member, or NULL if it is not recognised. */
+/* Returns the last greeting of a member, or NULL if this node has not accepted one from it. */
 static const struct greeting *steward_greeting(const struct steward *steward, decree_node_id id)
 {
     const struct peer *peer = peers_find(steward->peers, id);
@@ -67,8 +66,9 @@ static bool steward_note_member(struct roster_member *member, const struct greet
     return true;
 }
 
-/* Drafts the next roster from the latest one. It adds an identity, and what members have reported
- * of themselves. Returns true if that alone is worth a change. */
+/* Prepares steward->next from the latest roster. It adds the cluster's identity if that is missing,
+ * and what members have reported in their greetings. Returns true if these additions alone are
+ * worth a proposal. */
 static bool steward_draft(struct steward *steward)
 {
     struct roster *next = &steward->next;
@@ -91,9 +91,9 @@ static bool steward_draft(struct steward *steward)
     return changed;
 }
 
-/* Returns true if the first roster may be proposed. That roster locks out releases without rosters.
- * So it waits until all founders have greeted, unless the cluster is new. Nodes without a disk
- * recognise each other from memory, and use no slot for it. */
+/* Returns true if the cluster's first roster may be proposed. It locks out releases that know no
+ * rosters, so it waits until all founders have sent a greeting, unless the cluster is new. Nodes
+ * without a disk recognise each other from memory, and spend no slot on it. */
 static bool steward_may_found(const struct steward *steward)
 {
     bool all = true;
@@ -132,13 +132,15 @@ static bool steward_has_founded(const struct steward *steward)
            (lacking == 0 || 2 * knowing > steward->view->standing.roster.count);
 }
 
-/* Returns true if the cluster may have no command yet. A roster does not tell, because it comes before the first switch. */
+/* Returns true if it is possible that the cluster has not decided any command yet. Having a roster
+ * proves nothing, because a new cluster decides one before it switches to its first version. */
 static bool steward_may_be_first(const struct steward *steward)
 {
     return !steward->has_commands && steward->view->machine_slot == 0;
 }
 
-/* A program without versions does not wait for greetings, because its peers may be of a release that sends none. */
+/* A program whose machine has only one version does not wait for its peers' greetings, because they
+ * may run a release that sends none. */
 bool steward_holds_commands(struct steward *steward)
 {
     const struct view *view = steward->view;
@@ -182,8 +184,8 @@ static bool steward_has_moved(const struct steward *steward)
     return membership_size(voters & moved & ~without) >= need;
 }
 
-/* Drafts a roster that begins a new era with the same voters, if a member in doubt has asked for
- * that; see member_repair.h. */
+/* Drafts a roster with the same voters and a new era, if a member that has lost records has asked
+ * for it. That lets the member vote again; see RENEWAL in member_repair.h. */
 static bool steward_renew(struct steward *steward)
 {
     struct roster *next = &steward->next;
@@ -315,8 +317,9 @@ static bool change_hears_old_release(const struct steward *steward)
     return false;
 }
 
-/* Handles a refused request. A refusal for bad health needs no confirming read, because an
- * unhealthy cluster may be unable to answer one. */
+/* Handles a request that the checks have refused. Most refusals are confirmed by a linearizable
+ * read. One for too few healthy members is not, because such a cluster may be unable to answer a
+ * read. */
 static void change_on_refused(struct steward *steward, struct change_request *request)
 {
     enum roster_refusal refusal = request->outcome.refusal;

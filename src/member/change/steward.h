@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* steward.h -- proposes rosters: for the changes that operators ask for, one after the other, and for the leader's
- * own steps. The leader gives the cluster its identity, records the folders of members, promotes learners, begins and ends moves, and switches the version of the machine
- * (switcher.h). All that it needs is in the roster and in the greetings. So the next leader continues where this one stops.
+/* steward.h -- proposes changes of the roster, which is the list of members. It handles operators' requests one
+ * at a time, and the changes that a leader makes by itself. The leader gives the cluster its identity, records the
+ * data directories of members, promotes learners, begins and ends changes of voters, and switches the version of the
+ * machine (switcher.h). All that it needs is in the roster and in the greetings. So the next leader continues where
+ * this one stops.
  *
  * A roster has no effect if another one was decided first. Then the change is checked and proposed again. A
  * refusal is final only after a linearizable read, because this node may not know the latest roster.
@@ -23,7 +25,8 @@ struct steward {
     bool (*may_promote)(void *context, const struct roster_member *member);
     void *context;
 
-    struct change_request *requests; /* oldest first; the first is under way */
+    /* The queue of requests, oldest first. Only the first one is being worked on. */
+    struct change_request *requests;
     bool proposing, reading;
     bool begins_switch;         /* The proposed roster begins a switch of the version. */
     const struct greeting *own; /* this node's own greeting; valid only during a turn */
@@ -31,8 +34,8 @@ struct steward {
 
     /* Commands wait until the cluster has its identity; see engine_founding.h. */
     bool founds_first;
-    bool has_commands; /* This run has applied a command of the machine. */
-    /* steward_holds_commands() stays false for the rest of this run. */
+    bool has_commands; /* The node has applied a command since its start. */
+    /* Once this is set, steward_holds_commands() returns false until the node restarts. */
     bool has_begun;
 };
 
@@ -40,12 +43,12 @@ struct steward {
  * its identity (engine_founding.h). */
 bool steward_holds_commands(struct steward *steward);
 
-/* Works like engine_change(). */
+/* Queues a request for a change of members. See engine_change() for the arguments and errors. */
 int steward_request(struct steward *steward, const struct roster_change *change,
                     uint64_t timeout_ns, engine_changed *done, void *argument);
 
-/* Advances the present request or the leader's own steps. `own` is what this node reports of itself
- * in its greetings. */
+/* Advances the first request in the queue, or a change that the leader makes by itself. `own` is
+ * what this node reports of itself in its greetings. */
 void steward_turn(struct steward *steward, const struct greeting *own);
 
 /* Completes all requests with LOST. */

@@ -2,14 +2,16 @@
 /* switcher.c -- decides when the cluster switches its machine's version; see switcher.h. */
 #include "switcher.h"
 
-/* The members have this many election timeouts to agree. Other members wait twice as long for the leader, which may
- * be of a release that knows no switches. */
+/* The members have this many election timeouts to agree to a switch of the version. A follower
+ * waits twice as long before it cancels the switch, because the leader may run a release that
+ * knows no switches. */
 #define AGREEMENT_ELECTIONS 5u
 
 /* Sums up the members' reports on one version of the machine. */
 struct member_poll {
-    struct version_range common; /* All members that are heard can run these versions. */
-    uint32_t lowest;             /* no member that is heard can run an earlier version */
+    /* All members in contact with this node can run these versions. */
+    struct version_range common;
+    uint32_t lowest; /* No member in contact with this node can run an earlier version. */
     decree_node_id silent, unable;
     struct version_range range; /* the versions of the member `unable` */
     bool peers_agree;
@@ -155,7 +157,7 @@ static uint32_t switcher_choose(const struct switcher *switcher, bool leads)
                : 0;
 }
 
-/* Returns true if the pending switch should be completed or given up. */
+/* Returns true if the pending switch of the version should now be completed or cancelled. */
 static bool switcher_ends(const struct switcher *switcher, bool leads, bool agrees,
                           struct switch_step *ret_step)
 {

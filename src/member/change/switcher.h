@@ -13,9 +13,9 @@
  * If a member cannot agree, or does not do so in time, a roster drops next_version, and the members take their agreement
  * back. That roster and the one of step 3 have the same epoch, so only one of them takes effect.
  *
- * A new cluster is at version 1, and its commands wait until a quorum is known to be able to run that. If a founder has dropped
- * that version, and the others that run are no quorum, the leader switches without a request. It does not wait for founders that
- * have never started.
+ * A new cluster is at version 1, and its commands wait until a quorum is known to be able to run that. If a founder's program no
+ * longer has version 1, and the other running founders are no quorum, the leader switches without a request. It does not wait
+ * for founders that have never started.
  */
 #ifndef DECREE_MEMBER_SWITCHER_H
 #define DECREE_MEMBER_SWITCHER_H
@@ -25,12 +25,12 @@
 struct switcher {
     const struct view *view;
     const struct peers *peers;
-    /* These fields come from struct engine_versions: switches_by_itself, and is_stand_in. */
+    /* These are copied from struct engine_versions. is_automatic is its switches_by_itself. */
     bool is_automatic, is_stand_in;
 
     uint32_t wanted;   /* the version that this member's program asks for, or 0 */
     uint32_t pending;  /* the roster's next_version, as last seen */
-    uint64_t since_ns; /* when that value was first seen */
+    uint64_t since_ns; /* when `pending` got its present value */
 };
 
 struct switch_step { /* the versions to put into the next roster */
@@ -38,25 +38,28 @@ struct switch_step { /* the versions to put into the next roster */
 };
 
 enum version_support {
-    SUPPORT_UNKNOWN = 1, /* Too few voters are heard. */
-    SUPPORT_QUORUM,      /* A quorum is heard, and can run the version. */
-    /* No such quorum is heard, and a founder that is heard has dropped the version. */
+    SUPPORT_UNKNOWN = 1, /* Too few voters are in contact with this node. */
+    SUPPORT_QUORUM,      /* A quorum is in contact with this node, and can run the version. */
+    /* No quorum in contact can run the version, and a founder in contact has a program that no
+     * longer supports it. */
     SUPPORT_LACKING
 };
 
 enum version_support switcher_support(const struct switcher *switcher, uint32_t version);
 
-/* Returns the versions that a member can run. Both numbers are 0 if it is not heard. */
+/* Returns the versions of the machine that a member can run. Both numbers are 0 if this node does
+ * not hear from the member. */
 struct version_range switcher_range_of(const struct switcher *switcher, decree_node_id member);
 
 /* If a new cluster waits for its first switch, returns a member that has no version in common with this one. Otherwise 0. */
 decree_node_id switcher_stranger(const struct switcher *switcher);
 
-/* Returns the version that the standing should have as agreed_version. */
+/* Returns the version to which this node agrees to switch. The engine stores it as
+ * standing.agreed_version. */
 uint32_t switcher_agreement(const struct switcher *switcher);
 
-/* Returns true if this member should propose a roster. agrees means that its own agreement is
- * durable. */
+/* Returns true if this member should propose a roster that begins, completes or cancels a switch.
+ * `agrees` says that its own agreement to the switch is on disk. */
 bool switcher_next_step(struct switcher *switcher, bool leads, bool agrees,
                         struct switch_step *ret_step);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* versions.c -- keeps a machine at the version that is in force; see versions.h. */
+/* versions.c -- switches a state machine to the version that the cluster has agreed on; see
+ * versions.h. */
 #include "versions.h"
 
 #include <stdio.h>
@@ -56,8 +57,8 @@ bool versions_convert(struct versions *versions, uint32_t version)
     return false;
 }
 
-/* The files of a machine on disk may have a later version than the checkpoint from which it starts,
- * so an old checkpoint is accepted then. */
+/* A machine on disk may have files of a later version than the node's last checkpoint. So for such
+ * a machine, a checkpoint of too old a version is accepted. */
 int versions_on_load(struct versions *versions, uint32_t version)
 {
     const struct view *view = versions->view;

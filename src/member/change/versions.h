@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* versions.h -- keeps a machine at the version that is in force (decree/machine.h), or finds that it cannot run that.
+/* versions.h -- switches a state machine to the version that the cluster has agreed on (decree/machine.h), or reports
+ * that the program cannot run it.
  *
  * view.version follows the log: it rises with a decided roster (switcher.h), and with a loaded state (loader.h). This
  * part calls a machine in memory at these moments. A machine on disk gets the same calls through its queue (applier.h).
  *
- * A program that has dropped version 1 may still pass the first slots of a cluster, as long as these have no command. Its
- * machine has its first state then, which is of the program's oldest version.
+ * A program that no longer supports version 1 may still process the first slots of a cluster, as long as they contain no
+ * command. Its machine is then in its initial state, which has the program's oldest version.
  */
 #ifndef DECREE_MEMBER_VERSIONS_H
 #define DECREE_MEMBER_VERSIONS_H
@@ -20,16 +21,19 @@ struct versions {
     bool is_on_disk;
 
     uint32_t loading; /* the version of the state that is being loaded */
-    /* The kind is 0 while all is well. After trouble, the machine gets no further call. */
+    /* The first error of the machine. Its kind is 0 while there is none. After an error, the
+     * machine gets no further call. */
     struct machine_trouble trouble;
 };
 
 struct version_range versions_range(const struct engine_versions *config);
 
-/* Builds the report that the program needs this version of the machine, but cannot run it. */
+/* Returns an error which says that this version of the machine is needed, but the program cannot
+ * run it. */
 struct machine_trouble versions_unfit(const struct view *view, uint32_t version);
 
-/* Returns true while the machine is at a version that its program has dropped. It can neither apply nor save then. */
+/* Returns true while the version in force is older than any that the program supports. The machine
+ * can neither apply nor save then. */
 static inline bool versions_are_awaited(const struct view *view)
 {
     return view->version < view->versions.oldest;
@@ -44,8 +48,8 @@ static inline uint32_t versions_of_state(const struct view *view)
 /* Tells the machine the version of its state. */
 void versions_enter(struct versions *versions, uint32_t version);
 
-/* These two return false after trouble. The first only checks that the program can run the version. The second converts
- * a machine in memory to it. */
+/* versions_require() checks that the program can run the version. versions_convert() converts a
+ * machine in memory to it. Both return false after an error, which is then in versions->trouble. */
 bool versions_require(struct versions *versions, uint32_t version);
 bool versions_convert(struct versions *versions, uint32_t version);
 

@@ -8,7 +8,7 @@
 
 #include "bytes.h"
 
-#define SAVED_HEADER_BYTES 8u /* version and size */
+#define SAVED_HEADER_BYTES 8u /* Each section begins with a version and a size. */
 /* A section of the head that claims to be larger than this is corrupt. */
 #define SAVED_BYTES_MAX (1u << 20)
 #define SUM_MAGIC "DSUM"
@@ -187,8 +187,8 @@ static bool loader_has_head(const struct loader *loader)
     return loader->saved_size != 0 && loader->saved_bytes == loader->saved_size;
 }
 
-/* Reads the next section: the sum, the mark, the version or the core's part. *ret_taken is the
- * number of bytes that it took. */
+/* Reads the next section of a checkpoint's head, whose format is in loader.h. *ret_taken is the
+ * number of bytes that it has consumed. */
 static int loader_add_saved(struct loader *loader, const struct decree_paxos *paxos,
                             const uint8_t *data, size_t size, size_t *ret_taken)
 {

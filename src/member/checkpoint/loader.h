@@ -38,13 +38,13 @@ struct command_sum {
 /* While nothing is being loaded, all fields but the first are zero. */
 struct loader {
     struct versions *versions;
-    uint32_t version;               /* the version of the machine's state; 0 until it is known */
-    uint8_t *saved;                 /* the core's part of the checkpoint, as far as it has come */
+    uint32_t version; /* the version of the machine's state; 0 until it is known */
+    uint8_t *saved;   /* The saved state of the Paxos core, as far as it has arrived. */
     size_t saved_bytes, saved_size; /* saved_size is 0 until it is known */
     void *load;                     /* the result of the machine's load_begin */
-    decree_slot slot;               /* 0 until `saved` is complete */
-    /* For a local checkpoint, this is the slot of the machine's state. Otherwise it equals `slot`.
-     * It is known when `slot` is. */
+    decree_slot slot; /* The slot of the checkpoint. It is 0 until `saved` is complete. */
+    /* The slot of the machine's state. It differs from `slot` only in a local checkpoint, which
+     * relies on the machine's own files. It is known as soon as `slot` is. */
     decree_slot machine_slot;
     bool has_sum, is_local;
     struct command_sum commands;
@@ -53,8 +53,9 @@ struct loader {
 /* Encodes the sum of commands into the LOADER_SUM_BYTES at data. */
 void loader_write_sum(const struct command_sum *commands, uint8_t *data);
 
-/* Writes all that comes before the machine's bytes, and returns its size. sum may be NULL; so may machine_slot, for
- * a checkpoint that is not local. The second function takes sum and core from a loader. */
+/* These write the head of a checkpoint, which is all that comes before the machine's bytes, and
+ * return its size. `sum` may be NULL. machine_slot is NULL unless the checkpoint is local
+ * (machine_exchange.h). loader_copy_head() takes the sum and the core's state from a loader. */
 size_t loader_write_head(const struct decree_paxos *paxos, const struct command_sum *sum,
                          const decree_slot *machine_slot, uint32_t version, uint8_t *data,
                          size_t size);
@@ -66,21 +67,22 @@ size_t loader_copy_head(const struct loader *loader, decree_slot machine_slot, u
 int loader_add_head(struct loader *loader, const struct decree_paxos *paxos, const uint8_t *data,
                     size_t size);
 
-/* Returns the slot of the checkpoint with this first piece, or 0 if the piece is damaged or the
- * checkpoint is local. */
+/* Returns the slot of a checkpoint, given its first bytes. Returns 0 if they are damaged, or if the
+ * checkpoint is local, which no peer can load. */
 decree_slot loader_peek(const struct decree_paxos *paxos, const uint8_t *data, size_t size);
 
-/* Returns true if the checkpoint with this first piece is marked as local, so that no peer can load
- * it. */
+/* Given the first bytes of a checkpoint, returns true if it is marked as local, so that no peer can
+ * load it. */
 bool loader_peek_mark(const uint8_t *data, size_t size);
 
-/* Takes in the next bytes. Errors: CORRUPT, VERSION (the machine cannot load, or lacks the
- * version), NOMEM, or the machine's. After an error, call loader_drop(). */
+/* Loads the next bytes of a checkpoint. Errors: CORRUPT, VERSION (the machine cannot load, or lacks
+ * the version), NOMEM, or the machine's. After an error, call loader_drop(). */
 int loader_add(struct loader *loader, const struct decree_paxos *paxos,
                const struct decree_machine *machine, const uint8_t *data, size_t size);
 
-/* Call this when all bytes have come. The loaded state replaces the machine's. Errors: CORRUPT, or
- * the machine's; then the state is as before. loader->saved stays until the loader is dropped. */
+/* Replaces the machine's state by the loaded one. Call it when all bytes have come. Errors:
+ * CORRUPT, or the machine's; then the state is as before. loader->saved stays valid until
+ * loader_drop(). */
 int loader_accept(struct loader *loader, const struct decree_machine *machine);
 
 /* Frees everything. Does nothing if nothing is being loaded. */

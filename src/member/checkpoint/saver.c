@@ -1,17 +1,18 @@
 /* SPDX-License-Identifier: MIT */
-/* saver.c -- writes a checkpoint in slices, beside the node's work; see saver.h. */
+/* saver.c -- writes a checkpoint in short steps, while the node goes on working; see saver.h. */
 #include "saver.h"
 
 #include <string.h>
 
 #include "value.h"
 
-/* The saver pauses for this long between two slices. */
+/* The saver pauses for this long between two steps of a checkpoint. */
 #define PAUSE_NS UINT64_C(200000)
 #define RETRY_NS UINT64_C(1000000000)
 /* A record in the journal takes at most this many bytes in addition to its value. */
 #define RECORD_BYTES 64u
-/* The owner is notified after this many refusals in a row. One attempt is made each second. */
+/* The engine's owner is notified when the machine has refused to save this many times in a row. One
+ * attempt is made each second. */
 #define REFUSALS_MAX 60u
 /* A state that has shrunk by less than this is not worth a checkpoint. */
 #define SMALLER_BYTES (UINT64_C(32) << 20)
@@ -32,8 +33,8 @@ static bool saving_new_piece(struct saving *saving)
 
 /* ---- begin ---- */
 
-/* saved_bytes is unknown after a start. The first measurement sets it, because that is about the
- * state that was loaded. */
+/* saved_bytes is unknown after a start. The first measurement sets it, because the state then has
+ * roughly the size of the checkpoint that was loaded. */
 bool saver_measure(struct saver *saver, uint64_t *ret_bytes)
 {
     uint64_t bytes = saver->machine->save_size(saver->machine->context);
@@ -45,7 +46,8 @@ bool saver_measure(struct saver *saver, uint64_t *ret_bytes)
     return bytes != 0 && saver->saved_bytes / 2 > bytes + SMALLER_BYTES;
 }
 
-/* A machine may refuse for a while. If it refuses for long, the operator should know why the journal grows. */
+/* A machine may refuse to save for a while. If it keeps refusing, that is reported, so that the
+ * operator knows why the journal grows. */
 bool saver_begin(struct saver *saver, bool is_local)
 {
     struct saving *saving = &saver->saving;
@@ -101,8 +103,8 @@ void saver_copy_head(struct saver *saver, const struct loader *loader)
                 loader->slot);
 }
 
-/* While the registers append their records again for a checkpoint, their new records cannot be told
- * from these. So none of them counts as a command then. */
+/* During a checkpoint the registers append old records again, and their new records cannot be told
+ * from those. So no record of the registers updates command_ns then. */
 void saver_count(struct saver *saver, const struct decree_value *value, bool is_of_register)
 {
     bool appends_again = saver->saving.appends_again;
@@ -113,7 +115,7 @@ void saver_count(struct saver *saver, const struct decree_value *value, bool is_
         saver->command_ns = saver->view->now_ns;
 }
 
-/* ---- the slices ---- */
+/* ---- the steps of a checkpoint ---- */
 
 /* Hands a full piece to the journal; the bytes after it begin the next one. If there is no memory for that
  * one, the piece stays here, and the next turn tries again. */
@@ -166,8 +168,8 @@ static void saver_save_some(struct saver *saver)
         saver_give_piece(saver);
 }
 
-/* Call this when everything is saved. It writes the last piece, and then waits until the rewritten
- * records are durable. */
+/* Writes the last piece, and then waits until the records that were appended again are durable.
+ * Call it when the machine has saved everything. */
 static void saver_complete(struct saver *saver, decree_lsn rewritten)
 {
     struct saving *saving = &saver->saving;
@@ -221,7 +223,8 @@ bool saver_on_written(struct saver *saver, int error)
 
     if (error != 0 && saving->state != SAVER_NONE)
         saver_abandon(saver);
-    /* On an idle loop the pause would last until a timer fires, which takes a millisecond. */
+    /* If no command has come meanwhile, skip the pause. On an idle loop it would last until a timer
+     * fires, which takes a millisecond. */
     if (saving->state == SAVER_SAVING && saver->command_ns < saving->given_ns)
         saving->next_ns = now_ns;
     if (saving->state != SAVER_FINISHING)
@@ -234,7 +237,8 @@ bool saver_on_written(struct saver *saver, int error)
     saver->is_needed = false;
     if (saving->asked > saver->answered) {
         saver->answered = saving->asked;
-        saver->out->wants |= WANT_TURN; /* The owner checks for the answer after each turn. */
+        /* The owner checks after each turn whether its checkpoint is done. */
+        saver->out->wants |= WANT_TURN;
     }
     return true;
 }

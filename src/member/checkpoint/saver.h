@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* saver.h -- writes the state of the node to a checkpoint beside its work, so that the
- * journal can be cut.
+/* saver.h -- writes a checkpoint while the node goes on working, so that the beginning of the journal
+ * can be deleted.
  *
  *     begin    the machine and the core save the state after the last applied slot; both cores append
  *              again what the journal needs without its beginning (from first_lsn on)
@@ -24,18 +24,18 @@
 
 enum saving_state {
     SAVER_NONE = 0,
-    SAVER_SAVING,   /* the machine returns bytes */
-    SAVER_SAVED,    /* it has returned the last ones */
-    SAVER_FINISHING /* the journal checks the file and gives it its name */
+    SAVER_SAVING,   /* The machine is still writing its state. */
+    SAVER_SAVED,    /* The machine has written all of its state. */
+    SAVER_FINISHING /* The journal checks the file, and renames it. */
 };
 
-struct saving { /* one checkpoint */
+struct saving { /* a checkpoint that is being written */
     enum saving_state state;
     void *save;                 /* the machine's handle for the save; NULL once it is complete */
     struct decree_value *piece; /* the piece that is being filled */
-    uint8_t *room;              /* its bytes */
+    uint8_t *room;              /* the bytes of `piece` */
     uint32_t filled;
-    bool first; /* the next piece is the first */
+    bool first; /* No piece has gone to the journal yet. */
     /* The checkpoint relies on the machine's own files, so no peer can load it; see
      * machine_exchange.h. */
     bool is_local;
@@ -46,12 +46,14 @@ struct saving { /* one checkpoint */
     decree_lsn needed_lsn;
     /* Records that the journal still needs after the checkpoint are being appended again. */
     bool appends_again;
-    uint64_t again_bytes; /* about the size of those records */
+    uint64_t again_bytes; /* the approximate size of the repeated records */
     /* The saver does its next short slice of work on the checkpoint at this time. */
     uint64_t next_ns;
     uint64_t given_ns; /* when the last piece was given to the journal */
     uint64_t began_ns;
-    uint64_t asked; /* The checkpoint answers the requests up to this number. */
+    /* The value of saver.asked when this checkpoint began. It satisfies the requests up to that
+     * number. */
+    uint64_t asked;
 };
 
 struct saver {
@@ -62,11 +64,12 @@ struct saver {
 
     struct saving saving;
     bool has_checkpoint;
-    /* The latest checkpoint may be one that no peer can load. A failed one counts too, because its
-     * file may have got the final name. */
+    /* The latest checkpoint may be local, so that no peer can load it. A failed attempt counts too,
+     * because its file may have got the final name. */
     bool may_be_local;
-    bool is_needed;       /* a peer waits for a checkpoint that it can load */
-    uint64_t saved_bytes; /* save_size() of the state in the latest checkpoint; 0: not known */
+    bool is_needed; /* a peer waits for a checkpoint that it can load */
+    /* The result of save_size() for the latest checkpoint, or 0 if it is unknown. */
+    uint64_t saved_bytes;
     /* This is the time of the last call of saver_measure(). */
     uint64_t sized_ns;
     /* The pause after the last checkpoint ends at this time. */
@@ -78,10 +81,10 @@ struct saver {
     uint32_t refusals; /* how often in a row save_begin() has refused */
 };
 
-/* Returns true if a checkpoint could begin. While the machine has a loaded state and the core has
- * not followed, the two do not belong together. Under load, a pause after each checkpoint limits
- * them to half of the time. But after a bulk load that pause would only leave a long journal for a
- * restart. */
+/* Returns true if a checkpoint could begin now. It cannot while the machine has loaded a state that
+ * the Paxos core has not moved to. Under load, a pause after each checkpoint keeps checkpoints from
+ * taking more than half of the time. The pause is skipped when commands stop, because after a bulk
+ * load it would only leave a long journal for a restart. */
 static inline bool saver_is_ready(const struct saver *saver)
 {
     const struct view *view = saver->view;
@@ -95,21 +98,22 @@ static inline bool saver_is_ready(const struct saver *saver)
  * would be much smaller than the latest one. Call it once in SAVER_SIZE_NS. */
 bool saver_measure(struct saver *saver, uint64_t *ret_bytes);
 
-/* Returns false if the machine does not begin to save. Otherwise the engine lets the cores rewrite their records, and
- * then calls saver_write_head() or saver_abandon(). sum may be NULL. */
+/* saver_begin() starts a checkpoint, and returns false if the machine does not begin to save. After
+ * a success, the engine lets the cores append the records that the journal still needs, and then
+ * calls saver_write_head() or saver_abandon(). `sum` may be NULL. */
 bool saver_begin(struct saver *saver, bool is_local);
 void saver_write_head(struct saver *saver, const struct decree_paxos *paxos,
                       const struct command_sum *sum, decree_lsn first_lsn);
 
-/* Replaces saver_write_head() for a state from a peer. Such a state replaces no records of this
- * node. */
+/* Call this instead of saver_write_head() when the state has come from a peer. Such a checkpoint
+ * replaces no records of this node. */
 void saver_copy_head(struct saver *saver, const struct loader *loader);
 
 /* Counts a record that is appended to the journal. */
 void saver_count(struct saver *saver, const struct decree_value *value, bool is_of_register);
 
-/* Does the next slice of the checkpoint that is under way. rewritten is the journal's last record,
- * or 0 while the cores may still rewrite records. */
+/* Does the next short step of the checkpoint that is under way. `rewritten` is the lsn of the
+ * journal's last record, or 0 while the cores may still append old records again. */
 void saver_turn(struct saver *saver, decree_lsn rewritten);
 uint64_t saver_wake_at(const struct saver *saver);
 
@@ -117,7 +121,7 @@ uint64_t saver_wake_at(const struct saver *saver);
  * has completed the checkpoint. */
 bool saver_on_written(struct saver *saver, int error);
 
-/* Gives up, if there is a checkpoint under way. */
+/* Abandons the checkpoint that is under way, if there is one. */
 void saver_abandon(struct saver *saver);
 
 #endif

@@ -14,10 +14,11 @@
 #define ODD_FACTOR UINT64_C(0x9e3779b97f4a7c15)
 /* The samples that a peer has reported expire after this many election timeouts. */
 #define NOTE_ELECTIONS 3u
-/* A difference waits this many election timeouts for a majority, before it is a dispute. */
+/* When voters differ, this node waits this many election timeouts for a majority on one side. Then
+ * it reports a dispute. */
 #define DISPUTE_ELECTIONS 3u
-/* A difference waits this many election timeouts if a running voter has not reported the slot
- * yet. */
+/* The wait before a dispute is reported lasts this many election timeouts if a running voter has
+ * not sent its checksums for the slot yet. */
 #define PATIENT_ELECTIONS 15u
 /* The first comparison waits this many election timeouts for running peers. */
 #define CHECK_ELECTIONS 5u
@@ -30,8 +31,8 @@ struct tally {
     decree_node_id winner; /* a member that differs, and whose digest a majority has; or 0 */
 };
 
-/* The result of comparing one part of the samples, from the newest sample back to the first one on
- * which a majority agrees. */
+/* The result of comparing one kind of checksum with the peers. The search goes from the newest
+ * sample back to the first one on which a majority agrees. */
 struct finding {
     decree_slot agreed;
     decree_slot slot; /* the oldest compared slot that differs, or 0 */
@@ -47,9 +48,10 @@ void compare_set_checks(struct compare *compare, const struct engine_checks *che
         compare->samples[i].digests[SAMPLE_STATE] = 0;
 }
 
-/* Takes a sample of the applied slot, if the machine has the state of that slot. Before the first
- * slot it may lack its base, and after a load it is ahead of the core for a while. A machine that
- * awaits its version gets the digest 0, which is never compared. */
+/* Records the checksums for the applied slot, if the machine has the state of that slot. Before the
+ * first slot it may lack its restored state, and after a load it is ahead of the core for a while.
+ * If the program cannot run the machine's present version, the digest is 0, which is never
+ * compared. */
 static void compare_take_sample(struct compare *compare)
 {
     const struct engine_checks *checks = &compare->checks;
@@ -67,9 +69,10 @@ static void compare_take_sample(struct compare *compare)
     compare->samples[compare->count++] = sample;
 }
 
-/* Returns what a decision adds to the sum of commands. The key-value store has a checksum of each
- * record, so the end of its commands is enough beside their names and sizes. The rule depends on
- * the command alone, because members with different machines compare their sums. */
+/* Returns what a decision adds to the checksum over all commands. For a command of the key-value
+ * store, its id, size and last bytes are enough, because the store has a checksum of each record.
+ * The rule depends on the command alone, because members with different machines compare their
+ * sums. */
 static uint64_t compare_digest_of(const struct decree_pvalue *decision)
 {
     const struct decree_command *command = &decision->command;
@@ -111,7 +114,7 @@ void compare_on_load(struct compare *compare, const struct loader *loader)
     compare->count = 0;
 }
 
-/* ---- counting ---- */
+/* ---- counting the voters that agree ---- */
 
 static uint32_t verdict_voters(const struct compare *compare)
 {
@@ -139,8 +142,8 @@ static bool verdict_is_majority(const struct compare *compare, uint32_t set)
     return 2 * membership_size(set & voters) > membership_size(voters);
 }
 
-/* Returns the samples that the member with this index has sent. Returns NULL unless their message
- * is recent, comes from the member's present run, and is for this roster. */
+/* Returns the samples that the member with this index has sent. Returns NULL if they are old, come
+ * from before the member's last restart, or are for another roster. */
 static const struct samples_note *verdict_note(const struct compare *compare, uint32_t index)
 {
     const struct roster *roster = &compare->view->standing.roster;
@@ -155,7 +158,7 @@ static const struct samples_note *verdict_note(const struct compare *compare, ui
     return peer != NULL && peer->greeting.mark.run == witness->note.run ? &witness->note : NULL;
 }
 
-/* Returns the note's sample for this slot, or NULL. `note` may be NULL. */
+/* Returns the sample for this slot in a peer's message, or NULL. `note` may be NULL. */
 static const struct sample *verdict_find(const struct samples_note *note, decree_slot slot)
 {
     for (uint32_t i = note == NULL ? 0 : note->count; i > 0 && note->samples[i - 1].slot >= slot;
@@ -165,7 +168,8 @@ static const struct sample *verdict_find(const struct samples_note *note, decree
     return NULL;
 }
 
-/* Returns the member's sample, if this part of it can be compared with that of this node. */
+/* Returns a member's sample for the same slot as `own`, if the checksum `part` of the two can be
+ * compared. Otherwise returns NULL. */
 static const struct sample *verdict_match(const struct compare *compare, uint32_t index,
                                           const struct sample *own, enum sample_part part)
 {
@@ -179,8 +183,8 @@ static const struct sample *verdict_match(const struct compare *compare, uint32_
     return note->kind == compare->checks.kind && sample->digests[part] != 0 ? sample : NULL;
 }
 
-/* Counts who agrees with one part of this node's sample. It also uses what peers report, because a
- * peer may hear a majority that this node does not hear. */
+/* Counts the members that agree with one checksum of this node's sample. It also uses the
+ * majorities that peers report, because a peer may reach members that this node does not. */
 static struct tally verdict_tally(const struct compare *compare, const struct sample *own,
                                   enum sample_part part)
 {
@@ -211,8 +215,8 @@ static struct tally verdict_tally(const struct compare *compare, const struct sa
     return tally;
 }
 
-/* Returns a bit for each part of this node's sample that a majority has too, and that the receiver
- * has reported differently. */
+/* Returns a bit for each checksum in this node's sample that a majority shares, but for which the
+ * receiver of the message has reported another value. */
 static uint32_t verdict_backed_parts(const struct compare *compare, const struct sample *sample,
                                      const struct samples_note *receiver)
 {
@@ -226,9 +230,11 @@ static uint32_t verdict_backed_parts(const struct compare *compare, const struct
     return parts;
 }
 
-/* ---- sums with another base ---- */
+/* ---- sums of commands that begin at different slots ---- */
 
-/* Returns true if all members have reported the slot, and those with the oldest base have one sum. */
+/* Finds the sum of commands that begins at the earliest slot, among the members' samples for the
+ * slot of `own`. Returns true if all members have sent such a sample, and those with the earliest
+ * beginning agree. */
 static bool verdict_oldest_sum(const struct compare *compare, const struct sample *own,
                                struct command_sum *ret_sum)
 {
@@ -272,10 +278,9 @@ static void verdict_adopt_base(struct compare *compare)
     }
 }
 
-/* ---- objections ---- */
+/* ---- voters that have differed from this node ---- */
 
-/* Returns the number of the member's latest doubt. Each doubt has a higher number than the one
- * before. */
+/* Returns a number that rises each time the member loses its records (standing.doubt). */
 static uint64_t verdict_latest_doubt(const struct compare *compare,
                                      const struct roster_member *member)
 {
@@ -304,8 +309,8 @@ static void verdict_note_objections(struct compare *compare, struct tally tally,
     }
 }
 
-/* Drops the objections that are obsolete. `agreed` is a slot at which a majority has this node's
- * digest. */
+/* Forgets differences with other voters that no longer matter. `agreed` is a slot at which a
+ * majority has this node's digest. */
 static void verdict_drop_objections(struct compare *compare, decree_slot agreed,
                                     enum sample_part part)
 {
@@ -357,7 +362,7 @@ static void verdict_note_difference(struct compare *compare, decree_slot slot,
     status->differences++;
 }
 
-/* Reports the peers that differ from a majority, once for each start of a peer. They will end by
+/* Reports the peers that differ from a majority, once for each start of a peer. Such peers stop by
  * themselves. */
 static void verdict_report_outvoted(struct compare *compare, uint32_t set, decree_slot slot,
                                     enum sample_part part)
@@ -443,8 +448,8 @@ static void verdict_on_difference(struct compare *compare, const struct finding 
 }
 
 /* Updates the status when no difference is found. `agreed` is the slot at which a majority agrees
- * in all parts that this node has, or 0. A digest that is unknown for a moment hides a difference,
- * but must neither delay nor end the dispute, because no checkpoint moves meanwhile. */
+ * with all checksums that this node has, or 0. A digest that is briefly unknown hides a difference.
+ * That must neither delay nor end a dispute, because no checkpoint is transferred meanwhile. */
 static void verdict_on_peace(struct compare *compare, decree_slot agreed)
 {
     uint64_t elections = verdict_awaits_voter(compare, 0) ? CHECK_ELECTIONS : 1;

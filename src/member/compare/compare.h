@@ -15,7 +15,7 @@
 struct compare_witness { /* the latest samples that a peer has sent */
     decree_node_id id;   /* 0 if the entry is unused */
     uint64_t heard_ns;
-    /* The peer's start in which its difference was last reported. */
+    /* The id of the peer's start during which a difference was last reported. */
     uint64_t reported_run;
     struct samples_note note;
 };
@@ -25,7 +25,7 @@ struct compare_witness { /* the latest samples that a peer has sent */
 struct objection {
     decree_node_id id; /* 0: none */
     decree_slot slot;  /* the latest slot at which it differed */
-    uint64_t doubt;    /* the number of the voter's latest doubt at that time */
+    uint64_t doubt;    /* the voter's standing.doubt at that time */
 };
 
 struct compare {
@@ -41,11 +41,12 @@ struct compare {
     uint32_t count;
     struct sample samples[SAMPLES_KEPT];                  /* in the order of slots */
     struct compare_witness witnesses[DECREE_MEMBERS_MAX]; /* indexed by seat */
-    /* Each part has an entry for each seat. */
+    /* Indexed by the kind of checksum (enum sample_part), and then by seat. */
     struct objection objections[SAMPLE_PARTS][DECREE_MEMBERS_MAX];
     bool is_unbacked;     /* This node differs from a voter, and no side has a majority. */
-    uint64_t unbacked_ns; /* when that began */
-    /* This status lacks base, is_repaired_next, and the fields that the scrubber supplies. */
+    uint64_t unbacked_ns; /* when is_unbacked became true */
+    /* The result of the comparison. The fields `base` and is_repaired_next, and those of the scrub,
+     * are not filled in here. */
     struct engine_comparison status;
 };
 
@@ -57,7 +58,7 @@ void compare_on_decision(struct compare *compare, const struct decree_pvalue *de
 /* Reports the digest of a machine on disk for the sample of this slot. */
 void compare_on_digest(struct compare *compare, decree_slot slot, uint64_t digest);
 
-/* Call this when the core has moved to the loader's checkpoint. */
+/* Call this when the Paxos core has moved to the checkpoint that the loader has read. */
 void compare_on_load(struct compare *compare, const struct loader *loader);
 
 void compare_on_note(struct compare *compare, decree_node_id from, const struct samples_note *note);

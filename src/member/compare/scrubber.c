@@ -3,7 +3,8 @@
 #include "scrubber.h"
 
 #define MS_NS UINT64_C(1000000)
-/* A quiet node scrubs this many bytes in a millisecond. Each command adds WORK_PER_COMMAND. */
+/* A quiet node scrubs this many bytes in a millisecond. Each command allows WORK_PER_COMMAND more
+ * bytes. */
 #define WORK_PER_MS 8192u
 #define WORK_PER_COMMAND 8u
 #define WORK_PER_SLICE_MAX (UINT64_C(8) << 20)
@@ -12,7 +13,8 @@
 #define REST_ELECTIONS 2u
 #define SLICE_MS_MAX 200u
 #define RATE_MS 2000u /* The rate of commands is smoothed over this time. */
-/* The measured rate is capped here, so that the full pace returns within seconds after a burst. */
+/* The measured rate of commands is capped at this, so that the scrub is back at full speed within
+ * seconds after a burst. */
 #define RATE_MAX 400u
 #define RATE_UNIT 1000u
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* scrubber.h -- sets the pace of the machine's scrub; see engine_compare.h.
+/* scrubber.h -- sets the speed of the scrub, in which the machine checks its state for damage; see
+ * engine_compare.h.
  *
  * A quiet node scrubs at the full pace. The pace falls with the cube of the rate of commands, down to a small
  * amount for each command. A deadline raises it as far as necessary.
@@ -21,16 +22,16 @@ struct scrubber {
      * allowance. `left` is the rest of this pass, and 0 between two passes. */
     uint64_t debt, left;
     uint64_t rests_until_ns;
-    uint64_t due_ns; /* 0: the pass has no deadline */
+    uint64_t due_ns; /* The deadline for this pass over the state, or 0 if it has none. */
     uint64_t passes;
     const char *rot; /* the damage that the scrub has found, or NULL */
 };
 
-/* Works like engine_scrub_within(). */
+/* Makes the present pass over the state, or else the next one, end within this time. */
 void scrubber_hurry(struct scrubber *scrubber, uint64_t within_ns);
 
-/* Call this at least once in each heartbeat. `decisions` counts all that the machine has
- * applied. */
+/* Lets the machine check the next slice of its state. Call it at least once in each heartbeat.
+ * `decisions` is the number of decisions applied so far. */
 void scrubber_turn(struct scrubber *scrubber, uint64_t decisions);
 
 #endif

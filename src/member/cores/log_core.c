@@ -22,7 +22,7 @@ int log_core_open(struct log_core *log, const struct decree_config *config, bool
     return paxos_open_in(&log->paxos, &core, is_guest, log->pages);
 }
 
-/* Allocates the table at its first use. Returns false without memory. */
+/* Allocates a table for `count` open requests, unless it exists. Returns false without memory. */
 static bool log_core_take_waiters(const struct log_core *log, struct waiter **table, uint32_t count)
 {
     if (*table == NULL)
@@ -83,8 +83,9 @@ bool log_core_has_room(const struct log_core *log, const struct decree_message *
 
 /* ---- requests ---- */
 
-/* On FULL, schedules one take to drain the core. Only one: a caller that retries after each turn
- * must not keep the loop spinning. */
+/* Refuses a request. The first FULL in a row makes the next turn take the core's effects, which
+ * frees room. Later ones do not, or a caller that retries after each turn would keep the loop
+ * spinning. */
 static int log_core_refuse(struct log_core *log, int error)
 {
     if (!log->full_reported)

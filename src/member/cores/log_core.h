@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* log_core.h -- the core of the log, with the proposals and reads that are open at this member.
+/* log_core.h -- wraps the Paxos core of the log, and tracks this member's unfinished proposals and
+ * reads.
  *
  * Open proposals are in a ring, by sequence. The core numbers them without gaps and bounds the
  * number of undecided ones, so each has its own place. If the place of the next sequence is still
- * taken, because its decision has not been handed out, the proposal is refused as FULL. Open reads
+ * taken, because its decision has not been delivered, the proposal is refused as FULL. Open reads
  * are in a table with a list of free places. The index of the place is the read's name in the core.
  * Ring and table are allocated for their first request.
  */
@@ -25,7 +26,8 @@ struct waiter {        /* an open proposal or read */
     uint32_t next_free; /* reads only */
 };
 
-/* The lsns in this struct are the core's own; see lsn_map.h. */
+/* The lsns in this struct count only the records of the Paxos core, and not all records of the
+ * journal; see lsn_map.h. */
 struct log_core {
     const struct view *view;
     const struct pages *pages; /* the allocator for the tables; may be NULL */
@@ -35,7 +37,7 @@ struct log_core {
     decree_lsn persisted;   /* the lsn that was reported to the core as durable */
     decree_lsn sync_asked;  /* the journal was asked to sync up to this lsn */
     decree_lsn sync_wanted; /* A part of the member waits for this record to be durable. */
-    bool stepped;           /* The core was stepped since the last take. */
+    bool stepped;           /* The core has handled an event since its effects were last taken. */
     /* A request was refused as FULL, and none was accepted since. */
     bool full_reported;
 
@@ -49,14 +51,15 @@ struct log_core {
     uint64_t proposals_made, reads_made;
 };
 
-/* Errors: as decree_paxos_open(). Close the core after an error too. */
+/* Opens the Paxos core. Errors: as decree_paxos_open(). Call log_core_close() after an error
+ * too. */
 int log_core_open(struct log_core *log, const struct decree_config *config, bool is_guest);
 void log_core_close(struct log_core *log);
 
 /* Frees the tables that are empty, to save memory while the member is idle; see paxos/rest.h. */
 void log_core_rest(struct log_core *log);
 
-/* Steps the core at the present time. Errors: as decree_paxos_step(). */
+/* Passes an event to the core, with the present time. Errors: as decree_paxos_step(). */
 static inline int log_core_step(struct log_core *log, struct decree_event *event)
 {
     int error;
@@ -71,8 +74,8 @@ static inline int log_core_step(struct log_core *log, struct decree_event *event
     return error;
 }
 
-/* The first function steps the core with an event that cannot fail. The second is for a LEARN or an
- * ADOPT, and returns false if the core has no room now. */
+/* log_core_step_surely() passes the core an event that cannot fail. log_core_take_over() passes it
+ * a LEARN or an ADOPT event, and returns false if the core has no room now. */
 void log_core_step_surely(struct log_core *log, struct decree_event *event);
 bool log_core_take_over(struct log_core *log, enum decree_event_type type,
                         const struct decree_pvalue *pvalues, uint32_t count);
@@ -85,20 +88,20 @@ bool log_core_take_over(struct log_core *log, enum decree_event_type type,
  * next slot and for gaps are always taken, so the log advances and frees the memory. */
 bool log_core_has_room(const struct log_core *log, const struct decree_message *message);
 
-/* The first works like engine_propose(), with a PROPOSE or CONFIGURE event. The second works like
- * engine_read(). */
+/* log_core_propose() works like engine_propose(), with a PROPOSE or CONFIGURE event.
+ * log_core_read() works like engine_read(). */
 int log_core_propose(struct log_core *log, struct decree_event *event, decree_done *done,
                      void *argument);
 int log_core_read(struct log_core *log, decree_done *done, void *argument);
 
-/* The first function completes the proposal, if the command was proposed at this node since its
- * start. The second completes the read with this name. */
+/* log_core_complete() calls the completion of a decided command, if it was proposed at this node
+ * since its start. log_core_complete_read() calls that of the read with this id. */
 void log_core_complete(struct log_core *log, const struct decree_pvalue *decision, int error,
                        void *result);
 void log_core_complete_read(struct log_core *log, uint64_t name, int error, decree_slot slot);
 
-/* These complete requests with LOST. The first does so for the proposals that the core has dropped
- * because a loaded state contains them, and the second for all requests. */
+/* log_core_lose_dropped() fails the proposals that the core has dropped because a loaded state
+ * contains them. log_core_lose_all() fails all requests. The error is LOST. */
 void log_core_lose_dropped(struct log_core *log);
 void log_core_lose_all(struct log_core *log);
 

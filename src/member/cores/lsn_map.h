@@ -34,15 +34,15 @@ struct lsn_map { /* all zero: an empty journal */
     uint32_t run_first, run_count;
 };
 
-/* Notes that the journal begins after this lsn, because what was before it is deleted. The core's
- * numbers continue from there, and those of the registers begin anew. */
+/* Notes that the journal begins after this lsn, because the earlier records are deleted. The
+ * numbers of the log's records continue from there, and those of the registers begin anew. */
 void lsn_map_begin(struct lsn_map *map, uint64_t lsn);
 
 /* Counts a restored record, which is durable already. */
 void lsn_map_restored(struct lsn_map *map, bool foreign);
 
-/* These count records that the core or the registers have appended. The map must have room for
- * those of the registers. */
+/* lsn_map_append_own() counts records that the log's core has appended. lsn_map_append_foreign()
+ * counts those of the registers, for which the map must have room. */
 void lsn_map_append_own(struct lsn_map *map, uint32_t count);
 void lsn_map_append_foreign(struct lsn_map *map, uint32_t count);
 
@@ -51,8 +51,8 @@ static inline bool lsn_map_has_room(const struct lsn_map *map)
     return map->run_count < LSN_RUNS_MAX;
 }
 
-/* Notes that the journal is durable up to lsn. Returns the core's last durable record, in the
- * core's own numbers. The registers' last one is then in foreign_persisted. */
+/* Notes that the journal is durable up to lsn. Returns the last durable record of the log's core,
+ * in that core's numbering. foreign_persisted then has the same for the registers. */
 uint64_t lsn_map_persisted(struct lsn_map *map, uint64_t lsn);
 
 #endif

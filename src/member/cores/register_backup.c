@@ -17,7 +17,8 @@ enum tag { TAG_END = 0, TAG_KEY, TAG_VALUE, TAG_NAMED, TAG_DELETION, TAG_LOSS };
 
 /* ---- the copy ---- */
 
-/* An element is a key with its first version that is not compacted, or a version with its value. */
+/* One entry of a backup. It is either a key, with its first version that is not compacted, or a
+ * version with its value. */
 struct element {
     struct decree_value *bytes; /* the key or the value, with a reference */
     uint64_t version;
@@ -226,8 +227,8 @@ static int seeding_restore(struct register_seeding *seeding, struct register_rec
     return seeding->core == NULL ? 0 : registers_restore_record(seeding->core, &record);
 }
 
-/* Completes a key by restoring its compaction. That comes last, because a compaction needs a chosen
- * version above it. */
+/* Finishes loading a key, by restoring how far it was compacted. That comes last, because a
+ * compaction needs a chosen version above it. */
 static int seeding_end_key(struct register_seeding *seeding)
 {
     if (seeding->key_size == 0)
@@ -255,8 +256,8 @@ static int seeding_take_key(struct register_seeding *seeding, uint64_t first, co
     return 0;
 }
 
-/* Restores one version as chosen. Its mark has the incarnation 0, which no start of a node has, so
- * no later proposal has the same mark. */
+/* Restores one version of a register as chosen. Its mark (register/mark.h) gets the incarnation 0.
+ * No start of a node has that, so no later proposal has the same mark. */
 static int seeding_take_version(struct register_seeding *seeding, enum tag tag, uint64_t version,
                                 const uint8_t *value, uint32_t size)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* register_backup.h -- the registers of one member as bytes, from which each member of a new cluster can begin.
+/* register_backup.h -- writes a backup of one member's registers, and loads it into the members of a new cluster.
  *
  * Registers have no common order, so a backup is of no single moment. Each key is copied at some moment after the backup began.
  * Before that, the member asks its peers to confirm that it has all their versions (register/catch_up.h). With the confirmations
@@ -43,19 +43,20 @@
 
 struct register_backup;
 
-/* Begins a backup, which first asks the peers to confirm this member's versions. The core needs a
- * wake afterwards. Returns NULL without memory. */
+/* Begins a backup. It first asks the peers to confirm that this member has all their versions, so
+ * step the core with a wake event afterwards. Returns NULL without memory. */
 struct register_backup *register_backup_new(struct decree_registers *core);
 void register_backup_free(struct register_backup *backup); /* NULL is fine */
 
 bool register_backup_is_confirmed(const struct register_backup *backup,
                                   const struct decree_registers *core);
 
-/* Copies some versions, with references to their values. Returns 1 if there are more, else 0. Errors: NOMEM. */
+/* Adds the next few register versions to the backup, with references to their values. Returns 1 if
+ * there are more, else 0. Errors: NOMEM. */
 int register_backup_copy(struct register_backup *backup, const struct decree_registers *core);
 
-/* Works like save_next of struct decree_machine, once the copy is complete. After the last bytes it
- * begins again. */
+/* Returns the next bytes of the backup, as save_next of struct decree_machine does. Call it once
+ * register_backup_copy() has returned 0. After the last bytes it begins again. */
 int register_backup_read(struct register_backup *backup, uint8_t *data, size_t size,
                          size_t *ret_size);
 
@@ -73,10 +74,11 @@ struct register_seeding;
 struct register_seeding *register_seeding_new(struct decree_registers *core);
 void register_seeding_free(struct register_seeding *seeding); /* NULL is fine */
 
-/* Takes any bytes, in portions of any size. Errors: CORRUPT, VERSION, NOMEM. */
+/* Loads the next bytes of a backup. They are untrusted, and may come in portions of any size.
+ * Errors: CORRUPT, VERSION, NOMEM. */
 int register_seeding_add(struct register_seeding *seeding, const uint8_t *data, size_t size);
 
-/* Returns false unless the bytes were complete. */
+/* Ends the load of a backup, and returns its totals. Returns false if the backup was incomplete. */
 bool register_seeding_end(const struct register_seeding *seeding,
                           struct register_totals *ret_totals);
 

@@ -11,9 +11,12 @@
 #define NO_PLACE UINT32_MAX
 #define REQUESTS_MAX_DEFAULT 4096u
 #define CALLS_MAX 4096u /* a power of two */
-/* A call without an answer may be reported as lost after this time, if its place is needed. */
+/* An unanswered message of an outside proposer may be reported as lost after this time, if its
+ * entry in the table is needed. */
 #define CALL_LOST_AFTER_NS UINT64_C(10000000000)
-#define REWRITE_PAUSE_NS UINT64_C(200000) /* A rewrite pauses for this long between two slices. */
+/* While the core appends its records again for a checkpoint, it pauses for this long between two
+ * slices. */
+#define REWRITE_PAUSE_NS UINT64_C(200000)
 
 struct register_waiter {        /* an open request */
     decree_register_done *done; /* NULL: the place is free */
@@ -36,8 +39,9 @@ int register_core_step(struct register_core *registers, struct decree_register_e
     registers_allow_runs(registers->core, registers->view->level >= FEATURES_0_2);
     registers_set_upgraded(registers->core, registers->view->level >= FEATURES_0_3);
     error = decree_registers_step(registers->core, event);
+    /* The first FULL counts as a step too, because taking the effects makes room in the core. */
     if (error == 0 || (error == DECREE_FULL && !registers->full_reported))
-        registers->stepped = true; /* also on the first FULL: a take makes room in the core */
+        registers->stepped = true;
     registers->full_reported = error == DECREE_FULL;
     return error;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* register_core.h -- the core of the registers, with the requests that are open at this member. It is stepped and
- * taken in the same turns as the core of the log, over the same journal, transport and clock.
+/* register_core.h -- wraps the core of the registers, and tracks this member's unfinished requests to it. It runs
+ * in the same turns as the core of the log, over the same journal, transport and clock.
  *
  * Open requests are in a table with a list of free places. The index of the place is the request's
  * name in the core. Messages of outside proposers to this node's acceptor are in a ring, by number.
@@ -25,7 +25,7 @@ struct register_core {
     /* These are record numbers of the registers, and not lsns of the journal. */
     uint64_t records, sync_asked, persisted;
     uint64_t wake_at_ns;
-    bool stepped; /* The core was stepped since the last take. */
+    bool stepped; /* The core has handled an event since its effects were last taken. */
     /* A request was refused as FULL, and none was accepted since. */
     bool full_reported;
     struct register_waiter *waiters;
@@ -37,7 +37,8 @@ struct register_core {
     uint32_t calls_open;
 };
 
-/* Errors: as decree_registers_open(). Close the core after an error too. */
+/* Opens the core of the registers. Errors: as decree_registers_open(). Call register_core_close()
+ * after an error too. */
 int register_core_open(struct register_core *registers,
                        const struct decree_registers_config *config);
 
@@ -46,14 +47,18 @@ void register_core_close(struct register_core *registers);
 
 /* ---- without registers, these do nothing ---- */
 
-/* Frees the table of requests and the ring of calls, unless a request is open. */
+/* Frees the tables of open requests, to save memory while the member is idle. Does nothing if a
+ * request is open. */
 void register_core_rest(struct register_core *registers);
-bool register_core_rise(struct register_core *registers); /* returns false without memory */
+/* Undoes register_core_rest(). Returns false without memory. */
+bool register_core_rise(struct register_core *registers);
 
-/* Restores the record that the map has counted last. Errors: CORRUPT, NOMEM. */
+/* Restores a record from the journal. Call lsn_map_restored() for it first. Errors: CORRUPT,
+ * NOMEM. */
 int register_core_restore(struct register_core *registers, struct decree_value *value);
 
-/* Steps the core with an event that has no data. Only REWRITE can fail: memory has run out. */
+/* Passes the core an event that has no data. Returns false if memory runs out, which only happens
+ * with REWRITE. */
 bool register_core_tell(struct register_core *registers, enum decree_register_event_type type);
 
 /* Returns true while the core may still append again the records that the journal needs after a
@@ -64,8 +69,8 @@ bool register_core_is_rewriting(const struct register_core *registers);
  * requests wait. */
 void register_core_set_members(struct register_core *registers, const struct roster *roster);
 
-/* While the lsn map is full, the effects are not taken. Then the core fills up and refuses messages, until the
- * journal has made progress. */
+/* Returns when the core needs its next turn. While the lsn map is full, the core's effects are not
+ * taken. It then fills up and refuses messages, until the journal has made progress. */
 static inline uint64_t register_core_wake_at(const struct register_core *registers)
 {
     if (registers->core == NULL || !lsn_map_has_room(registers->lsns))
@@ -80,21 +85,24 @@ static inline bool register_core_has_persisted(const struct register_core *regis
 
 /* ---- these need registers ---- */
 
-/* Errors: as decree_registers_step(). */
+/* Passes an event to the core. Errors: as decree_registers_step(). */
 int register_core_step(struct register_core *registers, struct decree_register_event *event);
 
-/* Steps the core with the progress of the journal and the clock. */
+/* Reports the journal's progress and the time to the core. */
 void register_core_step_due(struct register_core *registers);
 
-/* Takes the effects after a step. Returns false if the effects must wait. */
+/* Takes the core's effects, such as records and messages. Returns false if they must wait,
+ * because the lsn map is full. */
 bool register_core_take(struct register_core *registers,
                         struct decree_register_effects *ret_effects);
 
-/* Completes the requests and calls that the effects answer. */
+/* Calls the completions of the requests that these effects answer, also those of proposers outside
+ * the cluster. */
 void register_core_answer(struct register_core *registers,
                           const struct decree_register_effects *effects);
 
-/* These work like engine_register() and engine_register_call(). */
+/* These start a request to the registers. See engine_register() and engine_register_call() for the
+ * arguments and errors. */
 int register_core_request(struct register_core *registers,
                           const struct decree_register_request *request, decree_register_done *done,
                           void *argument);

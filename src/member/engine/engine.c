@@ -2,8 +2,8 @@
 /* engine.c -- runs the turns of an engine: it steps the cores, takes their effects, and carries
  * these out. engine.h has the picture.
  *
- * The order in which the effects of a take are carried out only affects latency: the core itself
- * holds back every message that needs a durable record.
+ * A "take" fetches a batch of effects from the cores. The order in which they are carried out only affects
+ * latency: the core itself holds back every message that needs a durable record.
  *   1. Records.
  *   2. Messages, flushed at once: other nodes work on them while this one applies decisions. The
  *      journal is flushed after them, or after those that a majority needs.
@@ -22,9 +22,10 @@
 #include "register_members.h"
 #include "registers_core.h"
 
-/* After this many takes the turn ends, so that the loop can serve its sockets. */
+/* A turn takes the cores' effects at most this often, so that the loop can serve its sockets. */
 #define TAKES_PER_TURN_MAX 64u
-/* A message with more commands is not flushed early; see engine_early_messages(). */
+/* A message with more commands than this is not sent ahead of the others; see
+ * engine_early_messages(). */
 #define EARLY_COMMANDS_MAX 8u
 /* The registers' records go to the journal in batches of this size. */
 #define RECORDS_AT_ONCE 64u
@@ -129,9 +130,10 @@ static bool engine_vote_is_late(const struct engine *engine, const struct decree
            vote->slot + vote->count - 1 <= engine->told.decided;
 }
 
-/* Returns true if this member should report that it cannot vote. The core cannot know that: the
- * leader's commands are dropped before they reach it, and it notices a stuck journal only when a
- * vote waits. But a peer must not give up its state in reliance on this member (shortage.h). */
+/* Returns true if this member should report that it cannot vote. The Paxos core cannot know that:
+ * the leader's commands are dropped before they reach it, and it notices a stuck journal only when
+ * a vote waits. Peers must know, so that none deletes its own state in reliance on this member
+ * (shortage.h). */
 static bool engine_cannot_vote(const struct engine *engine)
 {
     return engine_refuses_commands(engine, false) || engine_is_paused(engine) ||
@@ -217,7 +219,9 @@ static void engine_apply_one(struct engine *engine, const struct decree_pvalue *
         applier_on_command(engine->applier, decision); /* the applier completes the proposal */
     else if (is_for_machine)
         is_loaded = !engine_offer_command(engine, decision,
-                                          &result); /* its result is unknown too */
+                                          /* If the command must wait, it has no result yet, like
+                                           * one that a loaded state contains. */
+                                          &result);
     if (engine->log.proposals_open > 0 && (!is_for_machine || engine->applier == NULL))
         log_core_complete(&engine->log, decision, is_loaded ? DECREE_LOST : 0, result);
     if (engine->config.compares)
@@ -287,7 +291,7 @@ static uint32_t engine_early_messages(const struct engine *engine,
     return (effects->message_count + 1) / 2;
 }
 
-/* Returns true if the take only passes work to peers or to the disk, and completes no request of
+/* Returns true if these effects only pass work to peers or to the disk, and complete no request of
  * this node. */
 static bool engine_only_passes_on(const struct engine *engine, const struct decree_effects *effects)
 {
@@ -295,8 +299,8 @@ static bool engine_only_passes_on(const struct engine *engine, const struct decr
            (effects->decision_count == 0 || engine->log.proposals_open == 0);
 }
 
-/* A lone proposal waits for the disks anyway. So the machine can look up its data for free now,
- * which makes applying it cheaper. */
+/* If only one proposal is open, lets the machine prefetch the data that it will touch. The proposal
+ * waits for the disks anyway, so this costs no time, and makes applying it cheaper. */
 static void engine_prefetch_proposal(struct engine *engine, const struct decree_effects *effects)
 {
     if (engine->log.proposals_open != 1 || engine->exchange.prefetch == NULL)
@@ -307,7 +311,8 @@ static void engine_prefetch_proposal(struct engine *engine, const struct decree_
             engine_prefetch(engine, &effects->records[i].pvalue, 1);
 }
 
-/* Carries out the effects of one take. `foreign` has the effects of the registers, or is NULL. */
+/* Carries out one batch of effects of the log's core. `foreign` has the effects of the registers,
+ * or is NULL. */
 static void engine_hand_out(struct engine *engine, const struct decree_effects *effects,
                             const struct decree_register_effects *foreign)
 {
@@ -348,7 +353,8 @@ static void engine_hand_out(struct engine *engine, const struct decree_effects *
 
 /* ---- turns ---- */
 
-/* Reports to the cores how far their records are durable, each by its own numbers, and the time. */
+/* Reports the time to both cores, and how far their records are durable. Each core has its own
+ * numbering of records. */
 static void engine_step_due(struct engine *engine)
 {
     struct log_core *log = &engine->log;
@@ -477,7 +483,7 @@ void engine_on_message(struct engine *engine, const struct decree_message *messa
     assert(engine->view.is_started);
     engine_note_received(engine, message);
     if (error == DECREE_FULL) {
-        log->stepped = true; /* take, to make room in the core */
+        log->stepped = true; /* Taking the effects makes room in the core. */
         engine_turn(engine);
         error = log_core_has_room(log, message) ? log_core_step(log, &event) : DECREE_FULL;
     }
@@ -516,8 +522,8 @@ static void engine_on_survey(struct engine *engine, const struct decree_message 
     }
 }
 
-/* Filters a message, in an engine that has a roster. Returns true if the message is for the core or
- * a transfer. Otherwise it was handled here, or dropped. */
+/* Filters an incoming message, in an engine whose members can change. Returns true if it is for the
+ * core or for a state transfer. Otherwise it was handled here, or dropped. */
 static bool engine_admit(struct engine *engine, const struct decree_message *message)
 {
     const struct peer *peer = peers_find(&engine->peers, message->from);
@@ -603,7 +609,8 @@ static void engine_on_unreachable(void *context, decree_node_id peer)
 
 /* ---- the journal ---- */
 
-/* May be called during append(), so it only notes the lsn. The next turn reports it to the core. */
+/* The journal calls this when its records up to `lsn` are durable. That may happen during append(),
+ * so this only notes the lsn. The next turn reports it to the core. */
 static void engine_on_persisted(void *context, decree_lsn lsn)
 {
     struct engine *engine = context;

@@ -61,17 +61,17 @@ struct engine_hooks { /* each may be NULL */
     /* Called for every decision in order of slots, no-ops included, just before it is applied; also
      * while restoring. command is borrowed. */
     void (*on_decision)(void *context, decree_slot slot, const struct decree_command *command);
-    /* Called when the messages and records of a take are on their way, and no request of this node
-     * waits for the rest of that take. It must not call the engine. */
+    /* Called when the engine has passed on the messages and records of the core's latest effects,
+     * if no request of this node waits for the remaining effects. It must not call the engine. */
     void (*on_passed_on)(void *context);
-    /* The journal reports trouble through its sink. */
+    /* Called when the journal reports an I/O problem. */
     void (*on_trouble)(void *context, int system_errno, const char *what);
     /* A checkpoint with the state after this slot is durable. */
     void (*on_checkpoint)(void *context, decree_slot slot, uint64_t bytes, uint64_t duration_ns);
     /* The state machine has refused to save its state for a minute, so the journal grows. */
     void (*on_checkpoint_refused)(void *context);
-    /* Reports that this node and a peer differ in what they can do, once for each peer. A
-     * difference that shows again and again is repeated from time to time; see engine_warn(). */
+    /* Reports that this node and a peer have incompatible abilities, once for each peer. If the
+     * problem keeps recurring, the report is repeated from time to time; see engine_warn(). */
     void (*on_difference)(void *context, enum engine_difference difference, decree_node_id peer);
     /* This node begins to receive a peer's checkpoint. */
     void (*on_transfer_begin)(void *context, decree_node_id from, uint64_t bytes);
@@ -87,8 +87,10 @@ struct engine_config {
     const struct engine_members_config *members;     /* see engine_members.h; may be NULL */
     struct decree_machine machine;
     struct machine_exchange exchange;
-    struct engine_disk disk; /* replaces `machine`; see engine_machine.h */
-    /* The versions of either kind of machine. They require `members`. */
+    /* A machine on disk, which is used instead of `machine`; see engine_machine.h. */
+    struct engine_disk disk;
+    /* The versions of the machine, whether it is in memory or on disk. They can only be used with
+     * `members`. */
     struct engine_versions versions;
     struct engine_hooks hooks;
     /* This limits the memory for votes that are not applied; see log_core_has_room(). 0 means no
@@ -98,8 +100,8 @@ struct engine_config {
     bool keeps_recent;
     /* A leader announces each decision at once; see paxos_announce_promptly(). */
     bool announces_promptly;
-    /* The peers poll, so a message to them is cheap, and all messages are sent before this member's
-     * own write. */
+    /* The peers busy-poll their sockets, so a message to them is cheap. All messages are then sent
+     * before this member writes to its own journal. */
     bool peers_poll;
     /* The allocator for large tables, which is borrowed. NULL selects the C library. */
     const struct pages *pages;
@@ -124,8 +126,8 @@ void engine_close(struct engine *engine);
 /* Completes all open requests with LOST. Afterwards the owner may only read the state, and close. */
 void engine_abandon(struct engine *engine);
 
-/* Return the callbacks through which the journal and the transport report. They live as long as the
- * engine. */
+/* These return the callbacks through which the journal and the transport report to the engine. They
+ * live as long as the engine. */
 const struct journal_sink *engine_journal_sink(struct engine *engine);
 const struct transport_sink *engine_transport_sink(struct engine *engine);
 
@@ -136,9 +138,9 @@ void engine_set_now(struct engine *engine, uint64_t now_ns);
  * machine cannot load its state; or an error of the machine. */
 int engine_load(struct engine *engine, const uint8_t *data, size_t size);
 
-/* Call this when all of the checkpoint has been passed to engine_load(). The journal then begins
- * after a cut. Errors: as engine_load(); INVALID: the checkpoint was written with other limits of
- * the core. */
+/* Ends the loading of a checkpoint, after engine_load() has got all of it. The journal's records
+ * then need not begin with the first slot. Errors: as engine_load(); INVALID: the checkpoint was
+ * written with other limits of the core. */
 int engine_load_end(struct engine *engine);
 
 /* Restores one record of the journal, oldest first, before engine_start(). Applies the decisions
@@ -184,11 +186,11 @@ int engine_register(struct engine *engine, const struct decree_register_request 
 int engine_register_call(struct engine *engine, const struct decree_register_message *message,
                          engine_register_replied *done, void *argument);
 
-/* Starts a scout at once, even if another node leads. Does nothing while the node reaches no quorum
- * or its journal does not keep up. */
+/* Tries to become the leader at once, even if another node leads. Does nothing while the node
+ * reaches no quorum or its journal does not keep up. */
 void engine_campaign(struct engine *engine);
 
-/* Asks a peer to lead instead; it then does the same as in engine_campaign(). Does nothing unless
+/* Asks a peer to take over as leader, which it does as in engine_campaign(). Does nothing unless
  * this node leads. There is no retry if the message is lost. */
 void engine_hand_over(struct engine *engine, decree_node_id to);
 
@@ -216,8 +218,9 @@ void engine_refuse_peers(struct engine *engine, bool is_on);
 /* Returns the slot up to which this node has applied all decisions. */
 decree_slot engine_applied(const struct engine *engine);
 
-/* Returns the slot up to which the machine has the commands. It may be ahead of engine_applied()
- * because it has loaded a later state, or behind because commands wait for a repair (holder.h). */
+/* Returns the last slot that the machine's state contains. It may be ahead of engine_applied()
+ * because the machine has loaded a later state, or behind because commands wait for a repair
+ * (holder.h). */
 decree_slot engine_machine_slot(const struct engine *engine);
 
 /* Returns the member from which this node is receiving a checkpoint, or 0. The outputs show the
@@ -225,7 +228,8 @@ decree_slot engine_machine_slot(const struct engine *engine);
 decree_node_id engine_transfer_progress(const struct engine *engine, uint64_t *ret_received,
                                         uint64_t *ret_bytes);
 
-/* Returns the approximate size of the registers' records that survive a cut of the journal. */
+/* Returns the approximate size of the registers' records that must stay in the journal after a
+ * checkpoint. */
 uint64_t engine_registers_kept_bytes(const struct engine *engine);
 
 void engine_status(const struct engine *engine, struct decree_status *ret_status);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* engine_checkpoints.c -- steps the parts that save the state, and those that pass it between members: as a whole
- * checkpoint (transfer.h), or as a stream (taker.h). */
+/* engine_checkpoints.c -- writes checkpoints, and transfers the state between members, either as a
+ * whole checkpoint (transfer.h) or as a stream (taker.h). */
 #include "engine_inside.h"
 
 #include "engine_room.h"
@@ -14,8 +14,9 @@ uint64_t engine_registers_kept_bytes(const struct engine *engine)
     return engine->registers.core == NULL ? 0 : registers_kept_bytes(engine->registers.core);
 }
 
-/* Returns true if a checkpoint may be local, which needs peers that can take the state as a stream
- * instead. A peer that is down is judged by its last greeting. */
+/* Returns true if the next checkpoint may be a local one, which relies on the machine's own files.
+ * No peer can load it, so all peers must be able to receive the state as a stream. A peer that is
+ * down is judged by its last greeting. */
 static bool engine_saves_locally(struct engine *engine)
 {
     if (!engine->view.can_exchange || engine->machine.save_begin == NULL)
@@ -54,7 +55,8 @@ static bool engine_wants_checkpoint(struct engine *engine)
            (saver->has_checkpoint || saver->is_needed || !abilities_delay_cut(&engine->abilities));
 }
 
-/* Steps both cores, so that the next take repeats the records that must survive the cut. */
+/* Begins a checkpoint, and asks both cores to append again the records that are still needed when
+ * the older journal is deleted. */
 static void engine_begin_checkpoint(struct engine *engine)
 {
     struct decree_event event = {.type = DECREE_EVENT_REWRITE};
@@ -119,8 +121,8 @@ void engine_on_checkpointed(void *context, uint64_t bytes, int error, const char
 
 /* ---- checkpoints for peers ---- */
 
-/* A member whose state may be wrong sends no checkpoint, because the copy would count as a second
- * vote for that state (engine_compare.h). */
+/* Returns true if this member may send its checkpoint to a peer. One whose state may be wrong must
+ * not, because the copy would count as a second vote for that state (engine_compare.h). */
 static bool engine_may_give_checkpoint(struct engine *engine, decree_node_id to)
 {
     if (engine->journal->ops->read_checkpoint == NULL || versions_are_awaited(&engine->view))
@@ -152,8 +154,8 @@ void engine_offer_checkpoint(struct engine *engine, decree_node_id to)
     }
 }
 
-/* Offers a checkpoint to a peer that lacks the state before the first slot. This node first writes
- * one if it has none. */
+/* Offers a checkpoint to a peer that lacks the restored state with which the cluster began. This
+ * node first writes one if it has none. */
 void engine_offer_base(struct engine *engine, decree_node_id to)
 {
     if (engine->saver.has_checkpoint || (engine->view.applied > 0 && engine_saves_locally(engine)))
@@ -250,10 +252,10 @@ void engine_turn_transfer(struct engine *engine)
     engine_carry_out(engine);
 }
 
-/* ---- streams; see taker.h ---- */
+/* ---- the state as a stream; see taker.h ---- */
 
-/* Abandons the member's own checkpoint. It is useless now, and the machine may need the state that
- * it is saving. */
+/* Abandons the checkpoint that this member is writing, before it receives a peer's state. That
+ * checkpoint is useless now, and the machine may need the state that it is saving. */
 static void engine_clear_for_stream(struct engine *engine)
 {
     if (engine->saver.saving.state != SAVER_NONE)
@@ -278,9 +280,9 @@ static void engine_on_offer(struct engine *engine, decree_node_id from, decree_s
     taker_begin(&engine->taker, from, TAKER_NEEDS_SLOTS);
 }
 
-/* Passes a message of a stream to the sender's or the receiver's side. A part of the state is
- * checked against the receiver's own checksums, so even a member whose state may be wrong can send
- * one. */
+/* Passes a message of a state transfer to the sender (giver.h) or the receiver (taker.h). Even a
+ * member whose state may be wrong can send a part of it, because the receiver checks that against
+ * its own checksums. */
 static void engine_on_stream_message(struct engine *engine, decree_node_id from,
                                      const struct stream_message *message,
                                      struct decree_value *bytes)
@@ -413,7 +415,7 @@ void engine_turn_streams(struct engine *engine)
         engine_turn_giver(engine);
 }
 
-/* ---- held commands; see holder.h ---- */
+/* ---- commands that wait for a damaged machine; see holder.h ---- */
 
 void engine_leave_lead(struct engine *engine)
 {
@@ -439,10 +441,10 @@ uint64_t engine_holder_wake_at(const struct engine *engine)
     return is_taking || engine->view.fate != ENGINE_FATE_NONE ? UINT64_MAX : engine->holder.next_ns;
 }
 
-/* Returns true if a leader that holds commands should pass on the lead. A full holder accepts no
- * new command, so its member must not lead. Even before that, the leader's machine may have duties,
- * such as ending leases. But all members may be waiting, so the lead moves only after two election
- * timeouts. */
+/* Returns true if this leader should hand over, because its commands wait for a damaged machine.
+ * When their queue is full, the member accepts no new command, so it must not lead. Even before
+ * that, the leader's machine may have duties, such as ending leases. But all members may be
+ * damaged, so the lead moves only after two election timeouts. */
 static bool engine_holds_too_long(struct engine *engine)
 {
     struct holder *holder = &engine->holder;

@@ -12,8 +12,8 @@ struct decree_paxos *engine_log_core(const struct engine *engine);
 /* Returns the core of the registers. The engine must have registers. */
 struct decree_registers *engine_register_core(const struct engine *engine);
 
-/* These are for checkers. The first returns the version below which this node has compacted a key.
- * The second returns true if the node has a vote for that version. */
+/* Tests use these two. engine_register_first() returns the version below which this node has
+ * compacted a key. engine_register_keeps() returns true if the node has a vote for `version`. */
 uint64_t engine_register_first(const struct engine *engine, struct decree_register_key key);
 bool engine_register_keeps(const struct engine *engine, struct decree_register_key key,
                            uint64_t version);

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* engine_effects.c -- carries out the effects of the parts (part.h), with the journal, the transport and the hooks. */
+/* engine_effects.c -- carries out what the parts of a member ask for (part.h), by calling the
+ * journal, the transport and the owner's hooks. */
 #include "engine_inside.h"
 
 #include "repair.h"
 
-/* A recurring difference is reported at most once in this time. */
+/* engine_warn() reports an incompatible peer at most once in this time. */
 #define WARN_NS UINT64_C(10000000000)
 
 /* ---- messages ---- */
@@ -21,7 +22,8 @@ bool engine_send(struct engine *engine, const struct peer_message *message)
     return true;
 }
 
-/* Sends and flushes one message. Notes (messages.h) also go to nodes outside the roster. */
+/* Sends and flushes one message. Greetings and the other "notes" of messages.h also go to nodes
+ * outside the roster. */
 void engine_send_now(struct engine *engine, struct packed packed)
 {
     struct peer_message message = {PEER_PAXOS, {.paxos = packed_seal(&packed, engine->view.self)}};
@@ -34,7 +36,7 @@ void engine_send_now(struct engine *engine, struct packed packed)
     packed_release(&packed);
 }
 
-/* ---- the owner ---- */
+/* ---- events for the engine's owner ---- */
 
 static void engine_report_event(struct engine *engine, struct engine_event event)
 {
@@ -85,8 +87,9 @@ void engine_save_standing(struct engine *engine)
     engine->out.wants &= ~(uint32_t)WANT_SAVE;
 }
 
-/* A diverged node that may have the only copy of a vote keeps its files. Its next start may still
- * cure an error that was only in memory. */
+/* Stops the node from taking part, and reports why. An outdated or diverged node is marked for
+ * repair at its next start. But a diverged node that may have the only copy of a vote keeps its
+ * files. Its next start may still cure an error that was only in memory. */
 void engine_end(struct engine *engine, struct ending end)
 {
     struct standing *standing = &engine->view.standing;
@@ -158,8 +161,8 @@ static void engine_carry_out_one(struct engine *engine, struct effect effect)
     }
 }
 
-/* A journal may answer while it is being called. The effects of that answer are appended to the
- * list, and carried out in this loop too. */
+/* Carries out the effects in engine->out. A journal may answer while it is being called. The
+ * effects of that answer are appended to the list, and carried out in this loop too. */
 void engine_carry_out(struct engine *engine)
 {
     struct effects *out = &engine->out;

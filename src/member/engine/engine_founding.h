@@ -10,8 +10,8 @@
 
 #include "engine.h"
 
-/* Makes the first roster come before this member's commands, without waiting for absent founders.
- * Call this before the start. */
+/* Makes this member hold back its commands until the cluster has its first roster, and so its
+ * identity. That roster does not wait for absent founders. Call this before engine_start(). */
 void engine_found_first(struct engine *engine);
 
 /* Returns true if the last greeting of this peer has another identity, and neither cluster comes from a recovery. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* engine_inside.h -- struct engine, which owns the parts of a member (part.h), steps them, and carries out their
- * effects. Each file in this list calls only the files below it:
+/* engine_inside.h -- defines struct engine, which owns the parts of a member (part.h), steps them, and carries
+ * out their effects. Each file in this list calls only the files below it:
  *
  *     engine_open.c      opens, restores, starts and closes; returns state
  *     engine.c           messages, requests and turns of the cores
@@ -43,11 +43,12 @@ struct engine {
     struct transport_sink transport_sink;
     struct engine_members_config config; /* its `standing` and `contact` are kept in the view */
 
-    /* The journal's durable lsn, as of the last take. */
+    /* The journal's last durable record, as of the last time that the cores' effects were taken. */
     decree_lsn persisted_seen;
     bool can_save; /* machine and journal support checkpoints */
     bool peers_poll;
-    /* The owner waits for a switch or a save, so the engine is not idle; see engine_await(). */
+    /* The owner waits for a switch of the machine's version or for a checkpoint, so the engine is
+     * not idle; see engine_await(). */
     bool is_awaited;
     /* The engine drops the commands that peers send. */
     bool refuses_peers;
@@ -55,18 +56,19 @@ struct engine {
     uint32_t asking_again;
     /* A bit for the seat of each peer whose last answer said that it cannot vote. */
     uint32_t not_voting;
-    /* The number of the last request for a peer's whole state that was made for lack of disk
-     * space. */
+    /* The id of the last request for a peer's whole state that this member has made because its
+     * disk is full. */
     uint64_t whole_request;
-    /* The earliest time at which a recurring difference is reported again. */
+    /* engine_warn() reports nothing before this time. */
     uint64_t warn_ns;
     /* The number of the last round of heartbeats, and when it was sent. */
     uint64_t round, round_sent_ns;
     struct {
         struct decree_ballot ballot;
         decree_slot decided;
-    } told;              /* what the leader announced in its last p2a */
-    uint64_t tail_bytes; /* the value last passed to the journal's keep_tail() */
+    } told; /* what the leader announced in its last p2a */
+    /* How many bytes of old records the journal was last asked to keep, with keep_tail(). */
+    uint64_t tail_bytes;
     struct engine_counters counters;
     /* The owner's clock is ahead of the engine's by this much, because the engine was paused
      * (engine_rest.h). */
@@ -85,10 +87,11 @@ struct engine {
     bool keeps_files;
     /* Once this record is durable, a restart also knows the applied roster. */
     decree_lsn applied_lsn;
-    /* The doubt ends when this record is durable. It is 0 while that record is not known. */
+    /* The repair of this node is complete when this record is durable. It is 0 while that record is
+     * not known. */
     decree_lsn repaired_lsn;
     uint64_t moved_era;
-    uint64_t losses_reported; /* the lost versions of registers that were reported */
+    uint64_t losses_reported; /* How many lost versions of registers were reported so far. */
     struct prng prng;
 
     struct log_core log;
@@ -143,7 +146,8 @@ static inline bool engine_is_about_the_past(enum decree_message_type type)
            type == DECREE_CHECKPOINT_ASK || type == DECREE_SURVEY || type == DECREE_SURVEY_ASK;
 }
 
-/* Returns true while a stream is to replace the machine's state, or the core has to follow it. */
+/* Returns true while this node receives a peer's state as a stream, until the Paxos core has moved
+ * to that state's slot. */
 static inline bool engine_takes_state(const struct engine *engine)
 {
     return engine->taker.taking.state != TAKER_NONE &&
@@ -172,7 +176,7 @@ void engine_apply(struct engine *engine, const struct decree_effects *effects);
 
 /* ---- engine_machine.c ---- */
 
-/* Opens the queue for a machine on disk, and the machine. Call this after members_open(). Errors:
+/* Opens a machine on disk, and the queue of its commands. Call this after members_open(). Errors:
  * NOMEM. */
 int engine_open_applier(struct engine *engine, const struct engine_config *config);
 void engine_turn_applier(struct engine *engine);
@@ -182,31 +186,35 @@ void engine_turn_applier(struct engine *engine);
 /* Asks another voter to lead, if this node does. */
 void engine_leave_lead(struct engine *engine);
 
-/* These run at the end of a take. Call the second only during a transfer, and the third only if the
- * machine can exchange its state. */
+/* These advance checkpoints and state transfers, after the cores' effects are carried out. Call
+ * engine_turn_transfer() only during a transfer, and engine_turn_streams() only if the machine
+ * implements machine_exchange.h. */
 void engine_turn_saver(struct engine *engine);
 void engine_turn_transfer(struct engine *engine);
 void engine_turn_streams(struct engine *engine);
 
-/* Call this before decisions are applied while a peer's state is being received. */
+/* Finishes or abandons the receipt of a peer's state, if new commands would conflict with it; see
+ * taker_make_way(). Call this before decisions are applied. */
 void engine_make_way(struct engine *engine);
 
 /* These two are called while commands wait for a repair of the machine (holder.h). */
 void engine_turn_holder(struct engine *engine);
 uint64_t engine_holder_wake_at(const struct engine *engine);
 
-/* The first is for a peer that lacks slots which the journal has dropped. The second is for a peer
- * that lacks the state before the first slot. */
+/* These offer this node's state to a peer. engine_offer_checkpoint() is for a peer that lacks slots
+ * which the journal has dropped. engine_offer_base() is for one that lacks the restored state with
+ * which the cluster began. */
 void engine_offer_checkpoint(struct engine *engine, decree_node_id to);
 void engine_offer_base(struct engine *engine, decree_node_id to);
 
-/* The first handles a member's CHECKPOINT or CHECKPOINT_ASK. The other two belong to the journal's
- * sink. */
+/* engine_on_checkpoint_message() handles a peer's CHECKPOINT or CHECKPOINT_ASK. The other two are
+ * callbacks of the journal. */
 void engine_on_checkpoint_message(struct engine *engine, const struct decree_message *message);
 void engine_on_checkpointed(void *context, uint64_t bytes, int error, const char *what);
 void engine_on_checkpoint_read(void *context, decree_node_id to, const struct journal_piece *piece);
 
-/* Makes the core continue after the loader's checkpoint. Errors: as decree_paxos_step(). */
+/* Makes the Paxos core continue after the slot of the checkpoint that was just loaded. Errors: as
+ * decree_paxos_step(). */
 int engine_follow_loader(struct engine *engine);
 
 /* ---- engine_room.c ---- */
@@ -214,10 +222,10 @@ int engine_follow_loader(struct engine *engine);
 /* Returns true while this member drops its peers' commands, for lack of disk space. */
 bool engine_is_paused(const struct engine *engine);
 
-/* Returns false if the message, which has commands, must be dropped. */
+/* Returns false if a message with commands must be dropped, for lack of disk space. */
 bool engine_has_room_for(struct engine *engine, const struct decree_message *message);
 
-/* Gives up a stream that has just begun, if its state does not fit the disk. */
+/* Abandons a state transfer that has just begun, if the state would not fit on the disk. */
 void engine_judge_stream(struct engine *engine);
 
 /* Asks for a peer's state in place of its commands. Call this once in each heartbeat, while the
@@ -227,29 +235,30 @@ bool engine_ask_for_smaller_state(struct engine *engine);
 
 /* ---- engine_members.c ---- */
 
-/* Call the first after both cores are open, the second after the last record is restored, and the
- * third after the cores have started. */
+/* Call members_open() after both cores are open, members_prepare() after the last record is
+ * restored, and members_start() after the cores have started. */
 void members_open(struct engine *engine, const struct engine_members_config *config);
 int members_prepare(struct engine *engine, struct journal_members *ret_members);
 void members_start(struct engine *engine);
 
-/* Call the first when a configuration is decided, with or without effect, and the second when the
- * core has loaded a checkpoint. */
+/* Call members_on_configuration() when a configuration is decided, whether or not it takes effect.
+ * Call members_on_load() when the core has loaded a checkpoint. */
 void members_on_configuration(struct engine *engine, const struct decree_value *command);
 void members_on_load(struct engine *engine);
 
 void members_on_note(struct engine *engine, const struct decree_message *message);
 void members_on_heartbeat(struct engine *engine, const struct decree_message *heartbeat);
 
-/* Ends the node if the log has commands from a start of it that its journal does not know
- * (marks.h). */
+/* Ends the node if its data directory is an old copy. That shows when the log has commands from a
+ * start of this node that its journal does not know (marks.h). */
 void members_check_twin(struct engine *engine);
 
-/* Returns true if all members can read the sum of commands in a checkpoint. */
+/* Returns true if all members run a release that can read the checksum over all commands in a
+ * checkpoint (loader.h). */
 bool members_know_sums(struct engine *engine);
 
-/* Runs at the end of a take. It has nothing to do before members_wake_at(), unless something is
- * awaited. */
+/* Advances the parts that depend on the roster, after the cores' effects are carried out. It has
+ * nothing to do before members_wake_at(), unless one of them waits for something. */
 void members_turn(struct engine *engine);
 
 static inline uint64_t members_wake_at(const struct engine *engine)
@@ -271,14 +280,16 @@ static inline bool members_await(const struct engine *engine)
 
 /* ---- engine_versions.c ---- */
 
-/* Call this before the first call of the machine. */
+/* Sets up the handling of the machine's versions. Call this before the first call of the
+ * machine. */
 void engine_open_versions(struct engine *engine, const struct engine_config *config);
 
 /* Switches the machine to this version, unless it has this one or a later one. The caller takes the
  * version from the roster that governs the next slot. */
 void engine_on_version(struct engine *engine, uint32_t version);
 
-/* Call this when the machine or the core has received the loader's state. */
+/* Takes over the machine's version from a checkpoint. Call this when the machine or the core has
+ * loaded it. */
 void engine_on_loaded_version(struct engine *engine);
 
 /* Returns false if the machine must get no further call, because of its version. A started node ends then. */
@@ -291,18 +302,21 @@ void engine_follow_versions(struct engine *engine);
 /* Warns if a new cluster cannot begin, because its founders have no version in common. */
 void engine_warn_of_versions(struct engine *engine);
 
-/* Returns true if this node's agreement to the next version is durable. */
+/* Returns true if this node has durably agreed to switch to the roster's next_version. */
 bool engine_agrees(const struct engine *engine);
 
-/* Returns true if the peer needs a state in place of the first slots, because it has dropped their version. */
+/* Returns true if the peer needs a saved state in place of the first slots, because its program no
+ * longer supports the machine's version in those slots. */
 bool engine_skips_versions(const struct engine *engine, const struct peer *peer);
 
 /* ---- engine_effects.c ---- */
 
-/* Call this after each call of a part that may have effects. */
+/* Carries out the effects that the parts have added to engine->out. Call this after each call of a
+ * part that may add some. */
 void engine_carry_out(struct engine *engine);
 
-/* Queues a message other than a note, unless its receiver must not get it. Returns true if it did. */
+/* Queues a message of the protocols, unless its receiver must not get it. Returns true if it was
+ * queued. Greetings and other notes (messages.h) do not use this. */
 bool engine_send(struct engine *engine, const struct peer_message *message);
 
 /* These carry out an effect (part.h) at once, without adding it to the list. */
@@ -311,11 +325,12 @@ void engine_report(struct engine *engine, enum engine_event_type type, decree_no
                    decree_slot slot);
 void engine_end(struct engine *engine, struct ending end);
 
-/* Reports a difference that shows again with each request of a peer, but only from time to time. */
+/* Reports an incompatibility with a peer to the owner. It may recur with each request of that peer,
+ * so the reports are rate-limited. */
 void engine_warn(struct engine *engine, enum engine_difference kind, decree_node_id peer);
 
-/* The first encodes the standing for the journal, and returns no contents if memory runs out. The
- * second stores the standing if it has changed. */
+/* engine_standing_to_keep() encodes the standing (standing.h) for the journal, and returns no
+ * contents if memory runs out. engine_save_standing() stores it if it has changed. */
 struct journal_members engine_standing_to_keep(const struct engine *engine);
 void engine_save_standing(struct engine *engine);
 

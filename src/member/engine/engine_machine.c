@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* engine_machine.c -- steps the applier of a machine on disk, and takes the owner's requests for any machine; see engine_machine.h. */
+/* engine_machine.c -- drives a machine on disk (applier.h), and handles the owner's requests to
+ * save any machine or to switch its version; see engine_machine.h. */
 #include "engine_machine.h"
 
 #include <stdlib.h>
@@ -54,8 +55,8 @@ int engine_copy_versions(struct engine_versions *ret_versions,
     return 0;
 }
 
-/* A start may open a second engine, which opens the machine again. So machine_slot is reset
- * here. */
+/* After damage, a start opens a second engine, which opens the machine again. So machine_slot is
+ * reset here. */
 int engine_open_applier(struct engine *engine, const struct engine_config *config)
 {
     struct applier *applier = malloc(sizeof(*applier));
@@ -145,7 +146,8 @@ struct engine_switch engine_switch_progress(const struct engine *engine, uint32_
     return progress;
 }
 
-/* Before the first slot there is nothing to save, and ticket 0 is answered already. */
+/* Before the first slot there is nothing to save. The ticket is then 0, which always counts as
+ * saved. */
 int engine_save(struct engine *engine, uint64_t *ret_ticket)
 {
     if (!engine->can_save)

@@ -13,13 +13,14 @@
 
 struct engine;
 
-/* Copies a program's struct, and checks it. After an error, `sentence` has the reason; it needs
- * room for SENTENCE_BYTES. Errors: INVALID. */
+/* Copies and checks the struct with which a program describes its machine. After an error,
+ * `sentence` has the reason; it needs room for SENTENCE_BYTES. Errors: INVALID. */
 int engine_copy_machine(struct decree_disk_machine *ret_machine,
                         const struct decree_disk_machine *given, char *sentence);
 
-/* Returns the trouble that has ended the machine, even before the start. Otherwise it returns that
- * of the last ENGINE_EVENT_MACHINE. The kind is 0 if there was no trouble. */
+/* Returns the error that has ended the machine, even before engine_start(). If there is none, it
+ * returns the problem that the last ENGINE_EVENT_MACHINE has reported. The kind is 0 if there was
+ * no problem. */
 const struct machine_trouble *engine_machine_trouble(const struct engine *engine);
 
 /* Returns true while the machine waits for a peer's state, although the log may lack no slot. */
@@ -37,11 +38,12 @@ int engine_copy_versions(struct engine_versions *ret_versions,
 /* Returns the version of the machine that is in force at the applied slot. */
 uint32_t engine_version(const struct engine *engine);
 
-/* Returns the versions that a member can run. Both numbers are 0 if it is not heard. */
+/* Returns the versions of the machine that a member can run. Both numbers are 0 if this node does
+ * not hear from the member. */
 struct version_range engine_member_versions(const struct engine *engine, decree_node_id member);
 
-/* Says what the owner waits for. The engine works for a switch to this version, unless it is 0, and is not idle while
- * is_awaited is set. */
+/* Asks the engine to switch the machine to `version`, unless that is 0. While is_awaited is set,
+ * the engine does not count as idle. */
 void engine_await(struct engine *engine, uint32_t version, bool is_awaited);
 
 struct engine_switch engine_switch_progress(const struct engine *engine, uint32_t version);
@@ -49,7 +51,7 @@ struct engine_switch engine_switch_progress(const struct engine *engine, uint32_
 /* Asks for a checkpoint with all slots that are applied now. Errors: REFUSED: the machine or the journal cannot save. */
 int engine_save(struct engine *engine, uint64_t *ret_ticket);
 
-/* Returns true when the checkpoint that engine_save() has given this ticket for is durable. */
+/* Returns true once the requested checkpoint is durable. `ticket` comes from engine_save(). */
 bool engine_has_saved(const struct engine *engine, uint64_t ticket);
 
 #endif

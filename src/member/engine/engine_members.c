@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* engine_members.c -- the roster of an engine, and the turns of the parts that depend on it; see engine_members.h.
+/* engine_members.c -- maintains an engine's roster, and drives the parts that depend on it; see engine_members.h.
  *
  * A node knows two sets of members. The latest roster, from the log or from a peer's greeting, decides whom
  * it talks to, and the quorums of the registers. Its core counts by the configuration of the last applied
@@ -91,8 +91,9 @@ void members_on_load(struct engine *engine)
     (void)members_apply(engine, &configuration);
 }
 
-/* Returns true while the folder may be an old copy (marks.h), or an emptied one: neither the roster nor a
- * peer has accepted it. A member that founds first must also know the identity of its cluster (engine_founding.h). */
+/* Returns true while the data directory may be an old copy (marks.h) or an emptied one, because
+ * neither the roster nor a peer has accepted it. After engine_found_first(), the member must also
+ * know the identity of its cluster. */
 static bool members_is_unconfirmed(const struct engine *engine)
 {
     const struct standing *standing = &engine->view.standing;
@@ -112,9 +113,9 @@ static bool members_is_unconfirmed(const struct engine *engine)
     return true;
 }
 
-/* Gives the registers their members, but only once the folder is confirmed. Otherwise they could
- * act without any peer: they could promise, vote for an outside proposer, or read with a quorum of
- * one. */
+/* Gives the registers their members, but only once the roster or a peer has accepted this node's
+ * data directory. Otherwise they could act without any peer: they could promise, vote for an
+ * outside proposer, or read with a quorum of one. */
 static void members_update_registers(struct engine *engine)
 {
     const struct roster *roster = &engine->view.standing.roster;
@@ -157,9 +158,9 @@ static void members_spread_roster(struct engine *engine)
                                                : ENGINE_FATE_FOREIGN});
 }
 
-/* Checks whether this voter has done its part after a change of voters. The former voters leave
- * when enough have. So the log up to the change and the registers must both be here, and
- * durable. */
+/* Checks whether this voter has copied all data after a change of voters. It must have the log up
+ * to the change and the registers, both durably. The former voters leave when enough voters have
+ * done so. */
 static void members_check_moved(struct engine *engine)
 {
     const struct roster *roster = &engine->view.standing.roster;
@@ -189,7 +190,7 @@ void members_check_twin(struct engine *engine)
                                        .twin = twin < GREETING_INCARNATION_MAX ? twin : 0});
 }
 
-/* The standing remembers the result, so it holds even if a member is down later. */
+/* The result is stored in the standing, so it still holds when a member is down later. */
 bool members_know_sums(struct engine *engine)
 {
     bool know = engine->view.standing.saves_sums || engine->view.level >= FEATURES_0_3;
@@ -349,7 +350,8 @@ void members_on_heartbeat(struct engine *engine, const struct decree_message *he
 
 /* ---- turns ---- */
 
-/* The first leader proposes the first roster at once: until then, folders are not recognised after a restart. */
+/* Lets the first leader propose the first roster at once. Until there is a roster, members cannot
+ * recognise each other's data directories after a restart. */
 static void members_check_first_leader(struct engine *engine)
 {
     struct decree_status status;
@@ -390,7 +392,8 @@ static void members_report_peers(struct engine *engine)
     engine_report(engine, ENGINE_EVENT_PEERS, 0, 0);
 }
 
-/* Advances the repair. The doubt ends when everything that the repair has fetched is durable. */
+/* Advances the repair of a node that has lost records. The node votes again when everything that
+ * the repair has fetched is durable. */
 static void members_repair(struct engine *engine)
 {
     struct standing *standing = &engine->view.standing;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* engine_members.h -- an engine whose members can change, and which notices lost, foreign and damaged data
- * folders. An engine that is opened without engine_members_config keeps the members of its core's settings for
- * ever.
+/* engine_members.h -- lets the members of an engine change, and detects lost, foreign and damaged data
+ * directories. An engine that is opened without engine_members_config keeps the members of its core's settings
+ * for ever.
  *
  *     peers.h           two nodes work together only when each has recognised the other
  *     marks.h           an old copy of a folder is exposed
@@ -21,27 +21,30 @@
 
 struct engine_numbers engine_numbers_draw(uint64_t seed);
 
-/* The standing is copied. It replaces self, members and quorums in the settings of both cores. */
+/* The settings of an engine whose members can change. `standing` is copied. It replaces self,
+ * members and quorums in the settings of both cores. */
 struct engine_members_config {
     const struct standing *standing;
     const struct roster_contact *contact; /* this node's name and address, from its settings */
-    uint64_t folder;               /* the data directory's number, from disk_journal_folder_id() */
-    struct engine_numbers numbers; /* drawn anew for each start */
-    /* The node stores nothing on disk. Its folder id is a random number, so its next run looks like
-     * a member whose folder was emptied. */
+    uint64_t folder; /* the data directory's number, from disk_journal_folder_id() */
+    /* Random numbers, which the owner draws anew for each start. */
+    struct engine_numbers numbers;
+    /* The node stores nothing on disk. Its `folder` is a random number, so after a restart it looks
+     * like a member whose data directory was emptied. */
     bool is_volatile;
-    /* The machine has applied the slots up to this one already, in a first attempt to start that
-     * damage has ended. */
+    /* The machine has applied the slots up to this one already, in an earlier attempt to start that
+     * ran into damage. */
     decree_slot machine_slot;
-    /* This founder's machine is empty, although the cluster began with a state (ROSTER_HAS_BASE),
-     * because a checkpoint has replaced that state. If the checkpoint is lost, the node needs a
-     * peer's. */
+    /* The cluster began with a restored state (ROSTER_HAS_BASE), but this founder's machine is
+     * empty, because a checkpoint has replaced that state. If the checkpoint is lost, the node
+     * needs a peer's. */
     bool lacks_base;
     /* If set, a single founder spends no slot on a roster before its first change. It has no peer
      * to recognise. */
     bool saves_slots;
-    /* If set, this node sends its peers no lists of register versions. The lab needs that, because
-     * only its user begins requests there. */
+    /* If set, this node does not send its peers the lists by which they find missing register
+     * versions (register/catch_up.h). The lab needs that, because only its user begins requests
+     * there. */
     bool without_catch_up;
     enum engine_rank rank;
     /* Members compare their states; see engine_compare.h. */
@@ -56,21 +59,22 @@ struct engine_members_config {
 
 /* ---- the start ---- */
 
-/* Takes in an intact record of the damaged journal. Errors: NOMEM. */
+/* Takes in a record that is still intact in a damaged journal. Errors: NOMEM. */
 int engine_salvage(struct engine *engine, const struct decree_record *record);
 void engine_salvage_end(struct engine *engine, decree_slot last_slot);
 
-/* Call this when all records are restored. Unless ret_members->contents is NULL, the owner writes
- * it durably before engine_start(), and drops the reference. Errors: NOMEM; CORRUPT: the node is
- * recovering, and has too little of the state for a new cluster. */
+/* Prepares the start, after all records are restored. Unless ret_members->contents is NULL, the
+ * owner writes it durably before engine_start(), and drops the reference. Errors: NOMEM; CORRUPT:
+ * the node is recovering, and has too little of the state for a new cluster. */
 int engine_prepare(struct engine *engine, struct journal_members *ret_members);
 
-/* ---- state; the results are borrowed until the next call of another kind ---- */
+/* ---- functions that return state; their results are valid until any other call ---- */
 
 /* Returns the latest roster that is known to be decided. */
 const struct roster *engine_roster(const struct engine *engine);
 
-/* Returns false while the node is a newcomer that lacks the slot that has added it, or is being repaired. */
+/* Returns true if the node takes part in the protocol. It does not while it is being repaired, or
+ * while it is new and has not yet applied the slot that added it. */
 bool engine_takes_part(const struct engine *engine);
 
 enum engine_fate engine_fate(const struct engine *engine);
@@ -83,10 +87,10 @@ decree_node_id engine_peer(const struct engine *engine, uint32_t index,
 
 struct engine_progress engine_progress(const struct engine *engine, decree_node_id member);
 
-struct engine_witness { /* the latest state of a member that this node has seen */
+struct engine_witness { /* how far this node has seen a member's journal come */
     uint64_t incarnation;
     decree_lsn lsn;
-    bool is_durable; /* this node knows it after a restart too */
+    bool is_durable; /* This node remembers that after a restart too. */
 };
 
 struct engine_witness engine_witness(const struct engine *engine, decree_node_id member);
@@ -108,18 +112,18 @@ struct engine_recovery engine_recovery(const struct engine *engine);
  * A roster of another cluster, or an older one, is ignored. */
 void engine_learn_roster(struct engine *engine, const struct roster *roster);
 
-/* A node's lead counts as chosen if somebody has asked for this very node to lead, with
- * engine_campaign() or a peer's engine_hand_over(). That lasts until the node loses the lead.
- * engine_choose_own_lead() marks the lead of a node that leads already. It returns false while a
+/* A leader counts as "chosen" if somebody has asked for this very node to lead, with
+ * engine_campaign() or a peer's engine_hand_over(). That lasts until it loses the lead.
+ * engine_choose_own_lead() marks a node that leads already as chosen. It returns false while a
  * hand-over that the node has just begun may still take the lead away. */
 bool engine_lead_is_chosen(const struct engine *engine);
 bool engine_choose_own_lead(struct engine *engine);
 
 /* ---- changes ---- */
 
-/* Asks for a change, which is copied. It waits for earlier changes, and until the voters of the
- * last change have copied their data. Errors, without a call of done: FULL, NOMEM; MISUSE: the
- * members of this engine cannot change. */
+/* Asks for a change of members. `change` is copied. It waits for earlier changes, and until the
+ * voters of the last change have copied their data. Errors, without a call of done: FULL, NOMEM;
+ * MISUSE: the members of this engine cannot change. */
 int engine_change(struct engine *engine, const struct roster_change *change, uint64_t timeout_ns,
                   engine_changed *done, void *argument);
 

@@ -9,13 +9,13 @@
 #include "registers_core.h"
 #include "rest.h"
 
-/* The upper bound of the histogram's first bucket is the same as in etcd. */
+/* The first bucket of the histogram of round trips ends here, as in etcd. */
 #define ROUND_TRIP_FIRST_NS UINT64_C(100000)
 #define ROUND_TRIP_BOUNDS 16u
 
 /* ---- open and close ---- */
 
-/* Connects the parts. These pointers are all that the parts know of each other. */
+/* Sets the pointers between the parts of the engine. A part knows the others only through them. */
 static void engine_connect_parts(struct engine *engine)
 {
 #define CONNECT(part) engine->part.view = &engine->view, engine->part.out = &engine->out
@@ -63,7 +63,8 @@ static void engine_set_founders(struct decree_config *core, const struct standin
     core->vote_quorum = standing->roster.first_quorums.vote;
 }
 
-/* Opens the core of the registers. With a roster, it gets its real members only at the start. */
+/* Opens the core of the registers. If the engine has a roster, the core gets its real members only
+ * when the engine starts. */
 static int engine_open_registers(struct engine *engine, const struct engine_config *config)
 {
     struct decree_registers_config registers = *config->registers;
@@ -167,7 +168,8 @@ void engine_close(struct engine *engine)
     saver_abandon(&engine->saver);
     transfer_abandon(&engine->transfer);
     giver_release(&engine->giver);
-    engine->taker.taking.from = 0; /* the transport is closed, so send no stop */
+    /* The transport is closed, so no STREAM_STOP must be sent. */
+    engine->taker.taking.from = 0;
     taker_abandon(&engine->taker);
     loader_drop(&engine->loader, &engine->machine);
     engine_abandon(engine);
@@ -219,7 +221,8 @@ int engine_load_end(struct engine *engine)
         engine->view.machine_slot = max_u64(engine->view.machine_slot, engine->loader.machine_slot);
     if (error == 0)
         error = engine_follow_loader(engine);
-    /* The first records of the journal may refer to deleted ones. */
+    /* After a checkpoint, the journal's first records may refer to records that were deleted. Tell
+     * the registers to expect that. */
     if (error == 0)
         (void)register_core_tell(&engine->registers, DECREE_REGISTER_EVENT_CUT);
     loader_drop(&engine->loader, &engine->machine);
@@ -282,7 +285,8 @@ int engine_prepare(struct engine *engine, struct journal_members *ret_members)
     return members_prepare(engine, ret_members);
 }
 
-/* A journal in memory cannot store a checkpoint, so the node can then neither save nor load. */
+/* Starts the cores. A journal in memory cannot store a checkpoint, so with one the node can neither
+ * save nor load its state. */
 void engine_start(struct engine *engine, struct journal *journal, struct transport *transport)
 {
     struct decree_event event = {.type = DECREE_EVENT_START};

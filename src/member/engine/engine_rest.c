@@ -20,8 +20,9 @@ static bool applier_is_idle(const struct applier *applier)
                                applier->stream.state == STREAM_NONE && applier_is_whole(applier));
 }
 
-/* Returns true if the engine has work that was requested from it. The checkpoint after a switch of
- * versions counts only if the engine may save, or it would keep the group awake for ever. */
+/* Returns true if the owner waits for something, or a switch of the version or a checkpoint is
+ * pending. The checkpoint after a switch counts only if the engine may save, or it would keep the
+ * group awake for ever. */
 static bool engine_has_orders(const struct engine *engine)
 {
     return engine->is_awaited || engine->view.standing.roster.next_version != 0 ||
@@ -57,8 +58,8 @@ static bool engine_is_level_with(const struct engine *engine, const struct peer 
            peer->greeting.applied_epoch == engine->view.applied_epoch;
 }
 
-/* A cluster of several members without a roster is not calm, because its first roster waits for
- * absent founders by the clock (steward.c). */
+/* A cluster of several members is not calm before it has a roster. Its first roster waits for
+ * absent founders with a timeout (steward.c), so its clock must run. */
 bool engine_is_calm(const struct engine *engine)
 {
     const struct roster *roster = &engine->view.standing.roster;

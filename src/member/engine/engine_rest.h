@@ -14,21 +14,23 @@ uint64_t engine_activity(const struct engine *engine);
 /* Returns true if no request is open, and no work with the journal or with a checkpoint is under way. */
 bool engine_is_idle(const struct engine *engine);
 
-/* Returns true if the node is idle, and each member that it hears has the same log, roster and registers. */
+/* Returns true if the node is idle, and each member in contact with it has the same log, roster and
+ * registers. */
 bool engine_is_calm(const struct engine *engine);
 
 /* Returns true if the peer has sent anything within an election timeout. */
 bool engine_hears(const struct engine *engine, decree_node_id peer);
 
-/* Returns true if the node has never voted, learned a decision, or taken a peer for a member of its cluster. */
+/* Returns true if the node has never voted, learned a decision, or accepted a peer as a member of
+ * its cluster. */
 bool engine_is_untouched(const struct engine *engine);
 
 /* Stops the engine's clock for this duration. The engine leaves that time out of all later times
  * and deadlines. */
 void engine_pause(struct engine *engine, uint64_t duration_ns);
 
-/* The first returns the engine's clock, which does not count pauses. The second returns how far
- * engine_set_now() would advance it. */
+/* engine_own_ns() returns the engine's clock, which does not count pauses. engine_behind_ns()
+ * returns how far engine_set_now() with `now_ns` would advance that clock. */
 uint64_t engine_own_ns(const struct engine *engine);
 uint64_t engine_behind_ns(const struct engine *engine, uint64_t now_ns);
 

@@ -9,8 +9,8 @@
 /* A command takes about this many bytes in the journal besides its value. */
 #define RECORD_BYTES 64u
 
-/* Collects what shortage.h must know about the peers. A member that has just started may not have
- * heard all its peers yet, so it does not count as needed. */
+/* Collects the facts about the peers that shortage.h needs. A member that has just started may not
+ * have heard from all peers yet, so it does not assume that the quorum depends on it. */
 static struct shortage_peers engine_shortage_peers(const struct engine *engine)
 {
     const struct view *view = &engine->view;
@@ -60,8 +60,8 @@ void engine_note_room(struct engine *engine, const struct shortage_room *room, u
 {
     assert(engine->view.has_roster);
     shortage_on_room(&engine->shortage, room, admitted, engine->view.now_ns);
-    /* Without a checkpoint, the next start may need the machine's files for the state that the
-     * cluster began with, so the member must not give them up. */
+    /* Without a checkpoint, the next start may need the machine's files for the restored state that
+     * the cluster began with. So the member must not delete them. */
     if (!engine->saver.has_checkpoint)
         engine->shortage.room.instead_bytes = 0;
 }

@@ -11,8 +11,8 @@ struct engine_shortage {
     uint64_t admitted_bytes; /* the total size of the commands accepted from peers */
     /* The size of the commands that the member has voted for but not applied. */
     uint64_t voted_bytes;
-    /* The member drops its peers' commands. The owner must keep measuring, because only that can
-     * end the pause. */
+    /* The member drops its peers' commands for lack of disk space. The owner must keep measuring
+     * the free space, because only that can end this. */
     bool is_paused;
     /* The member has dropped commands for a while, and the cluster continues without it. */
     bool is_on;
@@ -22,8 +22,8 @@ struct engine_shortage {
 
 struct engine_shortage engine_shortage(const struct engine *engine);
 
-/* Reports a measurement of the free disk space. `admitted` is the value that admitted_bytes had
- * before the measurement. */
+/* Reports a measurement of the free disk space. `admitted` is the value that
+ * engine_shortage.admitted_bytes had before the measurement. */
 void engine_note_room(struct engine *engine, const struct shortage_room *room, uint64_t admitted);
 
 #endif

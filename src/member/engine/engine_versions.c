@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* engine_versions.c -- steps the parts that know the version of the machine: versions.h and switcher.h. */
+/* engine_versions.c -- connects the engine to versions.h and switcher.h, which change the version
+ * of the machine. */
 #include "engine_inside.h"
 
-/* A start may open a second engine. The first one has then given the machine its version
- * already. */
+/* After damage, a start opens a second engine. The machine is not given its version again then,
+ * because the first engine has done that. */
 void engine_open_versions(struct engine *engine, const struct engine_config *config)
 {
     struct versions *versions = &engine->versions;
@@ -46,8 +47,9 @@ static void engine_convert(struct engine *engine, decree_slot slot, uint32_t ver
     (void)versions_convert(&engine->versions, version);
 }
 
-/* A switch among versions that the program has dropped leaves the first state as it is. A machine on disk would have to
- * store its position, so the applier refuses that. The checkpoint lets a later program drop the earlier version. */
+/* If the program no longer supports the new version either, a machine in memory keeps its initial
+ * state. A machine on disk would have to store its position, so the applier refuses that. Each
+ * switch asks for a checkpoint, so that a later program can drop the earlier version. */
 void engine_on_version(struct engine *engine, uint32_t version)
 {
     struct view *view = &engine->view;

@@ -31,14 +31,16 @@ struct abilities {
 void abilities_on_heartbeat(struct abilities *abilities, const struct decree_message *heartbeat,
                             const struct peer *peer);
 
-/* Returns true if the journal may be cut from now on. The journal remembers that. */
+/* Returns true if the journal may delete records that a checkpoint replaces, from now on. The
+ * journal remembers this permission. */
 bool abilities_permit_cut(const struct abilities *abilities);
 
-/* Returns true if the first checkpoint should wait all the same, because a member that came later cannot load. */
+/* Returns true if the first checkpoint should wait although abilities_permit_cut() has allowed it,
+ * because a member that came later cannot load one. */
 bool abilities_delay_cut(const struct abilities *abilities);
 
-/* Returns true if the peer knows the messages of a checkpoint. A peer that knows them but cannot
- * load then reports what it lacks. */
+/* Returns true if the peer's release knows the messages that transfer a checkpoint. If it knows
+ * them but cannot load, an offer makes it report that problem. */
 bool abilities_may_offer(const struct abilities *abilities, decree_node_id to);
 
 /* Returns true if so many voters run without registers that the operation cannot get its quorums. */

@@ -7,8 +7,8 @@
 /* ---- sending ---- */
 
 /* Returns the id of the data directory that the peer must have, or 0 for any. Data of an earlier
- * release cannot belong to a cluster that has never run such a release. A new folder without a
- * roster cannot know that, so it waits until the others have one. */
+ * release cannot belong to a cluster that has never run such a release. A new member without a
+ * roster cannot know which case applies, so it waits until the others have a roster. */
 static uint64_t greet_expected_folder(const struct peers *peers, const struct peer *peer)
 {
     const struct greeting *greeting = &peer->greeting;
@@ -75,8 +75,9 @@ void greet_turn(struct peers *peers, const struct greeting *own)
 
 /* ---- receiving ---- */
 
-/* Stores the peer's greeting. Release 0.2.0 does not report when it has compared a mark. So the
- * mark of one of its runs counts only once its next run sends a greeting. */
+/* Stores the peer's greeting, which says how far its journal has come (its mark). Release 0.2.0
+ * does not report whether it has passed the check for an old data directory. So its mark from one
+ * start is kept only once its next start sends a greeting. */
 static void greet_remember(struct peers *peers, struct peer *peer, const struct greeting *greeting)
 {
     const struct greeting *last = &peer->greeting;
@@ -144,7 +145,7 @@ static bool greet_check_cluster(struct peers *peers, struct peer *peer, bool is_
     return false;
 }
 
-/* Returns true if the peer accepts this node's folder. `roster` is the peer's. */
+/* Returns true if the peer accepts this node's data directory. `roster` is the peer's. */
 static bool greet_check_own_folder(struct peers *peers, struct peer *peer,
                                    const struct roster *roster, bool is_blank)
 {
@@ -185,7 +186,8 @@ struct peer *greet_receive(struct peers *peers, decree_node_id from,
     if (peer == NULL)
         return NULL;
     greet_remember(peers, peer, greeting);
-    if (greeting->your_run != peers->view->run) { /* the greeting may be older than this run */
+    /* The greeting may be from before this node's start. */
+    if (greeting->your_run != peers->view->run) {
         if (peer->folder != 0 && greeting->identity == 0)
             (void)greet_check_peer_folder(peers, peer);
         return NULL;

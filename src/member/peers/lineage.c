@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* lineage.c -- the list of a member's latest starts; see lineage.h. */
+/* lineage.c -- maintains the list of a member's latest starts; see lineage.h. */
 #include "lineage.h"
 
 #include <assert.h>

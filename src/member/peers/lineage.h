@@ -18,37 +18,38 @@
 #include "messages.h"
 
 #define LINEAGE_STARTS_MAX 32u
-#define LINEAGE_OPEN UINT64_MAX /* the lsn of a start that has not ended */
+#define LINEAGE_OPEN UINT64_MAX /* the lsn of a start that is still running */
 #define MARK_BYTES_MAX ((size_t)3 * VARINT_BYTES_MAX)
 #define LINEAGE_BYTES_MAX ((size_t)2 * VARINT_BYTES_MAX + LINEAGE_STARTS_MAX * MARK_BYTES_MAX)
 
 struct lineage {
-    /* Starts up to this incarnation are not listed, because the list was full or a repair has
-     * followed them. */
+    /* Starts up to this incarnation are not listed, because the list was full or the member was
+     * repaired after them. */
     uint64_t floor;
     uint32_t count;
-    /* A run of 0 stands for a start of a release without lineages. */
+    /* An entry whose `run` is 0 stands for a start of a release that did not keep this list. */
     struct greeting_mark starts[LINEAGE_STARTS_MAX];
 };
 
 /* Appends a start, whose incarnation must be higher than all others. */
 void lineage_add(struct lineage *lineage, struct greeting_mark start);
 
-/* Call this when the member starts again. Its last start has ended with this record, unless it had
- * ended before. */
+/* Notes that the member's previous start has ended with the record `lsn`, unless its end is known
+ * already. Call this when the member starts again. */
 void lineage_close(struct lineage *lineage, decree_lsn lsn);
 
 /* Raises lineage->floor to this incarnation, so that earlier starts are not checked any more. */
 void lineage_forget(struct lineage *lineage, uint64_t incarnation);
 
-/* Returns true if the folder has the state of the mark, or the mark is too old to tell. */
+/* Returns true if the data directory contains the start and the record that `mark` names, or if the
+ * mark is too old to tell. */
 bool lineage_has(const struct lineage *lineage, struct greeting_mark mark);
 
 void lineage_write(const struct lineage *lineage, struct writer *writer);
 void mark_write(struct greeting_mark mark, struct writer *writer);
 struct greeting_mark mark_read(struct reader *reader);
 
-/* Returns false if the bytes are invalid; the lineage is empty then. */
+/* Decodes a list of starts. Returns false if the bytes are invalid; the list is empty then. */
 bool lineage_read(struct reader *reader, struct lineage *lineage);
 
 #endif

@@ -5,13 +5,15 @@
 #include "numbers.h"
 #include "register_numbers.h"
 
-/* At most this many records with the peers' marks are appended in a heartbeat interval. */
+/* The peers' marks, which say how far their journals have come, are written to this journal at most
+ * this often in a heartbeat interval. */
 #define MEMOS_PER_HEARTBEAT 10u
 #define PEERS_BYTES_MAX (ROSTER_SEATS * (VARINT_BYTES_MAX + MARK_BYTES_MAX + 1))
 
 enum memo_kind { MEMO_LINEAGE = 1, MEMO_PEERS };
 
-/* Returns when the present wait for the peers ends, or UINT64_MAX if there is no such wait. */
+/* Returns when a node that has just started stops waiting for its peers' answers, or UINT64_MAX if
+ * it does not wait. */
 static uint64_t marks_wait_ends_ns(const struct marks *marks)
 {
     if (marks->has_heard)
@@ -128,8 +130,8 @@ void marks_restore(struct marks *marks, const struct decree_record *record, bool
         marks->has_lineage = lineage_read(&reader, &marks->lineage);
 }
 
-/* An earlier release has not recorded the random number of its start, so that start is listed with
- * 0, which matches any number. */
+/* Each start has a random id, but an earlier release has not recorded it. Such a start is listed
+ * with the id 0, which matches any. */
 void marks_prepare(struct marks *marks, const struct engine_numbers *numbers, decree_lsn lsn)
 {
     struct decree_status status;
@@ -169,8 +171,8 @@ static void marks_confirm(struct marks *marks)
     marks_on_read(marks);
 }
 
-/* A data directory at its first start is no copy of a used one, and after a recovery no peer can
- * know better. So both are confirmed at once. */
+/* A data directory at its first start cannot be an old copy, and after a recovery no peer can know
+ * a later state. So in both cases the node need not wait for its peers to check it. */
 void marks_start(struct marks *marks, const struct engine_numbers *numbers)
 {
     (void)marks_rewrite(marks);
@@ -184,8 +186,8 @@ void marks_start(struct marks *marks, const struct engine_numbers *numbers)
 
 /* ---- marks ---- */
 
-/* A later mark of this very start means that a virtual machine was resumed from an earlier image of
- * its memory. */
+/* If the peer has seen a later record of the present start, a virtual machine was resumed from an
+ * earlier image of its memory. */
 bool marks_compare(struct marks *marks, decree_node_id witness, struct greeting_mark seen)
 {
     if (seen.run == marks->view->run ? seen.lsn <= marks->view->persisted
@@ -212,7 +214,8 @@ static void marks_note_change(struct marks *marks)
     marks_plan(marks);
 }
 
-/* A later member at the same seat has a higher id. */
+/* Several members may have the same seat one after the other. The later one has the higher id, and
+ * replaces the entry. */
 void marks_witness(struct marks *marks, struct peer_mark seen)
 {
     struct peer_mark *kept = &marks->peers[roster_seat(seen.id)];

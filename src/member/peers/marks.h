@@ -48,7 +48,8 @@
 #include "log_core.h"
 #include "register_core.h"
 
-#define MARKS_READ UINT64_MAX /* the name of the read that precedes the first proposal */
+/* The id of the linearizable read that must complete before the first proposal of a start. */
+#define MARKS_READ UINT64_MAX
 
 struct peer_mark {
     decree_node_id id; /* 0: the place is free */
@@ -67,25 +68,27 @@ struct marks {
     bool is_waiting; /* marks_turn() waits for the journal, or for room in the core. */
     struct lineage lineage;
     struct peer_mark peers[ROSTER_SEATS]; /* indexed by seat */
-    /* During the restore, this says that a record with the lineage has followed the last start. */
+    /* While the journal is restored, this says that a record with `lineage` has followed that of
+     * the last start. */
     bool has_lineage;
-    /* A record with the lineage, or with the peers' marks, must be appended. */
+    /* These say that `lineage` or `peers` must be written to the journal. */
     bool lineage_due, peers_due;
-    /* The next record with the peers' marks waits until this time. */
+    /* `peers` is not written to the journal again before this time. */
     uint64_t peers_at_ns;
-    decree_lsn peers_lsn; /* the core's lsn of the last record with the peers' marks */
-    bool is_listed;       /* The lineage lists this start. */
-    /* The core's lsn of the record whose lineage lists this start. It is 0 until that record is
-     * appended. */
+    decree_lsn peers_lsn; /* the core's lsn of the last record with `peers` */
+    bool is_listed;       /* `lineage` includes the present start. */
+    /* The core's lsn of the record that adds the present start to the lineage. It is 0 until that
+     * record is appended. */
     decree_lsn listed_lsn;
-    /* That record is durable, so this node may send its marks to peers. */
+    /* The record at listed_lsn is durable, so this node may tell its peers how far its journal has
+     * come. */
     bool gives_marks;
-    /* The wait for the remaining peers' answers ends at this time. It is 0 while no peer has
-     * answered. */
+    /* After a start, the node waits until this time for the remaining peers to answer its greeting.
+     * It is 0 while no peer has answered. */
     uint64_t hearing_ends_ns;
     bool has_heard, is_confirmed;
-    /* The node may give answers that need no peer, because the wait for the peers' answers is
-     * over. */
+    /* The node may give answers that need no peer, because it no longer waits for its peers to
+     * check its data directory. */
     bool answers;
     bool read_due;
 };
@@ -96,19 +99,19 @@ struct marks {
  * records may be missing. */
 void marks_restore(struct marks *marks, const struct decree_record *record, bool is_salvaged);
 
-/* Call the first function after the last record is restored; lsn is that record's number in the
- * journal. Call the second after the cores have started. */
+/* Call marks_prepare() after the last record is restored; `lsn` is that record's number in the
+ * journal. Call marks_start() after the cores have started. */
 void marks_prepare(struct marks *marks, const struct engine_numbers *numbers, decree_lsn lsn);
 void marks_start(struct marks *marks, const struct engine_numbers *numbers);
 
-/* Appends the lineage and the peers' marks again, so that the journal can be cut. Returns false if
- * there is no room. */
+/* Appends this node's list of starts and the peers' marks again, so that the older journal can be
+ * deleted. Returns false if there is no room. */
 bool marks_rewrite(struct marks *marks);
 
 /* ---- this node's marks ---- */
 
-/* Returns this node's present mark. It leaves out records that nobody waits for. Otherwise two
- * members would record each other's new marks for ever. */
+/* Returns this node's mark, which says how far its journal has come. It leaves out records that
+ * nobody waits for. Otherwise two members would record each other's new marks for ever. */
 static inline struct greeting_mark marks_own(const struct marks *marks)
 {
     const struct view *view = marks->view;
@@ -123,25 +126,27 @@ static inline struct stamp marks_stamp(const struct marks *marks)
     return (struct stamp){marks_own(marks).lsn, marks->view->run & STAMP_RUN_MASK};
 }
 
-/* Checks the mark that a peer has last seen from this node. Returns false, and ends the node, if
- * the data directory lacks that state. */
+/* Compares this node's journal with how far a peer has seen it come. Returns false, and ends the
+ * node, if the data directory lacks that state, and so is an old copy. */
 bool marks_compare(struct marks *marks, decree_node_id witness, struct greeting_mark seen);
 
 /* ---- the marks of peers ---- */
 
-/* Returns the latest mark of the peer, of whichever start, or all zeros. */
+/* Returns how far the peer's journal is known to have come, in any of its starts, or all zeros. */
 struct peer_mark marks_of_peer(const struct marks *marks, decree_node_id id);
 
-/* These keep a peer's mark, unless a later one is known. */
+/* These record how far a peer's journal has come, unless a later state of it is known. */
 void marks_witness(struct marks *marks, struct peer_mark seen);
 void marks_on_stamp(struct marks *marks, decree_node_id id, struct stamp stamp);
 
 /* ---- turns ---- */
 
-/* Notes whether any peer has answered this start, and whether all members have. */
+/* Notes whether any peer has answered this node's greetings since its start, and whether all
+ * have. */
 void marks_hear(struct marks *marks, bool any, bool all);
 
-/* Call this when the read MARKS_READ is complete. */
+/* Call this when the linearizable read with the id MARKS_READ is complete. It precedes the node's
+ * first proposal. */
 void marks_on_read(struct marks *marks);
 
 void marks_turn(struct marks *marks);

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* peers.c -- the table of the nodes that a member talks to, and how they are doing; see peers.h. */
+/* peers.c -- keeps the table of the nodes that a member talks to, with their progress; see
+ * peers.h. */
 #include "peers.h"
 
 #define STRANGERS_MAX 8u
-#define STRANGER_ELECTIONS 3u /* A stranger gets greetings for this many election timeouts. */
+/* A node outside the roster gets greetings for this many election timeouts. */
+#define STRANGER_ELECTIONS 3u
 
 static struct peer *peers_add(struct peers *peers, decree_node_id id)
 {
@@ -63,7 +65,8 @@ static void peers_admit(struct peers *peers, const struct roster_member *member)
         peer->state = PEER_UNKNOWN;
 }
 
-/* A member that has left stays for a while if it runs, so that it hears of its removal. */
+/* A removed member that still runs stays in the table for a while, so that it learns of its
+ * removal. */
 uint32_t peers_follow_roster(struct peers *peers)
 {
     const struct roster *roster = &peers->view->standing.roster;
@@ -137,7 +140,8 @@ void peers_on_unreachable(struct peers *peers, decree_node_id id)
         peers->all[index].heard_ns = 0;
 }
 
-/* A member has caught up if it has what this node had up to an election timeout ago. */
+/* A member counts as caught up if it has applied what this node had applied up to an election
+ * timeout ago. */
 struct engine_progress peers_progress(const struct peers *peers, decree_node_id member)
 {
     const struct peer *peer = peers_find(peers, member);
@@ -178,9 +182,9 @@ struct roster_health peers_health(const struct peers *peers)
     return health;
 }
 
-/* Returns the feature level that the peer certainly has. One that has not greeted this start has at
- * least the level that a cluster with an identity requires. So has one without greetings, because
- * it is ignored until it is upgraded. */
+/* Returns the feature level that the peer certainly has. If it has sent no greeting since this
+ * node's start, that is the lowest level that the cluster admits. This also holds for a release
+ * without greetings, which a cluster with an identity ignores until it is upgraded. */
 static enum feature_level peers_level_of(const struct peers *peers, const struct peer *peer)
 {
     enum feature_level least = peers->view->standing.roster.identity != 0 ? FEATURES_USERS

@@ -19,27 +19,28 @@
 #define PEERS_MAX (2 * DECREE_MEMBERS_MAX)
 
 enum peer_state {
-    PEER_UNKNOWN = 1, /* it has not answered a greeting of this run */
+    PEER_UNKNOWN = 1, /* The peer has not answered a greeting since this node's start. */
     PEER_RECOGNISED,
     PEER_OLD_RELEASE, /* it sends heartbeats, but no greetings */
-    PEER_FOREIGN,     /* it has another cluster's identity, or refuses this node's folder */
-    PEER_EMPTIED      /* this node refuses its folder */
+    /* The peer has another cluster's identity, or refuses this node's data directory. */
+    PEER_FOREIGN,
+    PEER_EMPTIED /* This node refuses the peer's data directory. */
 };
 
 struct peer {
     decree_node_id id;
     enum peer_state state;
     bool is_member;    /* A peer that is no member is a stranger. */
-    uint64_t until_ns; /* A stranger is forgotten at this time. */
+    uint64_t until_ns; /* A peer that is no member is forgotten at this time. */
     bool needs_answer;
     /* The latest roster lists the peer as a founder that has never started. */
     bool is_unstarted_founder;
     uint64_t heard_ns; /* when it was last heard; 0 if its port has refused a connection since */
     uint64_t greeted_ns;
-    /* The peer's folder id, from the roster or else from its first greeting. */
+    /* The id of the peer's data directory, from the roster or else from its first greeting. */
     uint64_t folder;
     decree_slot applied;
-    /* This is its last greeting. Before the first one, only the contact is set. */
+    /* The peer's last greeting. Before the first one, only `contact` is set. */
     struct greeting greeting;
 };
 
@@ -74,9 +75,10 @@ static inline const struct peer *peers_find(const struct peers *peers, decree_no
     return i < peers->count ? &peers->all[i] : NULL;
 }
 
-/* Returns true if the peer can run the machine's version. A peer of release 0.3.0 would not notice
- * a switch of the machine's version, and would go on under the old one. Before a switch, the test
- * only concerns a founder for which the switch does not wait; see switcher.h. */
+/* Returns true if the peer can run the machine's version. This must be checked here, because a peer
+ * of release 0.3.0 would not notice a switch, and would go on under the old version. While a switch
+ * is only pending, the new version is required only of a founder that has never started; see
+ * switcher.h. */
 static inline bool peers_can_run_version(const struct peers *peers, const struct peer *peer)
 {
     const struct roster *roster = &peers->view->standing.roster;
@@ -88,8 +90,9 @@ static inline bool peers_can_run_version(const struct peers *peers, const struct
            (roster->next_version == 0 || newest >= peers->view->versions.oldest);
 }
 
-/* Returns true if messages other than greetings may pass. peer may be NULL. A release without greetings would take
- * a roster in the log for a command of the state machine. */
+/* Returns true if this node may exchange more than greetings with the peer, which may be NULL. A
+ * release without greetings is shut out once the cluster has a roster, because it would take that
+ * for a command of the state machine. */
 static inline bool peers_is_partner(const struct peers *peers, const struct peer *peer)
 {
     return peer != NULL && peer->is_member && peers_can_run_version(peers, peer) &&
@@ -99,20 +102,23 @@ static inline bool peers_is_partner(const struct peers *peers, const struct peer
 
 /* ---- peers.c: the table ---- */
 
-/* Returns the node, as a new stranger if it was unknown. Returns NULL if there are too many
- * strangers. */
+/* Returns the entry of a node. An unknown node is added as a stranger, which is a peer outside the
+ * roster. Returns NULL if there are too many strangers. */
 struct peer *peers_meet(struct peers *peers, decree_node_id id);
 
-/* Makes the peers those of the latest roster. Returns the seats of the members among them. */
+/* Updates the table of peers from the latest roster. Returns a bit for the seat of each peer that
+ * is a member. */
 uint32_t peers_follow_roster(struct peers *peers);
 
-/* Call this once in each heartbeat. */
+/* Does the periodic work on the table of peers. Call this once in each heartbeat. */
 void peers_tick(struct peers *peers);
 
-/* Passes on to marks_hear() whether any peer, and whether all, have answered this start. */
+/* Reports to marks_hear() whether any peer has answered this node's greetings since its start, and
+ * whether all have. */
 void peers_hear(struct peers *peers);
 
-/* Returns true if the heartbeat is the first that shows a release without greetings. */
+/* Handles a peer's heartbeat. Returns true if it is the first to show that the peer runs a release
+ * without greetings. */
 bool peers_on_heartbeat(struct peers *peers, const struct decree_message *heartbeat);
 void peers_on_unreachable(struct peers *peers, decree_node_id id);
 
@@ -132,14 +138,16 @@ enum feature_level peers_started_level(const struct peers *peers);
 /* Greets the peers that are due. `own` is what this node reports of itself to each. */
 void greet_turn(struct peers *peers, const struct greeting *own);
 
-/* Takes in a greeting, and the roster that came with it. Returns its sender if that is of this cluster and accepts
- * this node's folder, else NULL. is_blank means that this node has never promised or voted. */
+/* Handles a greeting, and the roster that came with it. Returns the sender if it belongs to this
+ * cluster and accepts this node's data directory, else NULL. is_blank means that this node has
+ * never promised or voted. */
 struct peer *greet_receive(struct peers *peers, decree_node_id from,
                            const struct greeting *greeting, const struct roster *roster,
                            bool is_blank);
 
-/* Call this after greet_receive(), once the engine has learned the roster that came with the
- * greeting. Returns true if the sender is recognised. */
+/* Decides whether this node accepts the sender of a greeting as a member, and returns true if so.
+ * Call it after greet_receive(), once the engine has learned the roster that came with the
+ * greeting. */
 bool greet_recognise(struct peers *peers, struct peer *peer);
 
 #endif

@@ -10,15 +10,15 @@
 /* A voter must be heard and caught up for this many election timeouts before it is offered the
  * lead. */
 #define STEADY_ELECTIONS 3u
-/* A voter's losses of the lead are forgotten when it has been steady for this many election
+/* A voter's count of lost leaderships is reset when it has been stable for this many election
  * timeouts. */
 #define FORGIVEN_ELECTIONS 300u
 /* A leader that has given the lead away does not get it back for this many election timeouts. */
 #define REST_ELECTIONS 60u
 
 #define DOUBLINGS_MAX 5u
-/* A member lets a higher rank scout first for this many heartbeats. The others may listen for two
- * heartbeats, and then need a sync and a round trip. */
+/* A member waits this many heartbeats, so that members of higher rank can run for leader first.
+ * These may listen for two heartbeats, and then need a sync and a round trip. */
 #define YIELD_HEARTBEATS 4u
 
 enum engine_rank preference_rank_of(const struct preference *preference, decree_node_id id)
@@ -114,9 +114,9 @@ static void preference_offer(struct preference *preference, struct candidate *ca
     effects_report(preference->out, ENGINE_EVENT_LEAD_RETURNS, candidate->id, 0);
 }
 
-/* Returns how long this node listens for a leader of a lower rank before it scouts. When its link
- * fails or returns, a node may for a heartbeat hear a quorum but not the leader. It would then take
- * the lead too early. */
+/* Returns how long this node waits to hear from a leader of lower rank, before it runs for leader
+ * itself. When its link fails or returns, a node may for a heartbeat hear a quorum but not the
+ * leader. It would then take the lead too early. */
 static uint64_t preference_listen_ns(const struct preference *preference)
 {
     bool is_waiting = preference->leader != 0 &&

@@ -3,8 +3,9 @@
  *
  * Each member has a rank, and names it in its greetings. Two rules follow from the ranks:
  *
- *     - Without a leader, a member lets those of a higher rank scout first. It only waits, so it leads if they cannot.
- *     - A leader hands over to a voter of a higher rank that has been steady: heard, caught up and in one run, for
+ *     - Without a leader, a member lets those of a higher rank run for leader first. It only waits, so it leads
+ *       if they cannot.
+ *     - A leader hands over to a voter of a higher rank that has been steady: heard, caught up and not restarted, for
  *       three election timeouts.
  *
  * Against flapping, that time doubles whenever the voter loses the lead to a lower rank again, or fails to take it.
@@ -21,8 +22,8 @@
 struct candidate { /* a peer, as a possible leader */
     decree_node_id id;
     uint64_t run;
-    /* The peer has been heard and caught up, without a restart, since this time. It is 0 if the
-     * peer is not. */
+    /* Since this time the peer has been reachable and caught up, without a restart. It is 0 if the
+     * peer is not so now. */
     uint64_t steady_ns;
     /* The peer has given the lead away, and does not get it back before this time. */
     uint64_t rests_until_ns;
@@ -42,15 +43,16 @@ struct preference {
     decree_node_id leader; /* the last known leader */
     struct candidate candidates[DECREE_MEMBERS_MAX]; /* indexed by seat */
 
-    /* Somebody has asked for this node to lead, at a time when its promise was chosen_at. A later
-     * leader resets this. */
+    /* Somebody has asked for this node to lead. chosen_at is the ballot that it had promised then.
+     * A later leader resets this. */
     bool is_chosen;
     struct decree_ballot chosen_at;
     /* A hand-over that this node has begun may take effect until this time. */
     uint64_t handing_until_ns;
 };
 
-/* Call this once in each heartbeat. */
+/* Tracks how stable the peers are, and hands the lead to one of higher rank when that is due. Call
+ * this once in each heartbeat. */
 void preference_tick(struct preference *preference);
 
 enum engine_rank preference_rank_of(const struct preference *preference, decree_node_id id);
@@ -61,7 +63,7 @@ void preference_hand_over(struct preference *preference, decree_node_id to, bool
 /* Handles the leader's request that this node take over. */
 void preference_on_hand_over(struct preference *preference, decree_node_id from, bool is_requested);
 
-/* Works like engine_choose_own_lead(). */
+/* Marks this leader as one that somebody has asked for; see engine_choose_own_lead(). */
 bool preference_choose_own_lead(struct preference *preference);
 
 /* Records that somebody wants this node to lead, whatever its rank. */

@@ -53,7 +53,8 @@ static bool stall_lacks_voters(const struct stall *stall)
     return !membership_is_vote_quorum(members, able);
 }
 
-/* Returns true if the slots are still stuck after the former leader has given way. */
+/* Returns true if no slot is decided under the new leader either, after the former one has resigned
+ * for lack of progress. */
 static bool stall_is_inherited(const struct stall *stall)
 {
     const struct view *view = stall->view;

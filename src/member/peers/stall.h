@@ -34,10 +34,10 @@ struct stall {
     struct stall_clock proposals, slots;
     decree_node_id leader, former_leader; /* the last two known leaders */
     decree_slot applied_at_change;
-    bool is_announced; /* this node leads, and its slots are stalled */
+    bool is_announced; /* This node leads, and gets no slot decided. */
 };
 
-/* Call this once in each heartbeat. */
+/* Checks whether commands are being decided. Call this once in each heartbeat. */
 void stall_tick(struct stall *stall);
 
 /* Returns true if this member or its leader is stalled. Progress ends a stall at once. */

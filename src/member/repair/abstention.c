@@ -2,8 +2,8 @@
 /* abstention.c -- a damaged member stops voting, so that its peers can go on; see abstention.h. */
 #include "abstention.h"
 
-/* Peers count as stuck after this many election timeouts. Until then, a state or a repair may still
- * arrive. */
+/* A damaged member waits this many election timeouts before it regards its peers as stuck, and
+ * stops voting. Until then, a state or a repair may still arrive. */
 #define STUCK_ELECTIONS 2u
 
 void abstention_on_lack(struct abstention *abstention, decree_node_id peer)

@@ -7,8 +7,8 @@
 
 #include "array.h"
 
-#define COMMAND_BYTES 128u             /* a command's memory besides its value */
-#define TURN_BYTES (UINT64_C(1) << 18) /* one turn applies about this much */
+#define COMMAND_BYTES 128u /* A queued command takes this much memory besides its value. */
+#define TURN_BYTES (UINT64_C(1) << 18) /* One turn applies about this many bytes. */
 /* A command that the machine cannot apply yet is tried again after this time. */
 #define AGAIN_NS UINT64_C(10000000)
 

@@ -10,7 +10,7 @@
 
 #include "part.h"
 
-/* With more bytes in the queue, the member accepts no new command. */
+/* When the waiting commands have more bytes than this, the member accepts no new command. */
 #define HOLDER_BYTES_MAX (UINT64_C(64) << 20)
 
 struct held_command {
@@ -26,15 +26,16 @@ struct holder {
     size_t first, end, room;
     uint64_t bytes;
     uint64_t next_ns; /* the time of the next attempt to apply */
-    /* The time at which a leader asks another member to lead, or 0 if it is not set. */
+    /* At this time a leader whose commands wait asks another member to lead. It is 0 if it is not
+     * set. */
     uint64_t leave_ns;
     bool has_failed; /* a command is lost for lack of memory */
 };
 
 void holder_add(struct holder *holder, decree_slot slot, struct decree_value *value);
 
-/* Tries to apply some queued commands, and drops those up to the view's machine_slot. Returns the
- * slot of the first one that still waits, or 0. */
+/* Tries to apply some queued commands, and drops those that a loaded state contains already.
+ * Returns the slot of the first one that still waits, or 0. */
 decree_slot holder_turn(struct holder *holder);
 
 void holder_release(struct holder *holder);

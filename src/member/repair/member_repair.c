@@ -11,10 +11,11 @@
 #include "register_members.h"
 #include "repair.h"
 
-/* The time until a question is repeated doubles at most this often. */
+/* The pause before an unanswered question to the peers is repeated doubles at most this often. */
 #define DOUBLINGS_MAX 3u
-/* The node asks the leader for a renewal (member_repair.h) only after this many election timeouts.
- * A survey gets this head start because it is cheaper for the other members. */
+/* A damaged node first tries to collect the votes of all members, because that is cheaper for them.
+ * Only after this many election timeouts does it ask the leader for a new era; see RENEWAL in
+ * member_repair.h. */
 #define RENEWAL_ELECTIONS 2u
 /* An unfinished repair is reported at most once in this many election timeouts. */
 #define REPORT_ELECTIONS 5u
@@ -22,7 +23,8 @@
  * the roster's. */
 #define ERAS_UNSEEN 1024u
 
-/* Steps the core with a LEARN or an ADOPT event. Returns false if there is no room now. */
+/* Passes a decision (LEARN) or a vote (ADOPT) to the Paxos core. Returns false if there is no room
+ * now. */
 static bool survey_step(struct repair *repair, enum decree_event_type type,
                         const struct decree_pvalue *pvalue)
 {
@@ -34,7 +36,7 @@ static bool repair_needs_base(const struct repair *repair, decree_slot slot)
     return view_needs_base(repair->view, repair->view->self, repair->view->lacks_base, slot);
 }
 
-/* ---- salvaged votes ---- */
+/* ---- votes from the intact records of a damaged journal ---- */
 
 static int salvaged_votes_add(struct salvaged_votes *salvaged, const struct decree_record *record)
 {
@@ -64,8 +66,8 @@ static int salvaged_votes_compare(const void *left, const void *right)
     return ballot_compare(b->ballot, a->ballot);
 }
 
-/* Finds the first slot from this one on that has a salvaged vote, and returns its vote with the
- * highest ballot. Returns NULL if there is no such slot. */
+/* Finds the first slot from `slot` on for which the damaged journal has an intact vote, and returns
+ * its vote with the highest ballot. Returns NULL if there is no such slot. */
 static const struct decree_pvalue *salvaged_votes_from(const struct salvaged_votes *salvaged,
                                                        decree_slot slot)
 {
@@ -153,8 +155,8 @@ bool repair_can_recover(const struct repair *repair)
     return repair->view->applied > 0 || (first != NULL && first->slot == 1);
 }
 
-/* Finds the first intact configuration after the slot that is not outdated. If none is left, it
- * makes one from the latest roster. */
+/* Finds the first configuration after `slot` that is intact in the damaged journal, and not
+ * outdated. If there is none, it makes one from the latest roster. */
 static void repair_next_configuration(struct repair *repair, decree_slot slot,
                                       struct decree_members *next)
 {
@@ -173,9 +175,9 @@ static void repair_next_configuration(struct repair *repair, decree_slot slot,
         next->ids[i] = latest->members[i].id;
 }
 
-/* Decides a slot that has no vote left. Returns false if there is no room now. If a configuration
- * was lost, a substitute takes its place. Otherwise all later ones would have no effect, and
- * neither would the commands of their members. */
+/* In a recovery, decides a slot whose votes are all lost. Returns false if there is no room now. If
+ * the slot had a configuration, a substitute takes its place. Otherwise all later configurations
+ * would have no effect, and neither would the commands of their members. */
 static bool repair_fill_slot(struct repair *repair, decree_slot slot)
 {
     const struct membership *now = &repair->view->configured;
@@ -214,7 +216,7 @@ static void repair_draft_alone(struct repair *repair)
     self.folder = repair->view->folder;
     roster_copy(next, latest);
     next->next_version = 0;
-    /* The roster lacks the version, because the stored standing was lost. */
+    /* The roster may lack the machine's version, if the file "members" was lost. */
     if (repair->view->version > roster_version(next))
         next->machine_version = repair->view->version;
     next->epoch = repair->view->applied_epoch + 1;
@@ -300,8 +302,9 @@ struct survey_answer repair_answer(const struct repair *repair, struct survey_as
 
 /* ---- answers ---- */
 
-/* Merges a member's answer about its bounds. A node votes at most a window ahead of the decided
- * slots, so its last vote also proves decisions. */
+/* Merges a member's answer about how far its promises, decisions and votes go. A node votes only a
+ * limited number of slots ahead of the decided ones, so its last vote also proves that earlier
+ * slots are decided. */
 static void survey_merge_bounds(struct repair *repair, const struct survey_answer *answer,
                                 uint32_t member)
 {
@@ -386,7 +389,8 @@ static void survey_send(struct repair *repair, struct survey *survey)
                                                               &survey->sendings, DOUBLINGS_MAX);
 }
 
-/* Starts a new question about the slots from `first` on. With 0, it asks for the bounds. */
+/* Begins to ask the members for their votes from the slot `first` on. With 0, it asks how far their
+ * promises, decisions and votes go. */
 static void survey_put_question(struct repair *repair, struct survey *survey, decree_slot first)
 {
     const struct roster *roster = &repair->view->standing.roster;
@@ -433,8 +437,8 @@ static bool survey_force(struct repair *repair, const struct survey *survey,
     return true;
 }
 
-/* Takes over the decision or the vote that the survey has found for the next slot. Returns false if
- * that is not possible now. */
+/* Adopts the decision or the vote that the members have reported for the next slot. Returns false
+ * if that is not possible now. */
 static bool survey_take_next(struct repair *repair, struct survey *survey)
 {
     const struct decree_pvalue *vote = &survey->votes[survey->next - survey->first];
@@ -453,8 +457,8 @@ static bool survey_take_next(struct repair *repair, struct survey *survey)
     return survey->missing != survey->next;
 }
 
-/* Takes over a page of votes, once all members have answered. Slots that a member has applied come
- * by catch-up (follow.h). */
+/* Adopts the votes for a range of slots, once all members have answered. Slots that a member has
+ * applied already are fetched by follow.h instead. */
 static void survey_take_page(struct repair *repair, struct survey *survey)
 {
     struct decree_pvalue promise = {.ballot = survey->promised};
@@ -471,8 +475,8 @@ static void survey_take_page(struct repair *repair, struct survey *survey)
     }
 }
 
-/* Advances the survey. The votes are asked for only after the bounds, so they are no older than the
- * decisions. */
+/* Advances the survey. It first asks how far the members' decisions go, and only then for their
+ * votes, so the votes are no older than the decisions. */
 static void survey_turn(struct repair *repair)
 {
     const struct standing *standing = &repair->view->standing;
@@ -516,7 +520,7 @@ static bool repair_is_renewed(const struct repair *repair)
            ((roster->flags & ROSTER_MOVING) == 0 || roster->era > self->renewed_era);
 }
 
-/* ---- the end of the doubt ---- */
+/* ---- the end of the repair ---- */
 
 /* Begins the repair of the registers, if necessary. Returns true when it is complete. */
 static bool repair_registers(struct repair *repair)
@@ -530,8 +534,7 @@ static bool repair_registers(struct repair *repair)
     return registers->core == NULL || registers_are_repaired(registers->core);
 }
 
-/* Advances the repair. Returns the event that will report its end, or 0 while the doubt
- * continues. */
+/* Advances the repair. Returns the event that will report its end, or 0 while it continues. */
 static enum engine_event_type repair_work(struct repair *repair)
 {
     const struct standing *standing = &repair->view->standing;

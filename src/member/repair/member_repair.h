@@ -27,7 +27,8 @@
 
 #include "peers.h"
 
-#define SURVEY_SLOTS 1024u /* one answer covers at most this many slots */
+/* One answer to a damaged member has the votes of at most this many slots. */
+#define SURVEY_SLOTS 1024u
 
 struct salvaged_votes { /* what the intact records of a damaged journal show */
     struct decree_pvalue *votes;
@@ -46,18 +47,19 @@ enum survey_state {
     SURVEY_COMPLETE
 };
 
-struct survey { /* all zero: the survey has not begun */
+/* The progress of asking all members for their votes. It is all zero before that begins. */
+struct survey {
     enum survey_state state;
     uint64_t epoch; /* the epoch of the roster whose members are asked */
     struct decree_ballot promised;
     decree_slot decided, last;
     /* For each member in doubt, the last slot of its damaged journal. It is 0 for the others. */
     decree_slot damaged_last[DECREE_MEMBERS_MAX];
-    decree_slot next;    /* the first slot that is not taken over yet */
-    decree_slot missing; /* a slot that has no vote left, or 0 */
+    decree_slot next;    /* the first slot that is not repaired yet */
+    decree_slot missing; /* a slot in which no member has a vote left, or 0 */
 
     uint64_t question; /* the number of the open question, or 0 */
-    uint32_t waiting;  /* members that have not answered, as a set */
+    uint32_t waiting;  /* the set of members that have not answered */
     uint32_t sendings;
     uint64_t again_ns;
     /* A member has applied the slots up to this one, and reports no votes for them. */
@@ -77,14 +79,14 @@ struct repair {
     struct salvaged_votes salvaged;
     struct survey survey;
     bool repairs_registers;
-    /* This event will report the end of the doubt, once that is durable. It is 0 while the doubt
-     * continues. */
+    /* The event that will report the end of the repair, once that is durable. It is 0 while the
+     * repair continues. */
     enum engine_event_type end;
     uint64_t reported_ns;
     struct engine_recovery recovery;
     /* The identity of a recovered cluster, once its roster is decided. */
     uint64_t identity;
-    /* In a recovery, the search for salvaged configurations has reached this slot. */
+    /* A recovery has searched the damaged journal for configurations up to this slot. */
     decree_slot searched;
     struct roster next; /* the roster of the recovered cluster */
 };
@@ -95,13 +97,13 @@ struct repair {
 struct survey_answer repair_answer(const struct repair *repair, struct survey_ask ask,
                                    struct decree_pvalue *votes);
 
-/* Frees the votes. */
+/* Frees the votes that the repair has collected. */
 void repair_release(struct repair *repair);
 
-/* ---- while the node is in doubt or recovering ---- */
+/* ---- while the node is being repaired or recovered ---- */
 
-/* Call the first before the first record is restored, and the second when the end of the doubt is
- * durable. */
+/* Call repair_begin() before the first record is restored, and repair_finish() when the end of the
+ * repair is durable. */
 void repair_begin(struct repair *repair);
 void repair_finish(struct repair *repair);
 
@@ -110,14 +112,15 @@ void repair_finish(struct repair *repair);
 int repair_salvage(struct repair *repair, const struct decree_record *record);
 void repair_salvage_end(struct repair *repair, decree_slot last_slot);
 
-/* Returns false if the node lacks the beginning of the log, or was never up to date. */
+/* Returns true if this node has enough data to make a new cluster of itself. It has not if it lacks
+ * the beginning of the log, or was never up to date. */
 bool repair_can_recover(const struct repair *repair);
 
 void repair_on_answer(struct repair *repair, decree_node_id from,
                       const struct survey_answer *answer);
 bool repair_wants_renewal(const struct repair *repair);
 
-/* Call this in each turn until repair->end is set. */
+/* Advances the repair. Call this in each turn until repair->end is set. */
 void repair_turn(struct repair *repair);
 
 #endif

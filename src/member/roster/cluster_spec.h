@@ -31,8 +31,8 @@ struct cluster_member {
     char host[CLUSTER_HOST_BYTES]; /* without brackets */
     uint16_t port;                 /* 0: it has no address */
     bool is_https;                 /* the member is never contacted without TLS */
-    char more_urls
-        [CLUSTER_MORE_URLS_BYTES]; /* further addresses, each behind a comma; mostly empty */
+    /* Further addresses, each after a comma. This is usually empty. */
+    char more_urls[CLUSTER_MORE_URLS_BYTES];
 };
 
 struct cluster_spec {
@@ -49,11 +49,12 @@ int cluster_spec_parse(struct cluster_spec *ret_spec, const char *text, bool add
 
 bool cluster_name_is_valid(const char *name);
 
-/* Copies an entry of a list, without the blanks around it, into size + 1 bytes. */
+/* Copies `size` bytes of `text` as a string, without the blanks around them. ret_entry needs room
+ * for size + 1 bytes. */
 void cluster_entry_copy(const char *text, size_t size, char *ret_entry);
 
-/* Reads "host:port" or "[host]:port"; port 0 is allowed when port_zero is. After INVALID, sentence
- * has the reason. */
+/* Parses "host:port" or "[host]:port". Port 0 is allowed only if port_zero is set. After INVALID,
+ * `sentence` has the reason. */
 int cluster_address_parse(char *ret_host, uint16_t *ret_port, const char *text, bool port_zero,
                           char *sentence);
 
@@ -64,7 +65,7 @@ int cluster_member_parse_address(struct cluster_member *member, const char *text
 void cluster_member_contact(const struct cluster_member *member,
                             struct roster_contact *ret_contact);
 
-/* Writes "host:port" or "https://host:port" into CLUSTER_ADDRESS_BYTES. */
+/* Writes "host:port" or "https://host:port". ret_text needs room for CLUSTER_ADDRESS_BYTES. */
 void cluster_address_write(const char *host, uint16_t port, bool is_https, char *ret_text);
 
 /* Returns the id of the member with that name, or 0. */
@@ -87,8 +88,8 @@ uint64_t cluster_spec_identity(const struct cluster_spec *spec, const char *toke
 /* The text of cluster_spec_identity() contains at most this many bytes of the token. */
 #define CLUSTER_IDENTITY_TOKEN_BYTES 64
 
-/* The first function writes the text of cluster_spec_identity() from its parts, and the second
- * parses it. For any other text, the second returns 0. */
+/* cluster_identity_write() builds the text of cluster_spec_identity() from its token and id.
+ * cluster_identity_read() parses it, and returns the id, or 0 for any other text. */
 void cluster_identity_write(const char *token, uint64_t id, char *ret_text);
 uint64_t cluster_identity_read(const char *text, char *ret_token);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* roster.h -- the members of a cluster, with their names, addresses and data folders.
+/* roster.h -- defines the roster, which lists the members of a cluster with their names, addresses and data
+ * directories.
  *
  * A roster travels in the notes of a configuration (<decree/paxos.h>), so the log agrees on it, and every
  * checkpoint holds it. The roster of epoch 0 comes from the settings of the first members, the founders.
@@ -42,10 +43,11 @@ enum feature_level {
     FEATURES_0_1 = 1,
     /* The release applies the commands about users, which earlier ones skip. */
     FEATURES_USERS,
-    /* The release knows runs of a register's versions (register/run.h). */
+    /* The release can handle several versions of a register in one message (register/run.h). */
     FEATURES_0_2,
-    /* The release has marks, samples, the sum in a checkpoint, lists and deletes of registers, and
-     * etcd's hash. */
+    /* The release detects old data directories (marks.h) and diverged members (engine_compare.h).
+     * It has the sum of commands in checkpoints, lists and deletes of registers, and etcd's
+     * hash. */
     FEATURES_0_3,
     /* The release knows what has changed in commands since 0.3.0. Commit ae88db50 is the first with
      * this level. */
@@ -53,7 +55,7 @@ enum feature_level {
     FEATURES_OWN = FEATURES_0_4
 };
 
-struct roster_contact {           /* texts have no control characters */
+struct roster_contact {           /* a member's name and address, without control characters */
     char name[ROSTER_NAME_BYTES]; /* if empty, the member supplies it when it starts */
     char host[ROSTER_HOST_BYTES]; /* without brackets */
     uint16_t port;                /* 0: no address */
@@ -63,13 +65,15 @@ struct roster_contact {           /* texts have no control characters */
 };
 
 enum roster_member_flag {
-    ROSTER_VOTER = 1 << 0,   /* without this flag, the member is a learner */
-    ROSTER_STARTED = 1 << 1, /* it has run, and its folder is known */
+    ROSTER_VOTER = 1 << 0, /* without this flag, the member is a learner */
+    /* The member has run, and the id of its data directory is known. */
+    ROSTER_STARTED = 1 << 1,
     /* A change has set the member's address, so settings do not override it. */
     ROSTER_PINNED = 1 << 2,
-    ROSTER_JOINING = 1 << 3,  /* a learner that is promoted when it has caught up */
-    ROSTER_LEAVING = 1 << 4,  /* This voter is removed when all joining members have caught up. */
-    ROSTER_REPLACED = 1 << 5, /* another member has its address: it gets no messages */
+    ROSTER_JOINING = 1 << 3, /* a learner that is promoted when it has caught up */
+    ROSTER_LEAVING = 1 << 4, /* This voter is removed when all joining members have caught up. */
+    /* Another member has taken its address, so it gets no messages. */
+    ROSTER_REPLACED = 1 << 5,
     /* The member was a voter before the change of voters that is under way. */
     ROSTER_WAS_VOTER = 1 << 6,
     /* The member is removed, and clients do not see it. But it serves its peers until they have
@@ -81,11 +85,13 @@ struct roster_member {
     decree_node_id id;
     uint32_t flags;
     uint64_t public_id; /* the id that clients of the server see */
-    uint64_t folder;    /* the random number of its data folder, or else of its run; 0: unknown */
-    /* The number of the member's latest doubt (standing.h) for which the others have begun a new
-     * era. */
+    /* The random id of the member's data directory, or of its start if it has none. It is 0 if
+     * unknown. */
+    uint64_t folder;
+    /* After the member has lost records, the others begin a new era for it (member_repair.h). This
+     * is its standing.doubt for the last such era. */
     uint64_t renewed;
-    uint64_t renewed_era; /* the era that they have begun for it */
+    uint64_t renewed_era; /* the number of that era */
     struct roster_contact contact;
 };
 
@@ -103,7 +109,7 @@ enum roster_flag {
 
 struct roster {
     uint64_t epoch;
-    uint64_t identity; /* random; 0 in epoch 0 */
+    uint64_t identity; /* A random number that names the cluster. It is 0 in epoch 0. */
     uint64_t former;   /* the identity of the cluster that this one was recovered from; 0: none */
     uint64_t wire_id;  /* the transports' cluster id; never changes */
     uint64_t public_id;
@@ -116,10 +122,10 @@ struct roster {
     uint32_t founders; /* the number of founders, whose ids are 1, 2, ... */
     uint64_t era;      /* rises with each change of voters, and with each renewal */
     struct roster_quorums first_quorums, quorums;
-    /* While ROSTER_MOVING is set, these are the quorums of the former voters. They are never 0
-     * then. */
+    /* During a change of voters (ROSTER_MOVING), these are the quorums of the former voters. They
+     * are never 0 then. */
     struct roster_quorums quorums_before;
-    /* These take effect when the joining members have caught up. */
+    /* These quorums take effect when the joining members have caught up. */
     struct roster_quorums next_quorums;
     uint32_t count;
     struct roster_member members[DECREE_MEMBERS_MAX];
@@ -136,7 +142,7 @@ static inline uint32_t roster_seat_bit(decree_node_id id)
     return UINT32_C(1) << roster_seat(id);
 }
 
-/* Returns the epoch that has added the member, or 0 for a founder. */
+/* Returns the epoch in which the member was added, or 0 for a founder. */
 static inline uint32_t roster_added_in(decree_node_id id)
 {
     return id / ROSTER_SEATS;
@@ -167,14 +173,14 @@ bool roster_has_dismissed(const struct roster *roster, decree_node_id id);
  * pending. */
 bool roster_is_at_rest(const struct roster *roster);
 
-/* For this number of voters, the first function returns the sizes of the quorums, with majorities
- * in place of zeros. The second returns whether they are safe. The third returns the larger one,
- * which is the number of voters that a cluster needs to work. */
+/* roster_quorum_sizes() returns the sizes of the quorums for this number of voters, with majorities
+ * in place of zeros. roster_quorums_fit() returns whether they are safe. roster_quorums_need()
+ * returns the larger one, which is the number of voters that a cluster needs to work. */
 struct roster_quorums roster_quorum_sizes(struct roster_quorums quorums, uint32_t voters);
 bool roster_quorums_fit(struct roster_quorums quorums, uint32_t voters);
 uint32_t roster_quorums_need(struct roster_quorums quorums, uint32_t voters);
 
-/* Converts the roster to the membership by which the cores of node `self` count. */
+/* Converts the roster to the struct with which the cores of node `self` count quorums. */
 void roster_membership(const struct roster *roster, decree_node_id self,
                        struct membership *ret_membership);
 
@@ -197,8 +203,8 @@ bool roster_contact_is_valid(const struct roster_contact *contact);
 /* Returns true if the first URL, which members call, demands TLS. */
 bool roster_contact_is_https(const struct roster_contact *contact);
 
-/* The first function encodes the roster alone, and the second the command that sets it. They return
- * NULL without memory. */
+/* roster_encode() encodes the roster alone. roster_command() encodes the command that makes it the
+ * cluster's roster. Both return NULL without memory. */
 struct decree_value *roster_encode(const struct roster *roster);
 struct decree_value *roster_command(const struct roster *roster);
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* roster_change.c -- checks and applies the changes that operators ask for, and makes the moves that follow; see
- * roster_change.h. The strict checks, and their order, are those of etcd 3.6. */
+/* roster_change.c -- checks and applies the changes of members that operators ask for, and the
+ * steps that complete them; see roster_change.h. The strict checks, and their order, are those of
+ * etcd 3.6. */
 #include "roster_change.h"
 
 #include <assert.h>
@@ -8,7 +9,7 @@
 #include <string.h>
 #include <strings.h>
 
-#define NAMES_BYTES 72u /* A refusal has this much room for names. */
+#define NAMES_BYTES 72u /* The text of a refusal has this much room for the names of members. */
 
 struct edit {
     struct roster *next;
@@ -90,8 +91,8 @@ static bool edit_check_running(const struct edit *edit, uint32_t set, uint32_t v
            roster_refuse(edit->outcome, ROSTER_REFUSED_UNHEALTHY);
 }
 
-/* Works like edit_check_running(), for members that have ever run. A founder has its name from the
- * beginning, so it counts. */
+/* Returns true if enough members of the set have ever started for a cluster with this many voters,
+ * and otherwise refuses the change. A founder has its name from the beginning, so it counts. */
 static bool edit_check_started(const struct edit *edit, uint32_t set, uint32_t voters)
 {
     uint32_t started = roster_set(edit->next, ROSTER_STARTED);
@@ -164,7 +165,7 @@ static bool edit_append(struct edit *edit, const struct roster_contact *contact,
     if (edit->seats == UINT32_MAX)
         return roster_refuse(edit->outcome, ROSTER_REFUSED_TOO_MANY);
     member.id = (uint32_t)next->epoch * ROSTER_SEATS + (uint32_t)__builtin_ctz(~edit->seats);
-    /* The high bit gives each id 16 hexadecimal digits. */
+    /* Setting bit 60 makes each id print with 16 hexadecimal digits. */
     member.public_id = prng_next(edit->prng) | UINT64_C(1) << 60;
     edit->seats |= 1u << roster_seat(member.id);
     assert(next->count < DECREE_MEMBERS_MAX);
@@ -205,7 +206,8 @@ static void edit_remove_learner(const struct edit *edit, uint32_t index)
         bool majorities = next->quorums.prepare == 0 && next->quorums.vote == 0;
 
         next->next_quorums = next->quorums;
-        for (uint32_t i = 0; i < next->count; i++) /* fixed sizes may not fit further voters */
+        /* Fixed quorum sizes may not be safe with more voters. */
+        for (uint32_t i = 0; i < next->count; i++)
             next->members[i].flags &= ~(uint32_t)(ROSTER_LEAVING |
                                                   (majorities ? 0 : ROSTER_JOINING));
     }
@@ -437,8 +439,8 @@ void roster_begin_move(struct roster *next)
             next->members[i].flags |= ROSTER_WAS_VOTER;
 }
 
-/* Returns the set of voters after the next step, or 0 if no step is due. While nothing else
- * changes, a learner does not wait for slower ones. */
+/* Returns the set of voters after the next step of a change, or 0 if no step is due. If learners
+ * are only being promoted, one that has caught up does not wait for slower ones. */
 static uint32_t roster_due_voters(const struct roster *next, struct roster_health health)
 {
     uint32_t joining = roster_set(next, ROSTER_JOINING), leaving = roster_set(next, ROSTER_LEAVING);

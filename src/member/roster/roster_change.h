@@ -20,10 +20,11 @@ enum roster_change_kind {
     ROSTER_REMOVE, /* This removes the target. If the target is joining, all leaving voters stay. */
     ROSTER_UPDATE, /* target gets the address of contacts[0] */
     ROSTER_PROMOTE, /* gives the target a vote */
-    /* This replaces the target by contacts[0]. Without a contact, the new member gets the target's
-     * name and address. */
+    /* This replaces the target by contacts[0]. If no contact is given, the new member gets the
+     * target's name and address. */
     ROSTER_REPLACE,
-    ROSTER_SET, /* contacts become the voters; a name alone is enough for a present member */
+    /* The contacts become the voters. A name alone is enough for a present member. */
+    ROSTER_SET,
     /* This ends a change of voters although the former voters are lost. Register versions that only
      * they had are lost too. */
     ROSTER_SETTLE
@@ -35,7 +36,8 @@ struct roster_change {
     decree_node_id target_id;   /* if not 0, this names the target instead */
     bool learner, auto_promote; /* These apply to ADD. auto_promote implies learner. */
     bool strict;                /* refuse a change that leaves too few running voters */
-    /* This limits an ADD. Joining learners do not count, and 0 means no limit. */
+    /* An ADD is refused if it would make more learners than this. Those that will be promoted
+     * automatically do not count. 0 means no limit. */
     uint32_t learners_max;
     bool sets_quorums;             /* A SET changes the quorums too. */
     struct roster_quorums quorums; /* the new quorums of a SET */
@@ -79,16 +81,17 @@ struct roster_outcome {
 
 /* How one member sees the others. In these sets, bit i stands for seat i. */
 struct roster_health {
-    uint32_t running;   /* heard lately, and able to vote */
-    uint32_t caught_up; /* these have nearly all decisions too */
+    uint32_t running;   /* These members were heard from lately, and are able to vote. */
+    uint32_t caught_up; /* These members run, and have nearly all decisions. */
 };
 
-/* Returns false, with the reason in outcome, if the change is refused; next is undefined then. */
+/* Applies an operator's change to the roster `next`. Returns false, with the reason in `outcome`,
+ * if the change is refused; `next` is undefined then. */
 bool roster_change_apply(struct roster *next, const struct roster_change *change,
                          struct roster_health health, struct prng *prng,
                          struct roster_outcome *outcome);
 
-/* Fills in the outcome, and returns false. */
+/* Writes a refusal into `outcome`, and returns false. */
 bool roster_refuse(struct roster_outcome *outcome, enum roster_refusal refusal);
 
 /* ---- moves, in which new voters copy from the former ones ---- */
@@ -109,10 +112,10 @@ uint32_t roster_awaited(const struct roster *roster, struct roster_health health
 
 void roster_settle(struct roster *next);
 
-/* Drops a set of members. */
+/* Removes a set of members from the roster. */
 void roster_drop(struct roster *next, uint32_t set);
 
-/* Returns the members that have these seats, as a set. */
+/* Converts a set of seats to a set in which bit i stands for members[i]. */
 uint32_t roster_set_of_seats(const struct roster *roster, uint32_t seats);
 
 #endif

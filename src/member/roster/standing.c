@@ -10,9 +10,11 @@
 #define HEADER_BYTES_MAX ((size_t)6 * VARINT_BYTES_MAX)
 #define DIVERGED_SHIFT 6u
 #define SAVES_SUMS 256u
-/* This is assumed as the start_bound of a folder from an earlier release. */
+/* A data directory from an earlier release has no start_bound, so its member is assumed to have
+ * started fewer times than this. */
 #define STARTS_UNKNOWN 65536u
-/* The registers have only 24 bits for an incarnation. */
+/* This limits standing.doubt, from which incarnations continue, because the registers have only 24
+ * bits for an incarnation. */
 #define DOUBT_MAX ((UINT32_C(1) << 24) - STARTS_UNKNOWN)
 
 enum { STANDING_FRESH = 1, STANDING_RECOVERING = 2 };

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* standing.h -- a node's place in its cluster: what it must know before it reads its journal, and even if
- * it cannot. These are the contents of the file "members" (journal/members_file.h):
+/* standing.h -- defines a node's standing: its id, its roster, and whether it has lost records. The node must know
+ * these before it reads its journal, and even if it cannot. These are the contents of the file "members"
+ * (journal/members_file.h):
  *
  *     varints: version: 1, self, flags (1 fresh, 2 recovering), start bound, doubt; then the roster
  *
@@ -16,14 +17,15 @@
 
 #include "roster.h"
 
-/* start_bound is set this far above the incarnation, so few starts have to raise it. */
+/* standing.start_bound is set this far above the node's incarnation, so that few starts have to
+ * raise it. */
 #define STANDING_STARTS 1024u
 
 /* The steps in the repair of a node whose state has differed from a majority's. */
 enum standing_divergence {
     STANDING_FILES_WRONG = 1, /* a start must set journal and checkpoints aside */
-    /* The files are set aside. Their votes count, but their decisions do
-                            * not. */
+    /* Journal and checkpoints are set aside. The repair uses the votes in them, but not the
+     * decisions. */
     STANDING_FILES_ASIDE
 };
 
@@ -31,33 +33,37 @@ struct standing {
     decree_node_id self;
     /* The data directory was never used by a release without rosters. */
     bool fresh;
-    bool recovering;      /* the node makes a new cluster of itself alone */
-    uint64_t start_bound; /* all incarnations of the node are below it; 0: unknown */
+    bool recovering; /* The node is making a new cluster of itself alone. */
+    /* All incarnations of the node are below this number. It is 0 if unknown. */
+    uint64_t start_bound;
     /* If this is not 0, the node has lost records, and must not vote. Its incarnations continue
      * from this number. */
     uint64_t doubt;
     enum standing_divergence diverged; /* 0 if the node has not diverged */
-    /* All members have been seen to understand the sum of commands in a checkpoint (loader.h). */
+    /* All members were seen to run a release that can read the sum of commands in a checkpoint
+     * (loader.h). */
     bool saves_sums;
     uint32_t agreed_version; /* the roster's next_version, if the node has agreed to it; else 0 */
     /* This is the latest roster that is known to be decided. The log may be behind it. */
     struct roster roster;
 };
 
-/* Returns false if the node may have had the only copy of a vote or promise that counted. */
+/* Returns true if the peers can repair this node. They cannot if it may have had the only copy of a
+ * vote or promise that counted. */
 bool standing_can_repair(const struct standing *standing);
 
 /* Records that the node has lost records. This must be durable before its journal is set aside. */
 void standing_doubt(struct standing *standing);
 
-/* Returns true if `doubt` is so high that the registers have too few incarnations left. No engine
- * may start then. */
+/* Returns true if standing->doubt, from which the node's incarnations continue, is too close to the
+ * highest incarnation that the registers allow. No engine may start then. */
 bool standing_is_spent(const struct standing *standing);
 
-/* Returns NULL without memory. */
+/* Encodes a standing as the contents of the file "members". Returns NULL without memory. */
 struct decree_value *standing_encode(const struct standing *standing);
 
-/* Decodes a standing. Errors, after which it is undefined: VERSION, CORRUPT. */
+/* Decodes the contents of the file "members". Errors, after which *standing is undefined: VERSION,
+ * CORRUPT. */
 int standing_decode(const struct decree_value *bytes, struct standing *standing);
 
 #endif

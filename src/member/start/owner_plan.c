@@ -34,8 +34,9 @@ static bool is_renamed(const struct owner_flags *flags, const struct folder_memb
            (flags->forces_new_cluster || (namesake == 0 && !flags->has_own_founder_flags));
 }
 
-/* Takes the members that the folder knows. After a renaming, only clients see the new name. Any
- * other name from the flags is later compared with the folder's. */
+/* Puts the members that the data directory knows into the plan. If the flags rename this member,
+ * only clients see the new name. Any other name from the flags is later compared with the
+ * directory's. */
 static void take_folder_members(struct owner_plan *plan, const struct owner_flags *flags,
                                 const struct folder_members *known)
 {
@@ -97,8 +98,9 @@ static enum owner_verdict plan_restored_alone(struct owner_plan *plan,
     return OWNER_IS_KNOWN;
 }
 
-/* Plans the start on a folder that may have been restored. For etcd's flags, a restore counts as
- * the first start. A list with the same names may have new addresses. */
+/* Plans the start on a data directory that may have been restored. etcd's flags count only at the
+ * first start, and a restore counts as that start. A list with the same names may have new
+ * addresses. */
 static enum owner_verdict plan_restored(struct owner_plan *plan, const struct owner_flags *flags,
                                         const struct owner_folder *folder,
                                         enum owner_verdict verdict)
@@ -119,9 +121,9 @@ static enum owner_verdict plan_restored(struct owner_plan *plan, const struct ow
 
 /* ---- a folder that knows its members ---- */
 
-/* Returns true if the folder's members count instead of the flags. etcd's flags count only at the
- * first start. decree's own options must fit the folder until the members change, which exposes a
- * start with the wrong folder. */
+/* Returns true if the members that the data directory knows are used instead of the flags. etcd's
+ * flags count only at the first start. decree's own options must match the directory until the
+ * members change, so that a start with the wrong directory is noticed. */
 static bool is_trusted(const struct owner_flags *flags, const struct owner_folder *folder)
 {
     const struct folder_members *known = &folder->known;

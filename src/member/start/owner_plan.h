@@ -22,7 +22,7 @@
 struct folder_members {
     struct cluster_spec cluster;
     decree_node_id self; /* the position of the directory's own member in `cluster`, from 1 */
-    /* The cluster has an identity, so the other members recognise the folder. */
+    /* The cluster has an identity, so the other members recognise this data directory. */
     bool have_identity;
     /* The members have changed, so the settings of the founders are outdated. */
     bool have_changed;
@@ -30,19 +30,21 @@ struct folder_members {
 
 /* What the flags say about the members. A list whose `self` is 0 cannot be used. */
 struct owner_flags {
-    const char *given_name;       /* NULL if no flag gives a name */
-    const char *name;             /* given_name or the default; may be NULL */
-    const char *name_for_dns;     /* the name for the DNS lookup; never NULL */
-    struct folder_members listed; /* the members of the list; without a list, this member alone */
-    struct folder_members alone;  /* this member alone */
+    const char *given_name;   /* NULL if no flag gives a name */
+    const char *name;         /* given_name or the default; may be NULL */
+    const char *name_for_dns; /* the name for the DNS lookup; never NULL */
+    /* The members that the flags list. Without a list, it has only this member. */
+    struct folder_members listed;
+    struct folder_members alone; /* a list with only this member */
     bool has_list;
     bool list_is_exact; /* the list was printed by `member add` */
-    /* The list differs from etcd's default, so it contradicts a DNS lookup. */
+    /* The list of members differs from etcd's default, so it conflicts with flags that ask the DNS
+     * for the members. */
     bool list_excludes_dns;
     bool joins; /* decree's or etcd's flag asks to join */
     bool asks_dns, is_replica, forces_new_cluster;
     bool is_offline; /* the caller restores into the folder, and does not start from it */
-    /* These are given with decree's own options, and not with etcd's. */
+    /* These say which settings were given with decree's own options, and not with etcd's flags. */
     bool has_own_join, has_own_list, has_own_token, has_own_founder_flags;
 };
 
@@ -56,10 +58,12 @@ struct owner_folder {
     /* The directory was restored without a list of members, and has not started yet. */
     bool awaits_members;
     bool is_nested;    /* the directory was made with etcd's flags */
-    bool is_inherited; /* the folder was etcd's */
-    /* The directory was etcd's, and the members that take over have not agreed yet. */
+    bool is_inherited; /* The directory belonged to an etcd. */
+    /* The directory belonged to an etcd, and the members that take over that cluster have not yet
+     * agreed on how to begin. */
     bool awaits_inheritance;
-    /* The other members that take over are running, so this one joins them. */
+    /* The other members that take over the etcd cluster are running already, so this one joins
+     * them. */
     bool heirs_are_running;
 };
 
@@ -79,10 +83,11 @@ struct owner_plan {
     const char *public_name;
     /* These fields are explained in host_members.h. */
     bool join, join_exactly;
-    /* The advertised address counts, because the cluster may have an earlier address of this
-     * member. */
+    /* The member's advertised address is to be used, because the cluster may know an earlier
+     * address of it. */
     bool prefers_advertised;
-    bool has_founders_token; /* the token of the restore counts, and not that of the flags */
+    /* The cluster token of the restore is used, and not that of the flags. */
+    bool has_founders_token;
     /* The member serves alone, although its flags list other members. */
     bool serves_alone;
 };

@@ -41,8 +41,8 @@ static void close_disk(struct start *start)
     *start->disk = NULL;
 }
 
-/* Opens and locks the data directory. The journal then compares the plan's token, name and id with
- * the directory's identity. */
+/* Opens and locks the data directory. That also compares the plan's token, name and id with those
+ * that the directory has stored. */
 static int lock_disk(struct start *start)
 {
     struct start_plan *plan = &start->plan;
@@ -55,7 +55,7 @@ static int lock_disk(struct start *start)
     return error;
 }
 
-/* ---- facts ---- */
+/* ---- gathering facts about the data directory ---- */
 
 int start_read_standing(struct fs *fs, const char *folder, struct standing *standing,
                         struct store_error *ret_error)
@@ -90,8 +90,8 @@ static int stop_at_record(void *context, const struct decree_record *record)
     return DECREE_FULL;
 }
 
-/* Finds out whether the folder has ever been used. A disk error must refuse the start, or the
- * folder would pass for that of a founder from an earlier release. */
+/* Finds out whether the data directory has ever been used. A disk error must refuse the start, or
+ * the directory would be mistaken for that of a founder from an earlier release. */
 static int find_use(struct start *start)
 {
     const struct identity *identity = &start->facts.identity;
@@ -163,7 +163,8 @@ static int ask_peers(struct start *start)
     return error;
 }
 
-/* Another process may have used the folder until it was locked, so the standing is read again. */
+/* Locks the data directory. Another process may have used it until then, so the standing is read
+ * again. */
 static int lock_folder(struct start *start)
 {
     struct start_facts *facts = &start->facts;
@@ -223,7 +224,7 @@ static int load_some(void *context, const uint8_t *data, size_t size, uint64_t b
     return start->load_error;
 }
 
-/* Loads the state of an earlier run, which replaces the beginning of the journal. */
+/* Loads the checkpoint, which replaces the beginning of the journal. */
 static int load_checkpoint(struct start *start)
 {
     uint64_t bytes;
@@ -286,8 +287,8 @@ static int keep_members(struct start *start, const struct journal_members *membe
     return check_file(start, error);
 }
 
-/* Stores the plan's standing. A recovery is noted in it only when it is known to be possible. Until
- * then the peers can still repair the member. */
+/* Stores the plan's standing. A recovery is noted in it only when it is known to be possible,
+ * because until then the peers can still repair the member. */
 static int keep_standing(struct start *start)
 {
     struct standing *standing = &start->plan.standing;
@@ -301,8 +302,8 @@ static int keep_standing(struct start *start)
                                     : keep_members(start, &members);
 }
 
-/* Sets all files aside. The standing records that only afterwards, so an interrupted start repeats
- * it. */
+/* Moves the journal and checkpoints of a diverged member aside. The standing records that only
+ * afterwards, so a start that is interrupted repeats it. */
 static int set_all_aside(struct start *start)
 {
     int error;
@@ -316,8 +317,9 @@ static int set_all_aside(struct start *start)
     return error != 0 ? error : lock_disk(start);
 }
 
-/* Sets the damaged files aside. The doubt is made durable first, because the folder looks intact
- * afterwards. A lost standing is not written again: an ordinary start must not find a guess. */
+/* Moves the damaged files aside. The standing first records durably that records are lost, because
+ * the directory looks intact afterwards. If the standing itself was lost, it is not written: a
+ * later, ordinary start must not find a guessed one. */
 static int set_damage_aside(struct start *start)
 {
     int error = start_decide_repair(&start->plan, engine_roster(*start->engine),

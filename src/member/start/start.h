@@ -16,7 +16,7 @@
 #include "start_plan.h"
 
 enum start_event {
-    /* This event and the next one are reported before the folder changes. */
+    /* This event and the next one are reported before any file is moved. */
     START_SETS_ALL_ASIDE = 1,
     START_SETS_DAMAGE_ASIDE, /* start.failure describes the damage */
     START_SALVAGED,          /* count is the number of intact records */
@@ -25,8 +25,9 @@ enum start_event {
 };
 
 struct start_port {
-    /* Asks the peers once, and passes their answers to start_hear(). A member that joins tries again, because they
-     * may not know of it yet. Returns false instead, after attempt 0, to give up. */
+    /* Asks the peers for their rosters once, and passes the answers to start_hear(). A member that
+     * joins calls this repeatedly, because they may not know of it yet. After attempt 0, it may
+     * return false instead, to give up. */
     bool (*ask)(void *context, struct start_peers *peers, unsigned attempt);
     /* Opens *start.engine with the plan's standing. Errors: as engine_open(). */
     int (*open_engine)(void *context);
@@ -41,7 +42,7 @@ struct start_port {
 /* The owner sets the fields up to `engine`, and zeroes the rest. */
 struct start {
     struct start_settings settings;
-    /* The owner sets only fs, which is required, and the sizes. */
+    /* Of these options, the owner sets only `fs`, which is required, and the sizes. */
     struct disk_journal_options files;
     const struct start_port *port;
     void *context;
@@ -51,11 +52,12 @@ struct start {
 
     struct start_facts facts;
     struct start_plan plan;
-    /* The machine has applied the slots up to this one, in an earlier attempt that damage has
-     * ended. */
+    /* The machine has applied the slots up to this one, in an earlier attempt to start that ran
+     * into damage. */
     decree_slot machine_slot;
     struct store_error failure;
-    /* Loading has failed on bytes with the right checksum, which a repair would not change. */
+    /* The error if loading a checkpoint has failed although its checksum was right. A repair would
+     * not help then. */
     int load_error;
 };
 

@@ -251,8 +251,9 @@ static int plan_founder(const struct start_settings *settings, struct start_plan
 
 /* ---- a member without data ---- */
 
-/* Returns true if the roster belongs to the cluster that the settings describe. The wire id is not
- * enough, because it cannot be derived from the settings of a member that was added later. */
+/* Returns true if the roster belongs to the cluster that the settings describe. Comparing
+ * roster.wire_id is not enough, because a member that was added later cannot derive it from its
+ * settings. */
 static bool roster_concerns(const struct start_settings *settings, const struct roster *roster)
 {
     const struct cluster_spec *cluster = settings->cluster;
@@ -262,8 +263,8 @@ static bool roster_concerns(const struct start_settings *settings, const struct 
             find_listed(cluster, &cluster->members[settings->self - 1], roster) != NULL);
 }
 
-/* Returns true if `roster` is later than `other`. The epochs alone cannot tell, because that of a
- * recovered cluster may be below that of the former one. */
+/* Returns true if `roster` is later than `other`. The epochs alone cannot tell, because a recovered
+ * cluster may have a lower epoch than the cluster that it was made from. */
 static bool roster_is_later(const struct roster *roster, const struct roster *other)
 {
     if (other->former != 0 && other->former == roster->identity)
@@ -332,8 +333,8 @@ static int check_list(const struct cluster_spec *cluster, const struct roster *r
     return refuse_counts(refusal, REFUSAL_UNEQUAL_COUNT, membership_size(present), listed, 0);
 }
 
-/* Checks that a member without data may take this place in the roster. The wire id depends on the
- * restored state, and is the only proof that a founder has the right one. */
+/* Checks that a member without data may start as this member of the roster. roster.wire_id depends
+ * on the restored state, and is the only proof that a founder has restored the right one. */
 static int check_vacancy(const struct start_settings *settings, const struct roster *roster,
                          const struct roster_member *member, struct start_refusal *refusal)
 {
@@ -403,7 +404,8 @@ static int plan_newcomer(const struct start_settings *settings, const struct sta
     }
     if (peers->latest.count != 0)
         return plan_admission(settings, &peers->latest, plan);
-    /* Members without data must not found an empty cluster beside the one that has the data. */
+    /* While a peer takes over an etcd's data, members without data must not found an empty cluster
+     * beside it. */
     if (peers->takeover_peer != 0 && !settings->has_base) {
         refusal->other = cluster_spec_name(settings->cluster, peers->takeover_peer);
         return start_refuse(refusal, REFUSAL_PEER_TAKES_OVER);
@@ -459,8 +461,8 @@ bool start_roster_is_guess(const struct roster *roster)
     return roster->epoch == 0 && roster->count < roster->founders;
 }
 
-/* Plans the start on a folder that has an identity, but no standing and no records. A restore
- * writes a founder's identity, which shows whether the base is complete. */
+/* Plans the start on a data directory that has an identity, but no standing and no records. A
+ * restore writes a founder's identity, which shows whether the restored state is complete. */
 static int plan_unused(const struct start_settings *settings, const struct identity *identity,
                        struct start_plan *plan)
 {
@@ -474,7 +476,7 @@ static int plan_unused(const struct start_settings *settings, const struct ident
 /* ---- a folder with a standing ---- */
 
 /* Returns true if the settings need not match those with which the cluster was founded. A member
- * that joins has never needed these. */
+ * that has joined later never needed the founders' settings. */
 static bool settings_are_outdated(const struct start_settings *settings,
                                   const struct standing *standing)
 {
@@ -482,8 +484,8 @@ static bool settings_are_outdated(const struct start_settings *settings,
            standing->recovering || settings->force_new_cluster || settings->join;
 }
 
-/* Plans a start from the stored standing. Until the settings are outdated, they yield the token and
- * the id that the folder must have. */
+/* Plans a start from the stored standing. As long as the founders' settings still apply, the token
+ * and the id that the data directory must have are computed from them. */
 static int plan_stored(const struct start_settings *settings, const struct start_facts *facts,
                        struct start_plan *plan)
 {
@@ -491,7 +493,8 @@ static int plan_stored(const struct start_settings *settings, const struct start
     if (!settings_are_outdated(settings, &facts->standing)) {
         int error = plan_founder(settings, plan);
 
-        /* A refused recovery may have stored its guess with the doubt. The repair needs the real founders. */
+        /* A recovery that was refused may have stored a guessed roster. The repair needs the real
+         * founders, so such a standing is not used. */
         if (!start_roster_is_guess(&facts->standing.roster))
             plan->standing = facts->standing;
         return error;
@@ -528,8 +531,9 @@ static int plan_standing(const struct start_settings *settings, const struct sta
                             : plan_founder(settings, plan);
 }
 
-/* A founder needs its base, because the same log leads to another state if it starts from another
- * one. A later member gets the base from its peers. */
+/* Checks that a founder has the restored state (the base) if and only if its cluster began with
+ * one. The same log leads to another state if it starts from another one. A member that was added
+ * later gets the base from its peers. */
 static int check_base(const struct start_settings *settings, struct start_plan *plan)
 {
     bool is_needed = (plan->standing.roster.flags & ROSTER_HAS_BASE) != 0;

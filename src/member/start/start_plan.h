@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* start_plan.h -- decides how a member starts: from its settings, and from facts about its folder and its peers, to a
- * plan or a refusal. These functions are pure; start.h gathers the facts, and follows the plan.
+/* start_plan.h -- decides how a member starts. It turns the settings, and facts about the data directory and the
+ * peers, into a plan or a refusal. These functions are pure; start.h gathers the facts, and follows the plan.
  *
  * A first start writes the identity, then the standing, then records. So a folder with an identity but no standing
  * is from a release without rosters if it has records. Otherwise it is unused, and a member that joins makes it anew.
@@ -17,14 +17,15 @@
 #include "identity.h"
 #include "start_refusal.h"
 
-struct start_settings { /* all borrowed; host_members.h explains the fields from can_change on */
+/* All pointers are borrowed. host_members.h explains the fields from can_change on. */
+struct start_settings {
     const struct cluster_spec *cluster;
     decree_node_id self; /* the member's place in cluster; 0: none */
     const char *name, *token;
-    const char *folder;            /* NULL: nothing is kept */
+    const char *folder;            /* the data directory; NULL: nothing is stored */
     struct roster_quorums quorums; /* the real sizes; neither is 0 */
     bool can_ask;                  /* The member is able to ask its peers. */
-    /* the versions that the machine can run; all zero means only the first */
+    /* The versions that the machine can run. All zero means only version 1. */
     struct version_range versions;
 
     bool can_change, join, join_exactly, force_new_cluster, has_base;
@@ -38,7 +39,8 @@ struct start_peers {
     int error;               /* not 0 if the questions could not be sent */
     decree_node_id tls_peer; /* a peer that the last attempt could not ask because of TLS, or 0 */
     const char *tls_reason;  /* why TLS has failed; NULL: this member has no certificate */
-    /* A peer that has answered as an etcd, and one that is taking over from etcd. 0 means none. */
+    /* etcd_peer is a peer that has answered as an etcd. takeover_peer is one that is taking over an
+     * etcd's data. 0 means none. */
     decree_node_id etcd_peer, takeover_peer;
     /* The latest roster that a peer has sent. Its count is 0 if none has. */
     struct roster latest;
@@ -51,9 +53,10 @@ struct start_facts {
     bool is_unused; /* the folder has an identity, but neither a standing nor records */
     /* This start has locked the folder, and has read the standing again since then. */
     bool is_locked;
-    /* This start has written the directory's identity, when it locked it. */
+    /* This start has created the directory's identity file, when it locked the directory. */
     bool is_made;
-    bool has_aside; /* files were set aside; known only if the standing is damaged */
+    /* Files were set aside earlier. This is known only if the standing is damaged. */
+    bool has_aside;
     struct start_peers peers;
 };
 
@@ -72,50 +75,54 @@ struct start_plan {
     decree_node_id id;
     struct standing standing;
     bool is_new;         /* the member has no data */
-    bool joins;          /* the standing is from a peer */
+    bool joins;          /* The member joins a running cluster, and has its standing from a peer. */
     bool is_lost;        /* the stored standing is damaged, which only a recovery accepts */
     bool was_recovering; /* an earlier run has begun a recovery */
     /* The start sets all files aside, because the member has differed from a majority. */
     bool sets_aside;
-    /* This is valid after an error. It borrows from the settings and the facts. */
+    /* After an error, this says why the start is refused. It borrows from the settings and the
+     * facts. */
     struct start_refusal refusal;
 };
 
-/* Returns 0, or the error of ret_plan->refusal. */
+/* Decides the next step of a start. Returns 0, or the error of ret_plan->refusal. */
 int start_decide(const struct start_settings *settings, const struct start_facts *facts,
                  struct start_plan *ret_plan);
 
-/* Keeps a peer's answer if it is the latest roster so far of a cluster that concerns this member. */
+/* Keeps the roster that a peer has sent, if it belongs to this member's cluster and is the latest
+ * so far. */
 void start_hear(const struct start_settings *settings, const struct roster *answer,
                 struct start_peers *peers);
 
-#define START_TAKEOVER_TEXT \
-    "takeover" /* the answer of a member that still takes over the folder of an etcd */
+/* A member gives this answer instead of a roster while it is still taking over an etcd's data directory. */
+#define START_TAKEOVER_TEXT "takeover"
 
-/* Notes a peer that has answered with this text instead of a roster, if it is an etcd, or is taking one over. */
+/* Handles a peer that has answered with a text instead of a roster. It notes the peer if the text
+ * shows that it is an etcd, or is taking one over. */
 void start_hear_refusal(struct start_peers *peers, decree_node_id peer, const uint8_t *text,
                         size_t size);
 
-/* Call this when reading has found damage. `latest` is the roster so far. Returns 0 if the journal
- * may be set aside. */
+/* Decides whether a member with a damaged journal can be repaired. `latest` is the latest roster
+ * that was read. Returns 0 if the journal may be set aside. */
 int start_decide_repair(struct start_plan *plan, const struct roster *latest, const char *damage);
 
-/* Call this when everything is read. Returns 0 unless the member waits for a repair that no peer
- * can give. */
+/* Decides whether the member may run, after everything is read. Returns 0 unless it waits for a
+ * repair that no peer can give. */
 int start_decide_run(struct start_plan *plan, const struct roster *latest);
 
 /* Returns true for the roster that a recovery assumes when the folder does not know its members. */
 bool start_roster_is_guess(const struct roster *roster);
 
-/* Returns the entry of the settings whose address replaces the member's, or NULL if the roster's
- * address applies. */
+/* Returns the entry in the settings whose address is used for this member instead of the roster's,
+ * or NULL if the roster's address applies. */
 const struct cluster_member *start_override(const struct cluster_spec *cluster,
                                             const struct roster *roster,
                                             const struct roster_member *member);
 
 struct start_place { /* facts that the server checks before it opens any file or port */
     bool has_identity, has_base, has_partial_base;
-    /* The folder has remains of a member's data, but no identity, members, journal or base. */
+    /* The data directory has leftovers of a member's data, but no identity, file "members", journal
+     * or restored state. */
     bool has_only_remains;
     bool has_two_states, is_half_removed, lacks_journal, has_stray_journal;
     bool is_dangling, is_file, is_forbidden;

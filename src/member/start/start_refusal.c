@@ -12,7 +12,8 @@
 #include "sentence.h"
 
 #define CAUSE 1
-/* A part of a sentence is cut at this size, so that a long path leaves room for the remedy. */
+/* Each text that replaces a placeholder is cut at this size, so that a long path leaves room for
+ * the remedy. */
 #define PART_BYTES_MAX 511
 #define REFUSAL_ROW(kind, error, sentence) [REFUSAL_##kind] = {error, sentence},
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* start_refusal.h -- all reasons why a member does not start, or stops by itself, and their sentences.
+/* start_refusal.h -- lists all reasons why a member does not start, or stops by itself, and their sentences.
  *
  * X(kind, error, sentence); the error CAUSE stands for that of the failed call. Marks such as {name} stand for the
  * data of struct start_refusal, or for the words of a program. docs/reference/refusals.md needs a row for each kind.
@@ -159,12 +159,13 @@ struct start_refusal { /* the texts are borrowed */
     int cause;
     const char *name, *other; /* the names of the refused member and of another one */
     const char *folder, *detail;
-    /* These replace {0}, {1} and {2}. {mode} is {2} in octal. {agreed} names the slot {1}, unless
-     * that is 0. */
+    /* These numbers replace {0}, {1} and {2} in the sentence. {mode} is {2} in octal. {agreed}
+     * names the slot {1}, unless that is 0. */
     uint64_t numbers[3];
 };
 
-/* The program whose commands a remedy names: decree serve, the library, decree log, or the library for a group. */
+/* A refusal suggests commands or functions, which depend on the program. This selects decree serve,
+ * the library, decree log, or a group of the library. */
 enum refusal_wording { REFUSAL_IN_SERVER, REFUSAL_IN_LIBRARY, REFUSAL_IN_LOG, REFUSAL_IN_GROUP };
 
 /* Sets the kind of the refusal, and returns the error code for that kind. */
@@ -174,7 +175,7 @@ int start_refuse(struct start_refusal *refusal, enum refusal_kind kind);
 int start_refusal_write(const struct start_refusal *refusal, enum refusal_wording wording,
                         char *ret_sentence);
 
-/* Returns the command that replaces a member, for other advice. */
+/* Returns the text of the command that replaces a member, for use in other messages. */
 const char *start_replace_command(enum refusal_wording wording);
 
 #endif

@@ -2,8 +2,8 @@
 /* follow.h -- fetches decided slots from peers that the Paxos core cannot ask itself.
  *
  * The core talks only to the members of the last slot that it has applied. A newcomer is not among these, a
- * member that was away for long may know none of the present ones, and the core of a node in doubt is silent.
- * The present members know all of them, and answer their catch_up as usual.
+ * member that was away for long may know none of the present ones, and the core of a node that has lost
+ * records is silent. The present members know all of them, and answer their catch_up as usual.
  */
 #ifndef DECREE_MEMBER_FOLLOW_H
 #define DECREE_MEMBER_FOLLOW_H

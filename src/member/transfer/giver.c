@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* giver.c -- the sender of a state transfer; see giver.h. */
+/* giver.c -- sends the machine's state to peers, as a stream; see giver.h. */
 #include "giver.h"
 
 #include <string.h>
@@ -16,20 +16,21 @@
 enum giving_state {
     GIVING_REQUESTED = 1,
     GIVING_SENDING,
-    GIVING_OVER /* the stream has ended, but the journal is still kept */
+    /* The stream has ended, but the journal still keeps old records for the peer. */
+    GIVING_OVER
 };
 
 struct giving {
     enum giving_state state;
     decree_node_id to;
-    uint64_t run;                  /* identifies the peer's run, to detect a restart */
-    struct stream_message request; /* without its body */
+    uint64_t run;                  /* the id of the peer's start, to detect a restart */
+    struct stream_message request; /* the peer's request, without its body */
     struct exchange_hint hint;
     uint64_t making;
-    void *give; /* the machine's handle; NULL once all pieces are made */
+    void *give; /* The machine's handle for the stream. It is NULL once all pieces are made. */
     decree_slot slot;
     uint64_t bytes, estimate;
-    /* These are indexes of pieces. */
+    /* The pieces of the stream are numbered, and the next five fields are such numbers. */
     uint64_t confirmed; /* the peer has all pieces before this one */
     uint64_t sent;      /* the next piece to send; it moves back after a loss */
     uint64_t sent_once; /* the first piece that has never been sent */
@@ -47,7 +48,7 @@ static void giver_say(struct giver *giver, decree_node_id to, enum stream_kind k
         &(struct stream_message){.kind = kind, .request = request, .making = making});
 }
 
-/* ---- ends ---- */
+/* ---- freeing pieces and streams ---- */
 
 static void giving_confirm(struct giving *giving, uint64_t index)
 {
@@ -113,7 +114,7 @@ static void giver_on_request(struct giver *giver, decree_node_id from,
     giving->request.body = NULL;
     giving->hint.size = request->size;
     memcpy(giving->hint.bytes, request->body, request->size);
-    /* The number is odd, and so never 0. */
+    /* The id of the stream is odd, and so never 0. */
     giving->making = giver->view->run + 2 * ++giver->makings;
     giving->limit = STREAM_PIECES_FIRST;
     giving->heard_ns = giving->next_ns = giver->view->now_ns;
@@ -181,8 +182,8 @@ static void giver_keep(struct giver *giver, struct giving *giving, struct decree
     giving->pieces[giving->made++ % STREAM_PIECES_MAX] = piece;
 }
 
-/* Begins a stream. The machine and the core are saved in the same moment. A peer whose machine has
- * reached the same slot needs only the core's part. */
+/* Begins to send the state. The machine and the Paxos core are saved at the same moment. A peer
+ * whose machine has reached the same slot needs only the core's state. */
 static void giver_begin(struct giver *giver, struct giving *giving, const struct giver_state *state)
 {
     const struct stream_message *request = &giving->request;
@@ -210,8 +211,8 @@ static void giver_begin(struct giver *giver, struct giving *giving, const struct
     giver_keep(giver, giving, piece, size);
 }
 
-/* Has the machine make the next piece. Returns true if the machine may be asked again in this turn.
- * A machine that returns few bytes has used up its time. */
+/* Asks the machine for the next piece of its state. Returns true if it may be asked again in this
+ * turn. A machine that returns few bytes has used up its time. */
 static bool giver_make(struct giver *giver, struct giving *giving)
 {
     struct decree_value *piece = value_new(PIECE_BYTES);
@@ -260,7 +261,7 @@ static void giver_send_some(struct giver *giver, struct giving *giving)
 
 /* ---- turns ---- */
 
-/* Returns false if the peer needs neither the stream nor the journal any more. */
+/* Returns false if the peer needs neither the stream nor the journal's old records any more. */
 static bool giver_is_needed(struct giver *giver, struct giving *giving)
 {
     const struct peer *peer = peers_find(giver->peers, giving->to);
@@ -298,7 +299,8 @@ void giver_turn(struct giver *giver, uint32_t index, const struct giver_state *s
         giver_send_some(giver, giving);
 }
 
-/* A silent peer needs no timer here, because the turn of each heartbeat notices it. */
+/* This sets no timer for a peer that falls silent, because the turn at each heartbeat notices
+ * that. */
 uint64_t giver_wake_at(const struct giver *giver)
 {
     uint64_t wake_ns = UINT64_MAX;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* giver.h -- the sender of a state transfer. It streams the machine's state (machine_exchange.h) to peers; taker.h has
- * the picture.
+/* giver.h -- implements the sender of a state transfer. It streams the machine's state (machine_exchange.h) to peers;
+ * taker.h has the picture.
  *
  * The machine makes each piece once, and only when the peer has room for it. A piece stays here until the peer has
  * confirmed it, so a stream continues after a break. The machine may hold old data for a stream, so a stream ends when
@@ -28,7 +28,7 @@ struct giver {
     uint64_t makings; /* the number of streams begun so far */
 };
 
-struct giver_state { /* the state from which a stream could begin now */
+struct giver_state { /* what the sender needs to begin a stream now */
     const struct decree_paxos *paxos;
     const struct command_sum *sum; /* may be NULL */
     bool is_whole;                 /* the machine has the state of the applied slot */
@@ -38,11 +38,12 @@ struct giver_state { /* the state from which a stream could begin now */
 void giver_on_message(struct giver *giver, decree_node_id from,
                       const struct stream_message *message);
 
-/* Does a slice of the stream with this index, if it has one. */
+/* Does the next short step of the stream in streams[index], if there is one. */
 void giver_turn(struct giver *giver, uint32_t index, const struct giver_state *state);
 uint64_t giver_wake_at(const struct giver *giver);
 
-/* Returns how many bytes of records before its checkpoint the journal should keep for the peers. */
+/* Returns how many bytes of records from before its checkpoint the journal should keep, so that the
+ * peers can catch up after their transfers. */
 uint64_t giver_tail_bytes(const struct giver *giver);
 
 void giver_release(struct giver *giver);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* taker.c -- the receiver of a state transfer; see taker.h. */
+/* taker.c -- receives a peer's state, as a stream; see taker.h. */
 #include "taker.h"
 
 #include "arithmetic.h"
@@ -8,9 +8,10 @@
 #define MOVING_NS UINT64_C(3000000000)
 /* When the sender is silent for this long, the stream is abandoned. */
 #define GIVE_UP_NS UINT64_C(60000000000)
-/* The window doubles if a round takes less than 5/4 of the quickest one plus QUICK_NS. */
+/* The window of requested pieces doubles if they arrive in less than 5/4 of the shortest time so
+ * far, plus QUICK_NS. */
 #define QUICK_NS UINT64_C(50000000)
-/* The window halves if a round takes more than 3/2 of the quickest one plus SLOW_NS. */
+/* The window halves if its pieces take more than 3/2 of the shortest time so far, plus SLOW_NS. */
 #define SLOW_NS UINT64_C(200000000)
 /* The time until a request is repeated doubles at most this often. */
 #define DOUBLINGS_MAX 2u
@@ -81,7 +82,7 @@ static void taker_ask(struct taker *taker)
                                              .number = taking->limit});
 }
 
-/* ---- ends ---- */
+/* ---- ending a transfer ---- */
 
 /* Stops the sender, and drops the pieces that the machine has not taken. */
 static void taker_end_stream(struct taker *taker)
@@ -125,7 +126,7 @@ static void taker_end(struct taker *taker, int error)
     taker_abandon(taker);
 }
 
-/* ---- beginnings ---- */
+/* ---- beginning a transfer ---- */
 
 static bool taker_is_stalled(const struct taker *taker)
 {
@@ -139,8 +140,8 @@ bool taker_is_moving(const struct taker *taker)
            !taker_is_stalled(taker);
 }
 
-/* After a break of this node's own link, an offer may come before the sender's next piece. So the sender is asked
- * once more, and has an election timeout to answer. */
+/* When this node's own link comes back after a break, another offer may arrive before the sender's
+ * next piece. So the sender is asked once more, and has an election timeout to answer. */
 bool taker_yields(struct taker *taker, decree_node_id from)
 {
     struct taking *taking = &taker->taking;
@@ -157,9 +158,9 @@ bool taker_yields(struct taker *taker, decree_node_id from)
     return true;
 }
 
-/* Begins a stream from a peer. is_proof says that the member may delete its own state because of
- * the answer (shortage.h). The machine's hint might accept a state with damage, so the request has
- * none. */
+/* Asks a peer for its state. is_proof says that this member may delete its own state because of the
+ * answer (shortage.h). The request then does not describe what the machine has already, because
+ * that might make a state with damage acceptable. */
 static void taker_begin_from(struct taker *taker, decree_node_id from, enum taker_need need,
                              decree_slot least, bool is_proof)
 {
@@ -228,7 +229,8 @@ void taker_look_for_losses(struct taker *taker, bool may_replace)
 
 /* ---- pieces ---- */
 
-/* Adapts the window, so that it fills the link but delays other messages only briefly. */
+/* Adapts the number of pieces that are requested at once, so that they fill the link but delay
+ * other messages only briefly. */
 static void taker_adapt(struct taker *taker)
 {
     struct taking *taking = &taker->taking;
@@ -289,8 +291,8 @@ void taker_on_message(struct taker *taker, decree_node_id from,
         taker_on_piece(taker, message, bytes);
 }
 
-/* Reads the first piece, which has the core's part. Returns false if the stream has ended, or the
- * machine needs none of it. */
+/* Reads the first piece of a stream, which has the state of the Paxos core. Returns false if the
+ * stream has ended, or the machine needs none of it. */
 static bool taker_take_head(struct taker *taker, const uint8_t *data, size_t size)
 {
     struct taking *taking = &taker->taking;
@@ -394,8 +396,8 @@ static bool taker_switch(struct taker *taker)
     return true;
 }
 
-/* The request has described the machine's state to the sender. So a command that changes this state
- * makes the stream useless. */
+/* The request has told the sender what the machine has already. So a command that changes the
+ * machine's state makes the stream useless. */
 bool taker_make_way(struct taker *taker)
 {
     struct taking *taking = &taker->taking;
@@ -416,7 +418,8 @@ void taker_on_saved(struct taker *taker)
     taker->taking.state = TAKER_DURABLE;
 }
 
-/* MISUSE means that the slots have arrived in another way meanwhile, which is no error. */
+/* Handles the result of moving the Paxos core to the received state. MISUSE means that the slots
+ * have arrived in another way meanwhile, which is no error. */
 void taker_on_followed(struct taker *taker, int error)
 {
     taker->taking.state = TAKER_WAITING;
@@ -463,7 +466,8 @@ uint64_t taker_wake_at(const struct taker *taker)
     case TAKER_READY:
     case TAKER_DURABLE:
         return taker->view->now_ns;
-    /* The saver has its own timer. A new attempt to save waits for a heartbeat. */
+    /* These states need no timer here. The saver has its own, and a new attempt to save waits for a
+     * heartbeat. */
     case TAKER_SAVING:
     case TAKER_WAITING:
     case TAKER_NONE:

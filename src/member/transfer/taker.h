@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* taker.h -- the receiver of a state transfer. It gets a peer's state as a stream, for a machine with local
- * checkpoints (machine_exchange.h).
+/* taker.h -- implements the receiver of a state transfer. It gets a peer's state as a stream, for a machine with
+ * local checkpoints (machine_exchange.h).
  *
  *     this member                                  a peer; see giver.h
  *     catch_up (slot) ---------------------------> its journal no longer has the slot
@@ -21,7 +21,8 @@
  * could last for ever, because the others may need this member's vote to get there.
  *
  * A peer may answer the same request twice, at different slots. So it gives each attempt its own number, called
- * `making`, and pieces of two attempts are never mixed. A refused stream is followed by one without a hint.
+ * `making`, and pieces of two attempts are never mixed. If the machine refuses a stream, the next request asks for
+ * the whole state.
  */
 #ifndef DECREE_MEMBER_TAKER_H
 #define DECREE_MEMBER_TAKER_H
@@ -31,41 +32,44 @@
 
 enum taker_state {
     TAKER_NONE = 0,
-    TAKER_ASKING, /* piece 0 has not come */
+    TAKER_ASKING, /* The request is sent, and the first piece has not come yet. */
     TAKER_TAKING,
     TAKER_FINISHING,
     /* The state is complete. The engine calls taker_accept() or taker_abandon(). */
     TAKER_READY,
     TAKER_SWITCHING,
-    /* The engine has the saver write the checkpoint, and calls taker_on_saved(). */
+    /* The engine now writes a checkpoint of the new state, and then calls taker_on_saved(). */
     TAKER_SAVING,
-    /* The engine moves the core to the checkpoint, and calls taker_on_followed(). */
+    /* The checkpoint is durable. The engine moves the Paxos core to it, and calls
+     * taker_on_followed(). */
     TAKER_DURABLE,
-    /* Like TAKER_DURABLE, but the core is full until the journal has written more. */
+    /* The checkpoint is durable, but the Paxos core cannot move to it until the journal has written
+     * more. */
     TAKER_WAITING
 };
 
 enum taker_need { TAKER_NEEDS_SLOTS = 1, TAKER_NEEDS_STATE, TAKER_NEEDS_PART };
 
-struct taking { /* one stream */
+struct taking { /* a state that is being received */
     enum taker_state state;
     enum taker_need need;
     decree_node_id from;
-    void *take; /* the machine's handle; NULL once it has ended */
+    void *take; /* the machine's handle for it; NULL once it has ended */
     uint64_t request, making;
     decree_slot least; /* a state of an earlier slot is of no use */
     uint64_t bytes, estimate;
-    /* These are indexes of pieces. The machine has taken all pieces before `taken`. All before
-     * `received` have arrived, and all before `limit` were requested. `end` is 0 until the last
-     * piece has arrived. */
+    /* These are indexes of the stream's pieces. The machine has consumed all pieces before `taken`.
+     * All before `received` have arrived, and all before `limit` were requested. `end` is 0 until
+     * the last piece has arrived. */
     uint64_t taken, received, limit, end;
-    size_t offset; /* the bytes of the next piece that are taken already */
+    size_t offset; /* The machine has consumed this many bytes of the next piece. */
     struct decree_value *pieces[STREAM_PIECES_MAX];
     uint32_t window, doublings;
-    /* These time the rounds. A round lasts until one window of pieces has arrived. */
+    /* These measure how long one window of pieces takes to arrive, which is called a round. The
+     * window adapts to that time. */
     uint64_t round_end, round_ns, quickest_ns;
     uint64_t heard_ns, again_ns, next_ns;
-    /* The time of the first offer since the sender fell silent, or 0. */
+    /* The time of the first offer of a state since the present sender fell silent, or 0. */
     uint64_t rival_ns;
     struct exchange_hint hint;
 };
@@ -94,8 +98,9 @@ bool taker_is_moving(const struct taker *taker);
  * there is no stream, or a stalled one was given up for it. */
 bool taker_yields(struct taker *taker, decree_node_id from);
 
-/* Call these two only while there is no stream. The first asks a peer for its state. The second is
- * called once in each heartbeat, and asks a peer for data that the machine has lost. */
+/* Call these two only while no state is being received. taker_begin() asks a peer for its state.
+ * taker_look_for_losses() asks a peer for data that the machine has lost; call it once in each
+ * heartbeat. */
 void taker_begin(struct taker *taker, decree_node_id from, enum taker_need need);
 void taker_look_for_losses(struct taker *taker, bool may_replace);
 
@@ -107,8 +112,8 @@ uint64_t taker_begin_whole(struct taker *taker, decree_node_id from);
 void taker_on_message(struct taker *taker, decree_node_id from,
                       const struct stream_message *message, struct decree_value *bytes);
 
-/* Call these only while there is a stream. taker_turn() returns true if the machine has just
- * switched to the state of the loader's slot. */
+/* These advance the transfer, and return when it needs its next turn. Call them only during a
+ * transfer. taker_turn() returns true if the machine has just switched to the received state. */
 bool taker_turn(struct taker *taker);
 uint64_t taker_wake_at(const struct taker *taker);
 void taker_accept(struct taker *taker);

@@ -1,17 +1,18 @@
 /* SPDX-License-Identifier: MIT */
-/* transfer.c -- the member that receives a checkpoint; see transfer.h. */
+/* transfer.c -- receives a peer's checkpoint; see transfer.h. */
 #include "transfer.h"
 
 #include <stddef.h>
 #include <string.h>
 
-/* After this time without a piece, the request is repeated. */
+/* When no piece of the checkpoint has arrived for this long, the request is repeated. */
 #define RETRY_NS UINT64_C(1000000000)
 /* After this time without a piece, another peer's checkpoint is accepted too. */
 #define MOVING_NS UINT64_C(3000000000)
 /* After this time without a piece, the transfer is abandoned. */
 #define GIVE_UP_NS UINT64_C(60000000000)
-/* The window doubles if it arrives within QUICK_NS, and halves if it takes longer than SLOW_NS. */
+/* The number of pieces that are requested at once doubles if they arrive within QUICK_NS, and
+ * halves if they take longer than SLOW_NS. */
 #define QUICK_NS UINT64_C(50000000)
 #define SLOW_NS UINT64_C(200000000)
 
@@ -69,7 +70,7 @@ static void transfer_adapt(struct transfer *transfer)
         transfer->window /= 2;
 }
 
-/* Hands a piece that has come in order to the machine, and keeps it for the journal. */
+/* Passes the next piece of the checkpoint to the machine, and queues it for the journal. */
 static void transfer_take(struct transfer *transfer, struct decree_value *piece)
 {
     int error = loader_add(transfer->loader, transfer->paxos, transfer->machine, piece->data,
@@ -127,7 +128,7 @@ void transfer_on_piece(struct transfer *transfer, decree_node_id from,
     }
     if (piece->offset != transfer->received || transfer->queue_count == TRANSFER_PIECES_MAX)
         return;            /* out of order, a duplicate, or no room: it is requested again */
-    transfer->from = from; /* equal checkpoints may come from anyone */
+    transfer->from = from; /* Any peer with an equal checkpoint may send the pieces. */
     transfer_take(transfer, piece->value);
 }
 

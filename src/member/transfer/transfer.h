@@ -42,25 +42,26 @@ struct transfer {
     /* All bytes before `received` have arrived, and all before `asked` were requested. */
     uint64_t received, asked;
     uint64_t moved_ns, asked_ns;
-    uint32_t window; /* the limit for pieces in flight */
+    uint32_t window; /* At most this many pieces are requested at once. */
     /* These pieces have arrived, and wait for the journal. */
     struct decree_value *queue[TRANSFER_PIECES_MAX];
     uint32_t queue_first, queue_count;
     bool begun;    /* the journal has the first piece */
     bool accepted; /* the machine has the new state */
-    /* The checkpoint has its final name. The core must now continue after its slot. */
+    /* The checkpoint's file is complete and renamed. The Paxos core must now continue after its
+     * slot. */
     bool durable;
     /* The core must load the checkpoint, but is full until the journal has written more. */
     bool waits;
 };
 
-/* Returns true if the piece begins a checkpoint that is of use; a stalled transfer is given up for it. The engine
- * then calls transfer_begin(), if the node can load. */
+/* Returns true if the piece is the first of a checkpoint that this node can use. A stalled transfer
+ * is then abandoned. The engine calls transfer_begin() next, if the node can load checkpoints. */
 bool transfer_wants(struct transfer *transfer, const struct journal_piece *piece);
 void transfer_begin(struct transfer *transfer, decree_node_id from,
                     const struct journal_piece *piece);
 
-/* Takes in any piece, the first one too. */
+/* Handles a piece of a peer's checkpoint, including the first one. */
 void transfer_on_piece(struct transfer *transfer, decree_node_id from,
                        const struct journal_piece *piece);
 
