@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* backend.h -- the port through which the services of the server reach the replicated store.
+/* backend.h -- defines the interface through which etcd's services reach the replicated store.
  *
  *     kv_service, cluster_service, ...  -- propose, read, kv, status, roster -->  backend
  *     register_service, paxoskv_service -- ask_register, call_acceptor -------->
@@ -21,7 +21,7 @@
 enum lease_event {
     LEASE_RENEWED = 1, /* the lease was renewed, or newly granted */
     LEASE_ENDED,
-    LEASE_CHECKPOINTED, /* its remaining time is in the log */
+    LEASE_CHECKPOINTED, /* The lease's remaining time was written to the log. */
     LEASE_QUESTIONED    /* a member asks for the lease's remaining time */
 };
 
@@ -29,7 +29,7 @@ enum backend_role {
     BACKEND_VOTER = 1,
     BACKEND_LEARNER,
     BACKEND_JOINING,  /* a learner that becomes a voter when it has caught up */
-    BACKEND_IN_DOUBT, /* it has lost records, and is a learner until it is repaired */
+    BACKEND_IN_DOUBT, /* The member has lost records, and does not vote until it is repaired. */
     BACKEND_GONE      /* it was removed */
 };
 
@@ -39,7 +39,8 @@ struct member_memory;
 
 struct backend {
     const struct backend_ops *ops;
-    /* Neither id ever changes. backend_cluster_id() and backend_member_id() make them. */
+    /* The ids that clients see. They never change. backend_cluster_id() and backend_member_id()
+     * derive them. */
     uint64_t cluster_id;
     uint64_t member_id;
     enum backend_role role; /* this member's role, as of the last turn */
@@ -57,20 +58,22 @@ struct backend {
     /* Called for each command that was applied without an error, with its size. May be NULL. */
     void (*on_command)(void *context, size_t size, const struct kv_result *result);
     void *command_context;
-    /* Called for each command that was applied without an error, except those on keys and
-     * compactions. The streams of backups need the commands about leases and users. May be NULL. */
+    /* Called for each command that was applied without an error, except writes of keys and
+     * compactions. The backup uses it to learn of changes to leases and users. May be NULL. */
     void (*on_side_command)(void *context, const struct command *command);
     void *side_context;
-    /* Counts how often another store, with a later revision, has replaced the store. Services that
-     * keep revisions or leases between turns check it for a change. */
+    /* Counts how often the store was replaced by one with a later revision. Services that keep
+     * revisions or leases between turns check this number for a change. */
     uint64_t store_changes;
-    /* An expired lease also counts as revoked. */
+    /* These count leases. One that has expired also counts as revoked. */
     uint64_t leases_granted, leases_revoked, leases_expired;
     /* A snapshot reads the member's ordered log and registers from this. It is NULL if there are
      * none. */
     const struct annex_source *annex;
-    const uint64_t *spoiled_reads; /* see kv_mend.h; NULL: the store has no files */
-    struct member_memory *memory;  /* NULL: there is no budget of memory */
+    /* Counts the reads that have met a damaged value (kv_mend.h). It is NULL if the store has no
+     * files. */
+    const uint64_t *spoiled_reads;
+    struct member_memory *memory; /* The member's memory budget, or NULL if it has none. */
     /* Reads the node's metrics. Returns false if there is no node now. It is NULL for a backend
      * that never has a node. */
     bool (*metrics)(struct backend *backend, struct host_metrics *ret_metrics);
@@ -84,26 +87,27 @@ struct backend_status {
     uint64_t decided;       /* slots known to be decided */
     uint64_t applied;       /* slots applied to the store */
     uint64_t storage_bytes; /* the size of the store on disk, or in memory if there is no disk */
-    uint64_t storage_in_use_bytes; /* the part of these that records need */
-    int64_t storage_quota_bytes;   /* writes fail when more are in use; negative: unlimited */
-    uint64_t journal_bytes, checkpoint_bytes; /* on disk */
+    uint64_t storage_in_use_bytes; /* the part of storage_bytes that records need */
+    /* Writes fail when more bytes than this are in use. A negative number means no limit. */
+    int64_t storage_quota_bytes;
+    uint64_t journal_bytes, checkpoint_bytes; /* the sizes of these files on disk */
     bool is_disk_low;  /* The disk is low on space, so the member refuses writes that add data. */
     bool is_disk_full; /* The disk is full, so the member votes for nothing. */
-    /* Without a leader, this text for people names a possible reason, or is NULL. It is borrowed
-     * until the next status. */
+    /* Without a leader, this is a human-readable guess at the reason, or NULL. It is valid until
+     * the status is requested again. */
     const char *leaderless_reason;
-    /* This text for people says how much of another member's checkpoint has arrived. It is NULL if
+    /* A human-readable text on how much of another member's checkpoint has arrived. It is NULL if
      * this member needs none. */
     const char *catching_up;
-    /* This text for people says that a leader is known, but commands are not decided. Otherwise it
-     * is NULL. */
+    /* A human-readable text if a leader is known but commands are not decided. Otherwise it is
+     * NULL. */
     const char *stall;
-    /* This text for people describes a problem, or is NULL. It is borrowed until the next turn. */
+    /* A human-readable description of a problem, or NULL. It is valid until the next turn. */
     const char *trouble;
 };
 
-/* Called once. `reply` is borrowed for the call. `error` is 0 or LOST, and with LOST `reply` is
- * NULL. */
+/* The completion of call_acceptor(), which is called once. `reply` is borrowed for the call.
+ * `error` is 0 or LOST, and with LOST `reply` is NULL. */
 typedef void backend_replied(void *argument, int error,
                              const struct decree_register_message *reply);
 
@@ -152,8 +156,8 @@ struct backend_ops {
      * NOSPACE. Call it before propose(). */
     bool (*room)(struct backend *backend, size_t size);
 
-    /* Returns true if a command that adds this many bytes may be proposed now, and then counts it.
-     * If this is NULL, the answer is always yes. */
+    /* Limits the rate of writes. Returns true if a command that adds this many bytes may be
+     * proposed now, and then counts it. If this is NULL, the answer is always yes. */
     bool (*is_in_pace)(struct backend *backend, uint32_t size);
 
     /* Returns true if the disk has room now for a register's value of this size, in addition to
@@ -169,24 +173,26 @@ struct backend_ops {
     const struct roster *(*roster)(struct backend *backend);
     struct engine_progress (*progress)(struct backend *backend, decree_node_id member);
 
-    /* Returns false if a member may run a release that skips the commands of users. *ret_name is then its name, or
-     * NULL if the cluster only lacks its identity, which locks out such releases. */
+    /* Returns true if all members support users and roles. Returns false if one may run a release
+     * that skips those commands. *ret_name is then its name, or NULL if the cluster only lacks the
+     * identity that locks out such releases. */
     bool (*all_know_users)(struct backend *backend, const char **ret_name);
 
-    /* Returns false if a member may run a release whose HashKV is not etcd's. */
+    /* Returns true if all members certainly run a release whose HashKV gives etcd's number. */
     bool (*all_hash_as_etcd)(struct backend *backend);
 
-    /* Returns false if a member may run the release 0.3.0 or an earlier one. */
+    /* Returns true if all members certainly run a release after 0.3.0. */
     bool (*all_are_after_0_3)(struct backend *backend);
 
-    /* Works like engine_change(); strict and learners_max are set from the server's settings.
-     * Errors, without a call of done: FULL, NOMEM, CLOSED. */
+    /* Asks for a change of members, as engine_change() does. It sets change->strict and
+     * change->learners_max from the server's settings. Errors, without a call of done: FULL, NOMEM,
+     * CLOSED. */
     int (*change_members)(struct backend *backend, struct roster_change *change,
                           uint64_t timeout_ns, engine_changed *done, void *argument);
 };
 
-/* Adapters call this after each command. It counts what the command did to leases, and calls the
- * on_ hooks of struct backend. */
+/* Updates the counters of leases after a command, and calls the on_ hooks of struct backend. Each
+ * implementation of the backend calls this after each command. */
 void backend_report_leases(struct backend *backend, const uint8_t *data, size_t size,
                            const struct kv_result *result);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd.c -- see etcd.h. */
+/* etcd.c -- creates, runs and stops etcd's services, and checks each call before its handler; see
+ * etcd.h. */
 #include "etcd.h"
 
 #include <stdlib.h>
@@ -25,7 +26,8 @@
 #define REQUEST_TIMEOUT_MS 7000u
 /* After this many election timeouts without a leader, the streams that require one are ended. */
 #define LEADERLESS_ELECTIONS 3u
-#define LEADERLESS_CHECKS 10u /* The member checks for a leader this many times in that period. */
+/* The member checks for a leader this many times in LEADERLESS_ELECTIONS election timeouts. */
+#define LEADERLESS_CHECKS 10u
 /* The lack of a leader is logged at most once in this time. */
 #define LEADERLESS_LOG_MS 60000u
 /* As in etcd, a message may exceed the limit of a request by this much. */
@@ -117,8 +119,8 @@ static bool finds_leader(struct grpc_call *call)
     return status.expects_leader;
 }
 
-/* Fails a call whose next message may contain a damaged value, because some reader has got one
- * since the call began (kv_mend.h). */
+/* Fails a call whose next message may contain a damaged value, because some read of the store has
+ * met such a value since the call began (kv_mend.h). */
 static void spoil(struct grpc_call *call)
 {
     if (call_method(call)->shows != SHOWS_VALUES)
@@ -131,7 +133,7 @@ static void spoil(struct grpc_call *call)
         etcd_fail(call, ETCD_DAMAGED);
 }
 
-/* Every call passes here before its handler. */
+/* Returns true if a call may go on to its handler. Every call passes here first. */
 static bool admit(struct grpc_call *call)
 {
     const struct service_hooks *hooks = &call_services(call)->hooks;
@@ -213,8 +215,8 @@ static int make_parts(struct etcd *etcd)
     return services->watch_hub == NULL || services->lessor == NULL ? DECREE_NOMEM : error;
 }
 
-/* Checks that method_table has the server's order. A call that got another method's row would be
- * checked against that method's right. */
+/* Checks that the rows of method_table are in the order of the gRPC server's methods. A call that
+ * got another method's row would be checked against the wrong rights. */
 static bool has_rows_in_order(const struct grpc_server *grpc)
 {
     const struct grpc_method_counters *method;
@@ -317,8 +319,9 @@ const struct services *etcd_services(const struct etcd *etcd)
 
 /* ---- turns ---- */
 
-/* Stops the features, tasks and watches once the lessor has closed. The backend may still complete
- * operations afterwards. Their tasks are then dropped, which frees them. */
+/* Stops the features, tasks and watches once the lessor, which times the leases, has closed. The
+ * backend may still complete operations afterwards. Their tasks are then dropped, which frees
+ * them. */
 static void stop_if_lessor_is_closed(struct etcd *etcd)
 {
     if (!lessor_is_closed(etcd->services.lessor))
@@ -366,7 +369,8 @@ static void end_own_work(struct etcd *etcd)
 
 void etcd_drain(struct etcd *etcd)
 {
-    /* This lets a removed member send its observers the remaining members. */
+    /* A removed member first sends the remaining members to the clients that observe changes of
+     * members. */
     members_observers_turn(&etcd->services);
     end_own_work(etcd);
     grpc_end_streams(etcd->calls);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd.h -- the services of etcd's API for one member. They have no clock, socket, file or thread
+/* etcd.h -- runs the services of etcd's API for one member. They have no clock, socket, file or thread
  * of their own.
  *
  *     calls (grpc_local.h, or a port) --> admit --> handlers --> backend.h
@@ -39,9 +39,11 @@ struct services;
 struct etcd_options {
     struct backend *backend;
     struct etcd_ports ports;
-    /* For each feature, what it needs of the driver, or NULL. These are borrowed only for etcd_new(). */
+    /* For each feature, the interface that the server or simulator provides to it, or NULL. These
+     * are borrowed only for etcd_new(). */
     const void *feature_ports[SERVICE_FEATURES_MAX];
-    /* Start from {SETTINGS_DEFAULTS}. The driver handles the files that the settings name. */
+    /* Initialize this with {SETTINGS_DEFAULTS}. The server or simulator handles the files that the
+     * settings name. */
     struct settings settings;
     const struct logger *logger;  /* NULL: silent */
     uint32_t request_timeout_ms;  /* 0 selects 7000, as in etcd with its default election timeout */
@@ -53,36 +55,38 @@ struct etcd_options {
     /* The flags that a new member needs to match this one, each after a space. May be NULL. If the
      * text ends with a slash, the name of the new member completes that path. */
     const char *shared_flags;
-    /* If set, the member gives root this password as soon as it can. */
+    /* If set, this is the hash of a new password, which the member gives to root as soon as it
+     * can. */
     const char *root_hash;
     struct auto_compaction_options compaction;
 };
 
-/* Errors: NOMEM. */
+/* Creates the services. Errors: NOMEM. */
 int etcd_new(struct etcd **ret_etcd, const struct etcd_options *options);
 
 /* Begins to publish the member's name and addresses, and starts automatic compaction. `urls` holds
  * url_count consecutive strings. It is borrowed, as `name` is. Errors: NOMEM. */
 int etcd_serve(struct etcd *etcd, const char *name, const char *urls, size_t url_count);
 
-/* The results of these three functions are valid until etcd_free(). A driver may add tasks of its
- * own. */
+/* These return parts of the services, which are valid until etcd_free(). The caller may add tasks
+ * of its own. */
 struct grpc_server *etcd_calls(struct etcd *etcd);
 struct tasks *etcd_tasks(struct etcd *etcd);
 const struct services *etcd_services(const struct etcd *etcd);
 
-/* Passes the changes of the backend's last turn to watches and leases. Call it before the store is
- * tidied, which may free those changes. */
+/* Passes the changes of the backend's last turn to watches and leases. Call it before kv_tidy(),
+ * which may free those changes. */
 void etcd_follow(struct etcd *etcd);
 
 /* Calls etcd_follow(), and then runs tasks until the budget of a turn is used. */
 void etcd_turn(struct etcd *etcd);
 
-/* Returns the time at which the next turn is due, by the ports' clock, or 0 for at once. */
+/* Returns the time at which the next turn is due, by the clock of etcd_ports.h, or 0 if it is due
+ * at once. */
 uint64_t etcd_next_ms(const struct etcd *etcd);
 
-/* Ends all streams, so that their clients move to other members, and stops publishing and
- * compacting. Other calls continue. */
+/* Prepares for a stop. It ends all streams, so that their clients move to other members, and stops
+ * publishing this member's addresses and compacting. Other calls continue. */
 void etcd_drain(struct etcd *etcd);
 
 enum etcd_stopping {
@@ -98,8 +102,8 @@ enum etcd_stopping {
 void etcd_stop(struct etcd *etcd, enum etcd_stopping how);
 bool etcd_has_stopped(const struct etcd *etcd);
 
-/* The services must have stopped, and neither the backend nor a worker may still hold anything of
- * them. Does nothing with NULL. */
+/* Frees the services. They must have stopped, and neither the backend nor a worker may still refer
+ * to them. Does nothing with NULL. */
 void etcd_free(struct etcd *etcd);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_errors.c -- see etcd_errors.h. */
+/* etcd_errors.c -- maps the store's errors to those of etcd; see etcd_errors.h. */
 #include "etcd_errors.h"
 
 static const struct {
@@ -86,7 +86,7 @@ enum etcd_error etcd_error_of_kv(enum kv_error error)
         return ETCD_OUT_OF_TURN;
     case KV_DAMAGED:
         return ETCD_DAMAGED;
-    /* A server has encoded the command, so it came from a member that is not decree's. */
+    /* Only members encode commands, so a malformed one comes from a member that is not decree's. */
     case KV_MALFORMED:
         return ETCD_STOPPED;
     }

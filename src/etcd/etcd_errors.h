@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_errors.h -- the errors that etcd's clients know. Some clients match the code and others the
- * text, so both are etcd's. */
+/* etcd_errors.h -- lists the errors that etcd's clients know. Some clients match the code and
+ * others the text, so both are etcd's. */
 #ifndef DECREE_ETCD_ETCD_ERRORS_H
 #define DECREE_ETCD_ETCD_ERRORS_H
 

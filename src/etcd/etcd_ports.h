@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_ports.h -- all that etcd's services need of the world, besides their backend and their calls.
+/* etcd_ports.h -- defines the functions through which etcd's services get time, randomness, cryptography
+ * and threads.
  *
  * The server fills the ports with the system's clocks, OpenSSL, threads and files. The simulator fills them
  * with functions that depend on its seed alone.
@@ -28,18 +29,19 @@ struct sha256;
  */
 struct password_work {
     char password[PASSWORD_BYTES_MAX + 1];
-    char known[PASSWORD_HASH_BYTES + 1]; /* supplies salt and cost; if empty, a new salt is drawn */
-    uint32_t cost;                       /* the cost; used only with a new salt */
-    char hash[PASSWORD_HASH_BYTES + 1];  /* the result; empty after a failure */
+    /* An existing hash that supplies the salt and the cost. If it is empty, a new salt is drawn. */
+    char known[PASSWORD_HASH_BYTES + 1];
+    uint32_t cost;                      /* the cost; used only with a new salt */
+    char hash[PASSWORD_HASH_BYTES + 1]; /* the result; empty after a failure */
 };
 
 struct etcd_crypto {
     struct sha256 *(*sum_new)(void); /* NULL: no memory */
     void (*sum_add)(struct sha256 *sum, const void *data, size_t size);
-    /* Gets the digest. It may be called only once for each sum. */
+    /* Finishes a SHA-256, and writes its digest. It may be called only once for each sum. */
     void (*sum_end)(struct sha256 *sum, uint8_t ret_sum[SHA256_BYTES]);
     void (*sum_free)(struct sha256 *sum); /* NULL is fine */
-    /* HMAC with SHA-256. Returns false if out of memory. */
+    /* Computes an HMAC with SHA-256. Returns false if out of memory. */
     bool (*mac)(const uint8_t key[SHA256_BYTES], const void *data, size_t size,
                 uint8_t ret_mac[SHA256_BYTES]);
     /* Hashes a struct password_work. Any thread may call it. */
@@ -80,17 +82,20 @@ enum auth_job_outcome {
 };
 
 struct auth_job {
-    struct list_link link; /* Only the workers use this link and the round. */
+    struct list_link link; /* Only the worker threads' queue uses `link` and `round`. */
     uint64_t round;
-    uint64_t lane; /* equal for the jobs of one client's host */
-    void *data;    /* run() may get a copy, which is copied back */
+    /* This is equal for all jobs of one client host, so that the queue can serve the hosts
+     * fairly. */
+    uint64_t lane;
+    void *data; /* The argument of run(). It may get a copy, which is copied back afterwards. */
     size_t size;
     void (*run)(void *data);
-    /* Set this if run() touches only the copy. Closing then does not wait for the job, which may
-     * still run while the process ends. */
+    /* Set this if run() touches only its copy of `data`. Closing then does not wait for the job,
+     * which may still run while the process ends. */
     bool may_be_abandoned;
     bool (*is_wanted)(struct auth_job *job); /* asked right before the job runs */
-    /* Called once, on the services' thread, maybe before add_job() returns. It adds no job. */
+    /* Reports the end of the job. It is called once, on the services' thread, maybe before
+     * add_job() returns. It must not add a job. */
     void (*done)(struct auth_job *job, enum auth_job_outcome outcome);
 };
 
@@ -120,8 +125,8 @@ struct etcd_ports {
     uint64_t (*wall_ms)(void *context);
     /* Fills the buffer with unpredictable bytes. Returns false if none are available. */
     bool (*random)(void *context, void *bytes, size_t size);
-    /* Runs a job on a worker thread. Jobs that are left after etcd_has_stopped() have to end before
-     * etcd_free(). */
+    /* Runs a job on a worker thread. Jobs that are still running after etcd_has_stopped() must end
+     * before etcd_free(). */
     void (*add_job)(void *context, enum auth_job_kind kind, struct auth_job *job);
     void (*audit)(void *context, const struct audit_entry *entry);
     const struct etcd_crypto *crypto;

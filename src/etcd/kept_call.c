@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* kept_call.c -- see kept_call.h. */
+/* kept_call.c -- resumes and answers calls that have outlived their handler; see kept_call.h. */
 #include "kept_call.h"
 
 #include <assert.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* kept_call.h -- calls that are answered after their handler has returned. They wait for the
- * backend, for long work that is done in slices, or for a certain state of the member.
+/* kept_call.h -- helps with "kept" calls, which are answered after their handler has returned. They wait for
+ * the backend, for long work that is done in slices, or for a certain state of the member.
  *
  *     handler:  grpc_keep(call); error = backend->ops->...(done, call); return kept_call_offered(call, error);
  *     done():   if (kept_call_resume(call, error)) ... the response ...
@@ -12,59 +12,61 @@
 
 #include "etcd_errors.h"
 
-/* This error code takes the place of the backend's if the caller lacks a right, so that the
- * operation was never passed to the backend. The call is not kept for it, and the handler need not
- * answer. */
+/* This code is returned in place of a backend's error if the caller lacks a right, so the operation
+ * has not reached the backend. The call is not kept for it, and the handler need not answer. */
 #define KEPT_CALL_UNPERMITTED 2
 
-/* What the backend did with the operation that it was offered for a kept call. */
+/* Says how the backend has responded to the operation of a kept call. */
 enum kept_call_state {
-    KEPT_CALL_WAITS = 1, /* it took the operation: the call is kept until done() is called */
-    KEPT_CALL_FULL, /* it had no room: the handler returns FULL, and gets the request again later */
-    KEPT_CALL_REFUSED, /* it refused the operation: the handler answers with the error */
+    /* The backend has taken the operation. The call is kept until done() is called. */
+    KEPT_CALL_WAITS = 1,
+    /* The backend had no room. The handler returns FULL, and gets the request again later. */
+    KEPT_CALL_FULL,
+    /* The backend has refused the operation. The handler answers with the error. */
+    KEPT_CALL_REFUSED,
 };
 
 /* Handles the result of passing a kept call's operation to the backend. The call stays kept only if
  * `error` is 0. */
 enum kept_call_state kept_call_settle(struct grpc_call *call, int error);
 
-/* As kept_call_settle(), for handlers that answer with etcd's errors: if the operation was refused, the call is
- * answered here. Returns what the handler has to return: 0, or FULL. */
+/* Works like kept_call_settle(), but also answers the call with etcd's error if the backend has
+ * refused the operation. Returns what the handler has to return: 0, or FULL. */
 int kept_call_offered(struct grpc_call *call, int error);
 
-/* Works like kept_call_offered(), for a change of members, which does not wait for room. Changes
- * are made one at a time, so the wait would end in a time-out. */
+/* Works like kept_call_offered(), for a change of members. If the backend has no room, the call
+ * fails at once. Changes are made one at a time, so a wait would only end in a timeout. */
 int kept_call_offered_change(struct grpc_call *call, int error);
 
-/* Keeps the call until the store shows all that was decided before. The function `then` answers it. It
- * is not called after an error, or if the client has gone. Returns what the handler has to return: 0,
- * or FULL. */
+/* kept_call_read() does a linearizable read, and then calls `then`, which answers the call. `then`
+ * is not called after an error, or if the client has gone. Returns what the handler has to return:
+ * 0, or FULL. */
 typedef void kept_call_then(struct grpc_call *call);
 int kept_call_read(struct grpc_call *call, kept_call_then *then);
 
-/* Call this from done(). Returns true if the call is to be answered now. Returns false if its
- * client has gone, or it was answered with the error. */
+/* Resumes a kept call in the backend's completion. Returns true if it is to be answered now.
+ * Returns false if its client has gone, or if it was answered with the error. */
 bool kept_call_resume(struct grpc_call *call, int error);
 
-/* Call this for a resumed call that has changed nothing. It returns true if the store has got
- * another master meanwhile (kv_custody). A unary call then passes admit() again, which sends it to
- * that master. A stream fails. */
+/* Returns true, and takes over the call, if the data have got another master while it waited, such
+ * as etcd during a migration (kv_custody()). A unary call then starts again, and is sent to that
+ * master. A stream fails. Use this only for a resumed call that has changed nothing. */
 bool kept_call_follows_store(struct grpc_call *call);
 
 #define KEPT_CALL_NO_QUORUM_TEXT "no quorum of members answered in time"
 
-/* Returns how long a call of a register may still wait for a quorum. The time ends a little before
- * the client's deadline, so that the client gets KEPT_CALL_NO_QUORUM_TEXT. */
+/* Returns how long a request to the registers may still wait for a quorum. The time ends a little
+ * before the client's deadline, so that the client gets KEPT_CALL_NO_QUORUM_TEXT. */
 uint64_t kept_call_quorum_ms(const struct grpc_call *call);
 
 /* Works like kept_call_quorum_ms(), for a call that is given to the registers now. If the client
  * has set no deadline, the time for which flow control has held the request back does not count. */
 uint64_t kept_call_register_ms(const struct grpc_call *call);
 
-/* Returns true if a call of a register that finds no room may wait for it. */
+/* Returns true if a request for which the registers have no room may still wait for it. */
 bool kept_call_may_wait(const struct grpc_call *call);
 
-/* Answers a call of a register that has waited too long, and logs that. */
+/* Refuses a request that has waited too long for room in the registers, and logs that. */
 void kept_call_refuse_flood(struct grpc_call *call);
 
 /* Returns etcd's error for an error of the backend. */
@@ -75,26 +77,26 @@ enum etcd_error etcd_error_of_backend(int error);
 enum deferred_state {
     DEFERRED_WORKS = 1, /* the next step comes in the next round of tasks */
     DEFERRED_WAITS,     /* the next step comes after TASKS_POLL_MS */
-    DEFERRED_DONE       /* the call is answered, or handed on */
+    DEFERRED_DONE       /* The call is answered, or something else has taken it over. */
 };
 
 /* A call that is answered in steps. The owner embeds this in a struct that it allocates, and frees
  * that in the last step. */
 struct deferred_call {
     struct task task;
-    struct grpc_call *call; /* the call, which is kept */
+    struct grpc_call *call; /* the call, kept with grpc_keep() */
     /* Does a bounded piece of work. stop means that nobody waits for the answer, or that the server
      * closes. The step is then the last one, and must return DEFERRED_DONE. */
     enum deferred_state (*step)(struct deferred_call *deferred, bool stop);
-    bool is_bulk; /* see tasks_note_bulk() */
+    bool is_bulk; /* The call has much to send; see tasks_note_bulk(). */
 };
 
-/* The caller sets `call` and `step`. The first step runs later. After tasks_stop(), the only step
- * comes at once, with stop. */
+/* Schedules the first step of a call, which runs later. The caller has set `call` and `step`. After
+ * tasks_stop(), the step runs at once, with `stop` set, and is the only one. */
 void deferred_call_add(struct deferred_call *deferred);
 
-/* The last step calls this. Returns true if the step has to answer the call now. If `late` is set,
- * a client that still waits gets etcd's timeout instead. */
+/* Resumes the call in its last step. Returns true if the step has to answer it now. If `late` is
+ * set, a client that still waits gets etcd's timeout instead. */
 bool deferred_call_resume(struct deferred_call *deferred, bool late);
 
 #endif

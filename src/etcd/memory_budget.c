@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* memory_budget.c -- see memory_budget.h. */
+/* memory_budget.c -- divides a member's memory limit among its buffers and its state; see
+ * memory_budget.h. */
 #include "memory_budget.h"
 
 #include <assert.h>
@@ -7,7 +8,8 @@
 
 #define KIB (UINT64_C(1) << 10)
 #define MIB (UINT64_C(1) << 20)
-/* This is reserved for the cores' tables, the journal's buffers, a transfer, and TLS. */
+/* This much memory is reserved for the tables of the Paxos cores, the journal's buffers, a state
+ * transfer, and TLS. */
 #define PROGRAM_BYTES (16 * MIB)
 /* This much address space is reserved for code, and for the mappings of the C library. */
 #define LIBRARY_BYTES (48 * MIB)
@@ -15,7 +17,7 @@
 #define STREAM_BYTES 1280u
 #define STREAMS_MIN 8192u /* One connection may open this many streams. */
 #define STREAMS_MAX 262144u
-#define JOURNAL_FACTOR 4u /* OUTBOX_WAITING_FACTOR of the Paxos core */
+#define JOURNAL_FACTOR 4u /* This mirrors OUTBOX_WAITING_FACTOR of the Paxos core. */
 #define WHOLE_ANSWERS 4u  /* This many whole answers are written at a time. */
 
 static uint64_t budget_between(uint64_t bytes, uint64_t least, uint64_t most)
@@ -24,8 +26,8 @@ static uint64_t budget_between(uint64_t bytes, uint64_t least, uint64_t most)
     return bytes > least ? bytes : least;
 }
 
-/* Returns the limit that is divided. It is at most half of the address space, because mapped files
- * need the other half. */
+/* Returns the amount of memory to divide. It is at most half of the address space, because mapped
+ * files need the other half. */
 static uint64_t budget_limit(struct memory_supply supply)
 {
     return budget_between(supply.limit_bytes, MEMORY_LIMIT_BYTES_MIN, supply.address_bytes / 2);

@@ -16,13 +16,15 @@
 
 #include "allocator.h"
 
-#define MEMORY_LIMIT_BYTES_MIN (UINT64_C(64) << 20) /* a lower limit gets the budget of this one */
+/* A lower memory limit is treated as this one. */
+#define MEMORY_LIMIT_BYTES_MIN (UINT64_C(64) << 20)
 
 struct memory_supply {
     uint64_t limit_bytes;
     /* The limit of the address space, which mapped files use too. UINT64_MAX means none. */
     uint64_t address_bytes;
-    uint64_t stack_bytes;   /* the threads' stacks, if the limit counts their unused parts */
+    /* The size of the threads' stacks, if the limit also counts their unused parts. */
+    uint64_t stack_bytes;
     uint64_t message_bytes; /* the largest request of a client */
 };
 
@@ -32,23 +34,27 @@ struct memory_budget {
     uint64_t state; /* Above this size of the state, writes are refused. */
     /* Above this size of mapped files, writes are refused too. UINT64_MAX means no bound. */
     uint64_t mapped;
-    uint64_t slabs;  /* Above this size of slabs in memory, the store waits for their files. */
-    uint64_t jobs;   /* buffers and plans of the work on slab files */
-    uint64_t cached; /* pages of files that stay mapped; the kernel can free them */
-    uint64_t heap;   /* Above this size, the heap of all stores continues in files. */
+    uint64_t slabs; /* Above this size of slabs in memory, the store waits for their files. */
+    uint64_t jobs;  /* buffers and plans of the work on slab files */
+    /* This limits the file pages that stay mapped. The kernel can free them. */
+    uint64_t cached;
+    uint64_t heap; /* Above this size, the heap of all stores continues in files. */
     /* These amounts are for the node. */
-    uint64_t proposals; /* undecided proposals; four times as much may wait for the journal */
-    uint64_t votes;     /* votes for slots that are not applied yet */
-    uint64_t log;       /* decided values that are kept for peers */
-    uint64_t link;      /* messages that wait for one peer */
+    /* This limits the undecided proposals. Four times as much may wait for the journal. */
+    uint64_t proposals;
+    uint64_t votes; /* votes for slots that are not applied yet */
+    uint64_t log;   /* decided values that are kept for peers */
+    uint64_t link;  /* messages that wait for one peer */
     /* These amounts are for clients. */
     uint64_t requests;                    /* requests that have arrived, and are not answered */
     uint64_t answers, connection_answers; /* unsent answers: in all, and of one connection */
     uint64_t stream_answers;              /* unsent answers of one stream */
-    uint64_t whole_answer;                /* A larger answer is sent while it is being read. */
-    uint64_t whole_event;                 /* like whole_answer, for a response of a watch */
-    uint32_t streams;                     /* the number of open calls */
-    /* This is for answers that wait, and ranges being sorted. Beyond it they use files. */
+    /* A larger answer is not built in memory, but sent while it is read from the store. */
+    uint64_t whole_answer;
+    uint64_t whole_event; /* like whole_answer, for a response of a watch */
+    uint32_t streams;     /* the number of open calls */
+    /* This limits the answers that wait for their clients, and the ranges being sorted. Beyond it
+     * they use files. */
     uint64_t spools;
 };
 
@@ -64,7 +70,7 @@ uint64_t memory_budget_sum(const struct memory_budget *budget, struct memory_sup
 struct logger;
 struct spill_heap;
 
-/* What a member knows of its memory; member_memory.h keeps it up to date. */
+/* A member's memory limit, budget and present use. member_memory.h keeps it up to date. */
 struct member_memory {
     struct {
         uint64_t bytes, address_bytes;
@@ -72,15 +78,16 @@ struct member_memory {
     } limit;
     struct memory_budget budget;
     struct spill_heap *stores, *spools;
-    struct allocator spool_heap; /* takes blocks from spools; it may fail */
+    /* An allocator that takes its blocks from `spools`. It may fail. */
+    struct allocator spool_heap;
     const struct logger *logger;
     uint64_t other_bytes; /* the size of the state outside the store; the owner sets it */
-    /* member_memory_follow() updates this field and the next two. */
+    /* member_memory_follow() updates state_bytes, is_full and is_in_danger. */
     uint64_t state_bytes;
     bool is_full, is_in_danger;
 };
 
-/* memory may be NULL. */
+/* Returns true if the member must refuse writes for lack of memory. `memory` may be NULL. */
 static inline bool member_memory_is_full(const struct member_memory *memory)
 {
     return memory != NULL && memory->is_full;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* method_table.h -- the methods of the client port, with one row for each.
+/* method_table.h -- lists the methods of the client port, with one row for each.
  *
  * A row has the method's path, its handler, and the fields of struct method that differ from zero. It also
  * declares the handler. The rows are in the order of the .proto files, so a call finds its row by the
@@ -29,11 +29,12 @@ struct ProtobufCServiceDescriptor;
 enum rights_need {
     RIGHTS_NOBODY = 1,
     RIGHTS_USER,
-    RIGHTS_LISTING, /* needs a user, unless the list of members is public */
-    /* Needs a user whose JWT is not outdated. The handler checks the keys. */
+    RIGHTS_LISTING, /* The method needs a user, unless the list of members is public. */
+    /* The method needs a user whose JWT is not outdated. The handler checks the rights on the
+     * keys. */
     RIGHTS_KEYS,
     RIGHTS_ROOT,
-    /* The handler checks the token too, because it refuses in its own way. */
+    /* The handler checks both the token and the rights, because it refuses in its own way. */
     RIGHTS_BY_HANDLER,
 };
 
@@ -42,23 +43,24 @@ enum rights_need {
  * complete. */
 enum rights_wait {
     RIGHTS_WAIT_NEVER = 0,
-    RIGHTS_WAIT_BRIEFLY, /* continues after a second, or at once without a leader */
-    RIGHTS_WAIT_READ,    /* fails when the request times out */
-    RIGHTS_WAIT_HEALTHY, /* fails after a second if this member hears no quorum */
-    /* Continues if this member has applied all that a quorum has reported. */
+    RIGHTS_WAIT_BRIEFLY, /* The call continues after a second, or at once without a leader. */
+    RIGHTS_WAIT_READ,    /* The call fails when its request times out. */
+    RIGHTS_WAIT_HEALTHY, /* The call fails after a second if this member hears no quorum. */
+    /* The call continues if this member has applied all that a quorum has reported. */
     RIGHTS_WAIT_QUORUM,
     /* Like RIGHTS_WAIT_QUORUM, but also continues if the member has never had users and shows no
      * sign of lagging. */
     RIGHTS_WAIT_VOTE,
-    /* Continues after a second, unless there are signs that this member lags. */
+    /* The call continues after a second, unless there are signs that this member lags. */
     RIGHTS_WAIT_OR_ALONE,
 };
 
-/* The wording of a refusal, in which etcd's services differ. */
+/* Selects the code and text with which a call is refused for lack of rights. etcd's services differ
+ * in that. */
 enum rights_wording {
     RIGHTS_CODED = 0,
     RIGHTS_BARE, /* see etcd_fail_bare() */
-    RIGHTS_RAW,  /* "auth: permission denied", as Unknown */
+    RIGHTS_RAW,  /* "auth: permission denied", with the code Unknown */
     /* Like RIGHTS_CODED, but a missing quorum is reported in decree's words, with a remedy. */
     RIGHTS_OWN,
 };
@@ -67,16 +69,17 @@ enum rights_wording {
  * too. */
 enum method_metric { METHOD_IN_NO_SUM = 0, METHOD_WRITES, METHOD_READS, METHOD_RENEWALS };
 
-/* Says where a request has the keys for which its load is counted. The key is its first field, and
- * the end of a range its second. */
+/* Says where a request has its keys, for the statistics on which keys cause load. The key is its
+ * first field, and the end of a range its second. */
 enum method_keys { METHOD_HAS_NO_KEYS = 0, METHOD_HAS_KEY, METHOD_HAS_RANGE, METHOD_HAS_TXN };
 
 /* Says whether the method accepts the token of a login that a member has checked without a
  * quorum. */
 enum method_alone { ALONE_NEVER = 0, ALONE_IF_STALE_LOGINS, ALONE_ALWAYS };
 
-/* What an answer can show of the stored keys. A member that has lost a slab file refuses all but SHOWS_NO_KEYS, and a
- * damaged value ends the calls with SHOWS_VALUES. */
+/* Says what a method's answer can show of the stored keys. A member that has lost a slab file
+ * refuses all methods but those with SHOWS_NO_KEYS. A damaged value ends the calls with
+ * SHOWS_VALUES. */
 enum method_shows { SHOWS_VALUES = 0, SHOWS_KEYS, SHOWS_NO_KEYS };
 
 /* Says whether the method checks a password and issues a token. Without a leader, LOGIN_ALSO_ALONE
@@ -93,7 +96,8 @@ enum method_timed {
     TIMED_DEFRAGMENT
 };
 
-/* Says whether a method works on keys or on users. If the store has another master (kv.h), that master answers it. */
+/* Says whether a method works on keys or on users. If these have another master, such as etcd
+ * during a migration, that master answers it. */
 enum method_moves { METHOD_STAYS = 0, MOVES_WITH_DATA, MOVES_WITH_USERS };
 
 struct method {
@@ -101,12 +105,15 @@ struct method {
     int (*handle)(struct grpc_call *call, const uint8_t *message, size_t size);
     const struct grpc_stream_handler *stream;
     enum rights_need need;
-    /* The wait before the handler runs. It also applies while authentication seems to be off. */
+    /* How the call waits for the cluster's current users and roles before its handler runs. It also
+     * waits while authentication seems to be off. */
     enum rights_wait wait;
     enum rights_wording wording;
-    bool on_learner;  /* a learner serves it; as in etcd, such a method needs no other member */
-    bool reads_first; /* the handler checks the proof after a linearizable read of its own */
-    bool is_probe;    /* it needs no user, and --max-user-requests does not refuse it */
+    /* A learner serves this method. As in etcd, such a method needs no other member. */
+    bool on_learner;
+    /* The handler checks the token or certificate after a linearizable read of its own. */
+    bool reads_first;
+    bool is_probe; /* The method needs no user, and --max-user-requests does not refuse it. */
     const char *json[METHOD_JSON_PATHS_MAX]; /* its paths in the JSON gateway, below /v3/ */
     enum method_metric metric;
     enum method_keys keys;
@@ -115,9 +122,10 @@ struct method {
     enum method_moves moves;
     enum method_login login;
     enum method_timed timed;
-    /* Repeating the call does no harm. This matters only for methods that have `moves`. */
+    /* Repeating the call does no harm. This matters only for methods that another master may answer
+     * (enum method_moves). */
     bool is_repeatable;
-    bool copies_store; /* it answers with all of this member's store */
+    bool copies_store; /* The method answers with all of this member's store. */
     /* Tools call this method to observe the load, so its calls count as load only in a flood. */
     bool observes;
     const char *audit;        /* its event in the audit log; NULL: it has none */
@@ -369,8 +377,8 @@ extern const struct method method_table[];           /* ends with a NULL path */
 extern const struct grpc_route *const method_routes; /* ends with a NULL path too */
 extern const struct ProtobufCServiceDescriptor *const method_services[]; /* ends with NULL */
 
-/* Returns true if the path belongs to keys, watches, leases or locks. It may be the path of a whole
- * service, "/package.Service/". */
+/* Returns true if the gRPC path is that of a method on keys, watches, leases or locks. It may also
+ * be the path of a whole service, "/package.Service/". */
 static inline bool method_path_has_data(const char *path)
 {
     size_t size = strlen(path);

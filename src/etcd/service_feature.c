@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* service_feature.c -- see service_feature.h. */
+/* service_feature.c -- finds a feature in the list of features; see service_feature.h. */
 #include "service_feature.h"
 
 #include <assert.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* service_feature.h -- the hooks through which a feature takes part in a member's calls and turns.
+/* service_feature.h -- defines the hooks through which a feature takes part in a member's calls and turns.
  *
  * src/features/feature_list.h names the features. Each is opened with the services, and then sets the hooks that it needs. Its
  * methods are rows in the form of method_table.h. It learns of applied commands through struct backend.
@@ -32,13 +32,14 @@ struct service_hooks {
     void *follower;
     /* Is called for each deletion that a client's call has caused, before the call is answered. */
     void (*on_deletion)(const struct grpc_call *call, int64_t revision, uint64_t keys);
-    /* Returns why calls fail although the cluster is healthy, or NULL. The text is static, and may
-     * be shown to any client. */
+    /* Returns a text that says why calls fail although the cluster is healthy, or NULL. The text is
+     * static, and may be shown to any client. */
     const char *(*outage)(const struct services *services);
-    /* Works like outage(), for a danger to the data that needs the operator although calls
-     * succeed. */
+    /* Returns a static text if the data are in danger and need the operator although calls succeed,
+     * or NULL. */
     const char *(*danger)(const struct services *services);
-    /* These two supply values for the metrics. */
+    /* These return, for the metrics, the number of slow requests and how often the link to a member
+     * has broken. */
     uint64_t (*slow_requests)(const struct services *services);
     uint64_t (*link_breaks)(const struct services *services, uint64_t member_id);
 };
@@ -53,18 +54,19 @@ struct service_parts {
 };
 
 struct service_feature {
-    /* A feature that stays off leaves its state NULL. Errors: NOMEM. */
+    /* Opens the feature. One that stays off leaves its state NULL. Errors: NOMEM. */
     int (*open)(const struct service_parts *parts, void **ret_state);
     /* Ends the feature's calls, before the tasks stop. May be NULL. */
     void (*stop)(void *state);
-    /* Is called after the tasks have stopped and the calls are freed. */
+    /* Frees the feature's state. It is called after the tasks have stopped and the calls are
+     * freed. */
     void (*free)(void *state);
 };
 
 extern const struct service_feature *const service_features[]; /* ends with NULL */
 
-/* Returns the index of a feature in service_features. Its port (etcd.h) and its state (services.h)
- * have the same index. */
+/* Returns the index of a feature in service_features. It is also its index in
+ * etcd_options.feature_ports and in services.features. */
 size_t service_feature_place(const struct service_feature *feature);
 
 #endif

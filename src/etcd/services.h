@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* services.h -- the context that the handlers of all services share. */
+/* services.h -- defines the context that the handlers of all services share. */
 #ifndef DECREE_ETCD_SERVICES_H
 #define DECREE_ETCD_SERVICES_H
 
@@ -52,7 +52,8 @@ static inline const char *services_danger(const struct services *services)
     return services->hooks.danger != NULL ? services->hooks.danger(services) : NULL;
 }
 
-/* Returns the text of an outage, or else that of a danger, or NULL. */
+/* Returns a feature's text on why calls fail, or else on a danger to the data (service_feature.h).
+ * Returns NULL if there is neither. */
 static inline const char *services_trouble(const struct services *services)
 {
     const char *outage = services_outage(services);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* setting_table.h -- all settings of a member, with one row for each.
+/* setting_table.h -- lists all settings of a member, with one row for each.
  *
  *     X(field, kind, default, fields of struct flag_row that differ from zero)
  *
@@ -19,8 +19,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The C type of each kind of setting. A path is a text that is not empty, and a time is kept in
- * milliseconds. */
+/* These give the C type of each kind of setting. A path is a text that is not empty, and a time is
+ * kept in milliseconds. */
 #define SETTING_TYPE_TEXT const char *
 #define SETTING_TYPE_PATH const char *
 #define SETTING_TYPE_SWITCH bool
@@ -315,12 +315,13 @@
 #define SETTING_FIELD(field, kind, ...) SETTING_TYPE_##kind field;
 #define SETTING_DEFAULT(field, kind, value, ...) .field = (value),
 
-/* Texts are borrowed. */
+/* The settings of a member, with one field for each row of the table. Texts are borrowed. */
 struct settings {
     SETTING_TABLE(SETTING_FIELD)
 };
 
-/* Use it as an initializer: struct settings settings = {SETTINGS_DEFAULTS}; */
+/* The default of each setting, for an initializer: struct settings settings =
+ * {SETTINGS_DEFAULTS}; */
 #define SETTINGS_DEFAULTS SETTING_TABLE(SETTING_DEFAULT)
 
 #endif

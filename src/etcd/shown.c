@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* shown.c -- see shown.h. */
+/* shown.c -- formats bytes, sizes and times as short, safe texts; see shown.h. */
 #include "shown.h"
 
 #include <inttypes.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* spool.c -- see spool.h. */
+/* spool.c -- buffers the part of an answer that its client has not read yet; see spool.h. */
 #include "spool.h"
 
 #include <assert.h>

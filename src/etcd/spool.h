@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* spool.h -- a buffer for the part of a large answer that its client has not read yet. Its blocks
- * come from a heap that continues in files (spill_heap.h). So a client that reads slowly, or not at
+/* spool.h -- implements a buffer for the part of a large answer that its client has not read yet. Its
+ * blocks come from a heap that continues in files (spill_heap.h). So a client that reads slowly, or not at
  * all, takes next to no memory.
  *
  * If both memory and disk run out, the spool is marked as failed, and drops later bytes. So the owner needs

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* annex.c -- reads the buckets of annex.h. The bucket `meta` is needed first but is stored after
- * them, so it gets a walk of its own. */
+/* annex.c -- reads decree's extra buckets of a snapshot (annex.h). The bucket `meta` is needed
+ * first but is stored after them, so it gets a walk of its own. */
 #include "annex.h"
 
 #include <decree/error.h>
@@ -8,7 +8,8 @@
 #include "etcd_history.h"
 #include "kv_build.h"
 
-#define ALARMS_MAX 2048u /* Clients may raise half this many alarms, and members add their own. */
+/* A file may have this many alarms. Clients may raise half as many, and members add their own. */
+#define ALARMS_MAX 2048u
 
 struct annex_walk {
     struct annex_reader *reader;

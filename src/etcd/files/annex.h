@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* annex.h -- the extra buckets in which decree's snapshots hold the state that etcd does not have.
+/* annex.h -- defines the "annex" of a snapshot: extra buckets for the state that etcd does not have.
  * etcd keeps such buckets and ignores them.
  *
  * Numbers are big-endian. A bucket without entries is left out. Another format gets a bucket of another name.
@@ -29,10 +29,10 @@
 #define ANNEX_LOG_BUCKET "decreeLog"
 #define ANNEX_REGISTERS_BUCKET "decreeRegisters"
 
-/* The streams of the annex. Their values index arrays. */
+/* The two kinds of state that a snapshot stores as streams of bytes. The values index arrays. */
 enum annex_stream { ANNEX_LOG = 0, ANNEX_REGISTERS, ANNEX_STREAMS };
 
-/* ---- for the writer: a member's log and registers ---- */
+/* ---- for writing a snapshot: the source of a member's ordered log and registers ---- */
 
 #define ANNEX_MORE 1
 #define ANNEX_WAITS 2 /* The stream waits for other members. Ask again in some milliseconds. */
@@ -51,7 +51,8 @@ struct annex_source {
 /* ---- reading; the bytes are untrusted ---- */
 
 struct annex_reader {
-    /* This store has the file's leases, and receives their times and the alarms. May be NULL. */
+    /* The store that the same file was loaded into. It receives the remaining times of its leases,
+     * and the alarms. May be NULL. */
     struct kv *kv;
     void *context;
     /* Gets the next bytes of a stream. An error ends the reading. */
@@ -64,7 +65,7 @@ struct annex_reader {
     uint64_t reason_at; /* the file offset of the page with that error */
 };
 
-/* Reads the annex of a database file. Errors: as bolt_open() and bolt_walk(). */
+/* Reads decree's extra buckets from a database file. Errors: as bolt_open() and bolt_walk(). */
 int annex_read(struct annex_reader *reader, struct bolt_file file);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* bolt.c -- see bolt.h. */
+/* bolt.c -- reads the database file of etcd, which has the format of bbolt; see bolt.h. */
 #include "bolt.h"
 
 #include <stdlib.h>

@@ -38,14 +38,14 @@
 struct bolt_file {
     void *context;
     uint64_t size;
-    /* Reads exactly these bytes. Returns 0, or an error that ends the walk. */
+    /* Reads exactly `size` bytes at the offset `at`. Returns 0, or an error that ends the walk. */
     int (*read)(void *context, uint64_t at, uint8_t *data, size_t size);
 };
 
-/* Bytes are borrowed for the call. An error ends the walk. */
+/* The callbacks of bolt_walk(). Their bytes are borrowed for the call. An error ends the walk. */
 struct bolt_visitor {
     void *context;
-    /* If it returns false, the bucket is skipped. */
+    /* Called before each bucket. If it returns false, the bucket is skipped. */
     bool (*enters)(void *context, struct kv_bytes bucket);
     int (*entry)(void *context, struct kv_bytes key, struct kv_bytes value);
 };
@@ -58,8 +58,8 @@ struct bolt {
     /* While an entry is visited, this is the copy of its page, which begins at the offset `at`. */
     const uint8_t *page;
     const char *reason; /* the reason for CORRUPT or VERSION */
-    /* Announces that the walk will soon read at this offset, far from the previous page. It gets
-     * the file's context. bolt_open() sets it to NULL. */
+    /* An optional hint for prefetching: the walk will soon read at this offset, far from the
+     * previous page. It gets the file's context. bolt_open() sets it to NULL. */
     void (*expect)(void *context, uint64_t at);
 };
 

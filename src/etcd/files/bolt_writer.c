@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* bolt_writer.c -- builds each tree from its leaves up, and keeps one unfinished page for each level. */
+/* bolt_writer.c -- writes a bbolt file (bolt_writer.h). It builds each tree from its leaves up, and
+ * keeps one unfinished page for each level. */
 #include "bolt_writer.h"
 
 #include <stdlib.h>
@@ -27,7 +28,7 @@
 
 enum page_kind { PAGE_BRANCH = 1, PAGE_LEAF = 2, PAGE_META = 4, PAGE_FREE_LIST = 16 };
 
-struct level { /* children that have no branch yet */
+struct level { /* the pages of one tree level that have no parent yet */
     uint32_t count, key_bytes;
     uint16_t key_sizes[CHILDREN_MAX];
     uint64_t pages[CHILDREN_MAX];
@@ -54,7 +55,8 @@ struct bolt_writer {
     struct written_bucket buckets[BOLT_WRITTEN_BUCKETS_MAX];
     uint32_t bucket_count, level_count;
     struct open_leaf leaf;
-    size_t large_left; /* bytes of a value that go straight to the output */
+    /* The remaining bytes of a large value, which go straight to the output. */
+    size_t large_left;
     struct level levels[LEVELS_MAX];
     size_t out_size, out_taken;
     uint8_t out[OUT_BYTES];
@@ -111,7 +113,8 @@ size_t bolt_writer_take(struct bolt_writer *writer, uint8_t *data, size_t size)
 
 /* ---- branches ---- */
 
-/* Makes a branch of the level's first children. Returns the bytes of their keys. */
+/* Writes a branch page for the first `count` children of a level. Returns the total size of their
+ * keys. */
 static uint32_t write_branch(struct bolt_writer *writer, const struct level *level, uint32_t count)
 {
     uint32_t key_bytes = 0;
@@ -170,7 +173,8 @@ static void add_child(struct bolt_writer *writer, uint32_t height, struct kv_byt
 
 /* ---- leaves ---- */
 
-/* Writes the head, the elements, and the data that the leaf holds. */
+/* Writes the page header of the open leaf, its elements, and the keys and values that are buffered
+ * for it. */
 static void write_leaf_begin(struct bolt_writer *writer, uint32_t flags)
 {
     const struct open_leaf *leaf = &writer->leaf;
@@ -324,7 +328,7 @@ static uint64_t write_bucket_list(struct bolt_writer *writer)
                         sizeof(value));
         bolt_writer_value(writer, (struct kv_bytes){value, sizeof(value)});
     }
-    assert(writer->level_count == 0); /* one leaf has them all */
+    assert(writer->level_count == 0); /* All buckets fit into one leaf. */
     writer->bucket_count = 0;
     return end_tree(writer, 1);
 }

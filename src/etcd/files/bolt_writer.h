@@ -22,7 +22,8 @@
 #include "command.h"
 
 #define BOLT_PAGE_BYTES 4096u
-#define BOLT_LEAF_BYTES (16u * BOLT_PAGE_BYTES) /* a larger leaf has only one entry */
+/* A leaf larger than this has only one entry. */
+#define BOLT_LEAF_BYTES (16u * BOLT_PAGE_BYTES)
 #define BOLT_HEAD_BYTES 16u /* the size of a page's header, and of an element's */
 #define BOLT_WRITTEN_KEY_BYTES_MAX 256u
 #define BOLT_WRITTEN_BUCKETS_MAX 16u
@@ -32,7 +33,8 @@ struct bolt_writer;
 struct bolt_writer *bolt_writer_new(void);         /* NULL: no memory */
 void bolt_writer_free(struct bolt_writer *writer); /* NULL is fine */
 
-/* Begins the next bucket. Buckets may come in any order. The name is borrowed until the end. */
+/* Begins the next bucket. Buckets may come in any order. The name is borrowed until the end of the
+ * pass. */
 void bolt_writer_bucket(struct bolt_writer *writer, const char *name);
 
 /* Adds an entry, whose key must be greater than all earlier keys of the bucket. In the second pass,
@@ -43,7 +45,8 @@ void bolt_writer_value(struct bolt_writer *writer, struct kv_bytes part);
 /* Ends a pass. Returns the size of the file. */
 uint64_t bolt_writer_end(struct bolt_writer *writer);
 
-/* Moves finished bytes to data, and returns their number. The caller takes all of them before it adds more. */
+/* Moves finished bytes of the file to `data`, and returns their number. The caller must take all of
+ * them before it adds more entries. */
 size_t bolt_writer_take(struct bolt_writer *writer, uint8_t *data, size_t size);
 bool bolt_writer_has_bytes(const struct bolt_writer *writer);
 

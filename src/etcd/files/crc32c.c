@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* crc32c.c -- see crc32c.h. */
+/* crc32c.c -- computes CRC-32C, with the processor's instruction or with tables; see crc32c.h. */
 #include "crc32c.h"
 
 #include <string.h>

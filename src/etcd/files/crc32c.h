@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* crc32c.h -- the checksum of etcd's hashes: CRC-32 with Castagnoli's polynomial. "123456789" gives 0xE3069283. */
+/* crc32c.h -- computes the checksum that etcd's hashes use: CRC-32 with Castagnoli's polynomial. "123456789" gives
+ * 0xE3069283. */
 #ifndef DECREE_ETCD_CRC32C_H
 #define DECREE_ETCD_CRC32C_H
 
@@ -8,9 +9,10 @@
 #include <stdint.h>
 
 struct crc32c {
-    uint32_t sum;            /* the checksum of the bytes so far */
-    bool has_instruction;    /* the processor has a CRC instruction */
-    uint32_t tables[8][256]; /* [n][byte]: the remainder of the byte with n zeros behind it */
+    uint32_t sum;         /* the checksum of the bytes so far */
+    bool has_instruction; /* the processor has a CRC instruction */
+    /* Entry [n][byte] is the CRC remainder of that byte followed by n zero bytes. */
+    uint32_t tables[8][256];
 };
 
 void crc32c_init(struct crc32c *crc);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_database.c -- see etcd_database.h.
+/* etcd_database.c -- checks a database file of etcd, and loads it into a store; see etcd_database.h.
  *
  * A first walk reads the buckets `auth` and `meta`. Loading the users needs the revision in `auth`, and loading the
  * changes needs the compacted revision in `meta`. The second walk reads everything. A load that
@@ -27,7 +27,8 @@
 
 /* Counts the keys that exist, by their hashes. */
 struct key_set {
-    /* A hash table. 0 is a free place, and the lowest bit is set if the key exists. */
+    /* A hash table of the keys' hashes. An entry of 0 is free, and the lowest bit is set if the key
+     * exists. */
     uint64_t *places;
     size_t place_count, used;
     uint64_t existing;
@@ -43,13 +44,13 @@ struct reading {
     int (*take)(struct reading *reading, struct kv_bytes key, struct kv_bytes value);
     bool has_keys, has_meta, is_auth_enabled;
     uint64_t auth_revision;
-    /* Until the store has its index, it gets the changes in bulk. */
+    /* The store has built its index. Until then, changes are added to it in bulk. */
     bool has_index;
     bool has_leases;           /* The leases were read before the second walk. */
     struct key_states *states; /* This is NULL unless the index may still be skipped. */
     /* The revision of a change that kv_build_end_bulk() has refused, or 0. */
     int64_t contradicted;
-    int64_t first_leased; /* This is the revision of the first change with a lease; 0: none. */
+    int64_t first_leased; /* The revision of the first change with a lease, or 0. */
     int64_t last_sub;
     struct crc32c crc;
     struct key_set keys;
@@ -477,7 +478,7 @@ static int visit_contents(void *context, struct kv_bytes key, struct kv_bytes va
     return reading->take != NULL ? reading->take(reading, key, value) : 0;
 }
 
-/* ---- a third walk, which finds the page of a contradiction ---- */
+/* ---- a third walk, which finds the page of a change that the store has refused ---- */
 
 static bool enters_changes(void *context, struct kv_bytes bucket)
 {

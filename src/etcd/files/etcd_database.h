@@ -31,11 +31,13 @@
 #define ETCD_DATABASE_REASON_BYTES 256u
 
 struct etcd_database {
-    /* These fields are what `etcdutl snapshot status` prints, in the version that has written the
-     * file. Only etcd_database_check() gives hash and key_count. */
+    /* These fields are what `etcdutl snapshot status` prints, in the version of etcd that has
+     * written the file. Only etcd_database_check() sets hash and key_count. */
     uint32_t hash;
     int64_t last_revision; /* the revision of the file's last change, or 0 */
-    uint64_t key_count;    /* entries of all buckets; since 3.6, the keys that exist */
+    /* Before etcd 3.6 this counts the entries of all buckets, and since then the keys that
+     * exist. */
+    uint64_t key_count;
     uint64_t bytes;
     char version[ETCD_DATABASE_VERSION_BYTES]; /* empty before 3.6 */
 
@@ -62,9 +64,9 @@ int etcd_database_load(struct bolt_file file, struct etcd_database *database, st
 #define ETCD_PLACE_BYTES 12u
 
 struct etcd_database_options { /* all may be zero */
-    /* Set this for a store whose values nobody reads. Each value of ETCD_PLACE_BYTES or more stays
-     * in the database, and the store gets its place instead: 8 bytes where it begins, and 4 bytes
-     * of its size, both little-endian. */
+    /* Set this for a store whose values nobody reads. Each value of ETCD_PLACE_BYTES or more then
+     * stays in the file, and the store gets its location instead: 8 bytes of offset and 4 bytes of
+     * size, both little-endian. */
     bool leaves_values;
     void (*expect)(void *context, uint64_t at); /* see struct bolt */
     /* This acts as realloc(), or as free() if size is 0. It provides the table that counts the keys
@@ -81,7 +83,8 @@ struct etcd_database_options { /* all may be zero */
     void *taker;
 };
 
-/* Works like etcd_database_load(), or like etcd_database_check() if kv is NULL. */
+/* Loads a database with these options, like etcd_database_load(). If kv is NULL, it only checks the
+ * file, like etcd_database_check(). */
 int etcd_database_read(struct bolt_file file, const struct etcd_database_options *options,
                        struct etcd_database *database, struct kv *kv);
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_hash.c -- see etcd_hash.h. After a compaction, the hash depends on whether any key exists. A
- * first walk finds that out, and usually ends at once. */
+/* etcd_hash.c -- computes etcd's HashKV; see etcd_hash.h. After a compaction, the hash depends on
+ * whether any key exists. A first walk finds that out, and usually ends at once. */
 #include "etcd_hash.h"
 
 #include <stdlib.h>
@@ -31,7 +31,8 @@ enum kv_error etcd_hasher_new(const struct kv *kv, int64_t revision,
     if (hasher == NULL)
         return error;
     hasher->history.walk = hasher->search = walk;
-    /* etcd counts the change without a key (kv_keyless()) as a key. */
+    /* `etcdutl snapshot restore --bump-revision` leaves a change without a key, which etcd counts
+     * as a key. */
     hasher->has_key = walk.keyless != 0;
     hasher->is_searching = !hasher->has_key && walk.compacted > 0;
     crc32c_init(&hasher->crc);

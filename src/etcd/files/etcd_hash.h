@@ -13,7 +13,8 @@
 
 struct etcd_hasher;
 
-/* These four work like kv_hasher_new() and its functions. */
+/* These create a hasher, hash the next slice, return the result, and free the hasher. They work
+ * like kv_hasher_new() and its functions. */
 enum kv_error etcd_hasher_new(const struct kv *kv, int64_t revision,
                               struct etcd_hasher **ret_hasher);
 bool etcd_hasher_step(struct etcd_hasher *hasher);

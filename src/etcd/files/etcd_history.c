@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_history.c -- see etcd_history.h. Keys and values are not copied: an entry's parts point into the store. */
+/* etcd_history.c -- encodes the store's changes as etcd does; see etcd_history.h. Keys and values
+ * are not copied: an entry's parts point into the store. */
 #include "etcd_history.h"
 
 #include "protobuf_wire.h"
@@ -11,7 +12,7 @@ void etcd_revision_write(uint8_t data[ETCD_REVISION_BYTES], int64_t main, int64_
     big_endian_write(data + 9, (uint64_t)sub);
 }
 
-/* Makes a part of the bytes that were written since the last call. */
+/* Sets entry->parts[part] to the bytes that `writer` has got since the last call. */
 static void end_part(struct etcd_entry *entry, size_t part, const struct writer *writer)
 {
     const uint8_t *begin = part == 0 ? entry->own

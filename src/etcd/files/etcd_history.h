@@ -14,25 +14,29 @@
 #define ETCD_REVISION_BYTES 17u /* the key of a deletion has one more byte */
 #define ETCD_ENTRY_PARTS 5u
 
-struct etcd_history { /* may be copied, like a struct kv_walk */
+struct etcd_history { /* an iterator over the history, which may be copied */
     struct kv_walk walk;
     bool is_at_keyless, has_passed_keyless;
 };
 
-/* One entry: its key, which is the revision, directly followed by the message. The struct points
- * into itself, and stays valid as long as the bytes of a walk do. */
+/* One entry of etcd's bucket `key`: the revision, directly followed by the encoded change. The
+ * struct points into itself. It is valid until the store changes. */
 struct etcd_entry {
-    /* It has no key if it is the change of kv_keyless(). */
+    /* The change that the entry encodes. Its key is empty if it is the one that kv_keyless()
+     * describes. */
     struct kv_change change;
     size_t key_bytes, bytes;
     struct kv_bytes parts[ETCD_ENTRY_PARTS];
     uint8_t own[ETCD_REVISION_BYTES + 1 + 6 * (1 + VARINT_BYTES_MAX)];
 };
 
-/* Makes the entry for a change that does not come from this walk. */
+/* Encodes a change as an entry of etcd's bucket `key`, for a change that etcd_history_next() has
+ * not returned. */
 void etcd_entry_init(struct etcd_entry *entry, const struct kv_change *change);
 
-/* These work like kv_walk_next_head(), kv_walk_add_value() and kv_walk_again(). */
+/* etcd_history_next() gets the next entry, or returns false at the end. A value that is in a file
+ * is only read by etcd_history_add_value(). etcd_history_again() gets the same entry again, after
+ * the store may have changed. */
 bool etcd_history_next(struct etcd_history *history, struct etcd_entry *ret_entry);
 void etcd_history_add_value(const struct etcd_history *history, struct etcd_entry *entry);
 void etcd_history_again(const struct etcd_history *history, struct etcd_entry *ret_entry);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_position.c -- see etcd_position.h. */
+/* etcd_position.c -- reads how far an etcd database has applied its Raft log; see
+ * etcd_position.h. */
 #include "etcd_position.h"
 
 #include <decree/error.h>

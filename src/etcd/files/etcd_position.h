@@ -16,11 +16,13 @@ struct etcd_position {
      * changes of keys and users, so its database may also have later leases, compactions and
      * alarms. */
     bool is_exact;
-    bool knows_members; /* before 3.6, the bucket "members" may be wrong */
-    bool is_blank;      /* no etcd has ever served from it */
+    /* The bucket "members" can be trusted. Before etcd 3.6 it may be wrong. */
+    bool knows_members;
+    bool is_blank; /* no etcd has ever served from it */
 };
 
-/* Reads only a few pages. Errors: as bolt_walk(). */
+/* Finds the last Raft entry that the database has applied. It reads only a few pages. Errors: as
+ * bolt_walk(). */
 int etcd_position_read(struct bolt *bolt, struct etcd_position *ret_position);
 
 #endif

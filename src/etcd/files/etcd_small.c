@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_small.c -- see etcd_small.h, and etcd_database.h for the entries.
+/* etcd_small.c -- encodes the small buckets of etcd's database. etcd_database.h describes their entries.
  *
  * In the copy, an entry is the size of its key, the size of its value, and both. A bucket begins with an entry without a key,
  * whose value is the name with its terminating zero.
@@ -77,7 +77,7 @@ static void copy_role(struct byte_buffer *copy, const struct kv_role *role)
     }
 }
 
-/* etcd finds a user's roles by binary search, so they must stay sorted. */
+/* Adds a user's entry. etcd finds a user's roles by binary search, so they must stay sorted. */
 static void copy_user(struct byte_buffer *copy, const struct kv_user *user)
 {
     size_t options = wire_int_size(user->no_password);
@@ -132,8 +132,8 @@ static void copy_alarms(const struct kv *kv, struct byte_buffer *copy)
 }
 
 /* Adds the bucket `meta`. It has no version, because etcd refuses one above its own. It has both
- * marks of the compaction, because etcd takes its revision from them if the last revision has left
- * no change. Older releases of etcd use only finishedCompactRev for that. */
+ * the scheduled and the finished compaction, because etcd takes its revision from them if the last
+ * revision has left no change. Older releases of etcd use only finishedCompactRev for that. */
 static void copy_meta(const struct kv *kv, struct byte_buffer *copy)
 {
     uint8_t mark[ETCD_REVISION_BYTES];

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_small.h -- copies the small buckets of etcd's database from a store, all at one moment, for
- * etcd_writer.h. */
+/* etcd_small.h -- encodes a store's users, roles, alarms and revisions as the small buckets of
+ * etcd's database. They are copied all at one moment, for etcd_writer.h. */
 #ifndef DECREE_ETCD_ETCD_SMALL_H
 #define DECREE_ETCD_ETCD_SMALL_H
 
@@ -15,11 +15,12 @@ struct small_entry {
     struct kv_bytes bytes; /* the key, then the value */
 };
 
-/* Appends all buckets but `key`, `lease`, and the three of annex.h that can be large. The caller
- * checks whether the buffer has run out of memory. */
+/* Appends the small buckets to `copy`. These are all but `key`, `lease`, and the three of annex.h
+ * that can be large. The caller checks whether the buffer has run out of memory. */
 void etcd_small_copy(const struct kv *kv, struct byte_buffer *copy);
 
-/* Reads the next entry from the copy. Returns false at the end. */
+/* Reads the next entry from the bytes that etcd_small_copy() has written. Returns false at the
+ * end. */
 bool etcd_small_next(struct reader *copy, struct small_entry *ret_entry);
 
 #endif

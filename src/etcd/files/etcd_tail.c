@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_tail.c -- see etcd_tail.h. The numbers of fields are those of etcd's rpc.proto and raft_internal.proto. */
+/* etcd_tail.c -- counts the writes that are in etcd's Raft log but not in its database; see
+ * etcd_tail.h. The numbers of fields are those of etcd's rpc.proto and raft_internal.proto. */
 #include "etcd_tail.h"
 
 #include <inttypes.h>
@@ -43,7 +44,7 @@ struct trial {
     const struct etcd_tail_options *options;
     const struct kv *kv;
     uint64_t index; /* the index of the request that is being tried */
-    /* The last committed entry in which this member has announced its start. */
+    /* The index of the last committed entry in which this etcd member has announced its start. */
     uint64_t started;
     bool has_alarms;
     /* The grants and revocations that the database may or may not contain, sorted by id and then by
@@ -85,8 +86,8 @@ static int compare_events(const void *left, const void *right)
     return (one->index > other->index) - (one->index < other->index);
 }
 
-/* Returns the lease's nearest event before the request, or after it if is_behind is set. Returns
- * NULL if there is no such event. */
+/* Returns the last grant or revocation of a lease before the current request, or the first one
+ * after it if is_behind is set. Returns NULL if there is none. */
 static const struct lease_event *find_event(const struct trial *trial, int64_t id, bool is_behind)
 {
     const struct lease_event wanted = {id, trial->index + is_behind, false};
@@ -116,7 +117,7 @@ static enum outcome try_attaching(const struct trial *trial, int64_t id)
         return kv_auth_is_enabled(trial->kv) ? OUTCOME_UNKNOWN : OUTCOME_FAILURE;
     if (!kv_lease(trial->kv, id, &lease))
         return OUTCOME_FAILURE;
-    /* A lease with the longest time is one that is known only from its keys. */
+    /* A lease with the longest time is a placeholder: keys name it, but the database lacks it. */
     return (behind != NULL && behind->is_grant) || lease.granted == KV_LEASE_SECONDS_MAX
                ? OUTCOME_UNKNOWN
                : OUTCOME_CHANGE;
@@ -127,8 +128,8 @@ static bool grant_is_possible(struct kv_bytes grant)
     return (int64_t)etcd_field_number(grant, 1) <= KV_LEASE_SECONDS_MAX;
 }
 
-/* A grant is a missing write only if the lease is absent and has no later grant or revocation. Only
- * a lease's last event must show in the database. */
+/* Returns the effect of a LeaseGrant. It is a missing write only if the lease is absent and has no
+ * later grant or revocation, because only a lease's last event must show in the database. */
 static enum outcome try_grant(const struct trial *trial, struct kv_bytes grant)
 {
     int64_t id = (int64_t)etcd_field_number(grant, 2);
@@ -189,8 +190,8 @@ static enum outcome try_delete(const struct trial *trial, struct kv_bytes range)
                : OUTCOME_NOTHING;
 }
 
-/* A read below the compacted revision may have succeeded, because the compaction may have come
- * later. */
+/* Returns whether a Range in a txn makes it fail. A read below the compacted revision may have
+ * succeeded, because the compaction may have come later. */
 static enum outcome try_range(const struct trial *trial, struct kv_bytes range)
 {
     int64_t revision = (int64_t)etcd_field_number(range, 4);
@@ -286,7 +287,8 @@ static bool next_op(struct reader *txn, uint32_t branch, struct wire_item *ret_o
     return false;
 }
 
-/* As in etcd, the compares of inner txns see the store as it was before the outer one. */
+/* Returns the effect that a txn would have on the store. As in etcd, the compares of inner txns see
+ * the store as it was before the outer one. */
 static enum outcome try_txn(const struct trial *trial, struct kv_bytes txn, unsigned depth)
 {
     struct comparison comparison = {.holds = true};
@@ -380,8 +382,8 @@ static struct command_caller caller_of(struct kv_bytes payload)
                                    etcd_field_number(header, 3)};
 }
 
-/* The versions of etcd demand different rights for txns and for keys with leases, so only the
- * simple cases are certain. */
+/* Returns true if the request's user certainly had the rights for it. The versions of etcd demand
+ * different rights for txns and for keys with leases, so only the simple cases are certain. */
 static bool is_surely_permitted(const struct trial *trial, struct kv_bytes payload,
                                 struct wire_item body)
 {
@@ -419,7 +421,8 @@ static bool op_is_refused(const struct trial *trial, const struct command_caller
     return verdict == KV_PERMISSION_DENIED;
 }
 
-/* etcd refuses a txn if an op in either branch is not permitted. */
+/* Returns true if the request's user certainly lacked a right for it. etcd refuses a txn if an op
+ * in either branch is not permitted. */
 static bool is_surely_refused(const struct trial *trial, struct kv_bytes payload,
                               struct wire_item body)
 {

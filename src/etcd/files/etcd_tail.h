@@ -24,15 +24,16 @@
 struct etcd_tail_options {
     const struct etcd_wal *wal;
     struct etcd_payloads payloads;
-    bool seems_closed; /* nothing shows a crash, which is no proof of a clean stop */
+    /* Nothing shows that etcd has crashed. That is no proof of a clean stop. */
+    bool seems_closed;
     struct etcd_position position;
-    const struct kv *kv; /* with the contents of the database */
+    const struct kv *kv; /* a store with the contents of the database */
 };
 
 struct etcd_tail {
     uint64_t first, last; /* the Raft indexes of the first and last missing write, or 0 */
     uint64_t count;
-    uint64_t committed; /* how many of them the member knew to be decided */
+    uint64_t committed; /* how many of the missing writes were committed */
 };
 
 /* Returns true if counting may look for keys in the store. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_wal.c -- see etcd_wal.h. */
+/* etcd_wal.c -- reads the Raft log of a member of etcd; see etcd_wal.h. */
 #include "etcd_wal.h"
 
 #include <stdlib.h>
@@ -140,7 +140,8 @@ static int take_snapshot(struct etcd_wal *wal, struct kv_bytes data)
         return wal_damaged(wal, "the index of a snapshot is impossible");
     if (point.index > wal->last.index || (term != 0 && term != point.term))
         error = move_end(wal, point);
-    /* etcd saves its own snapshots beside its other work, so an older one may come later. */
+    /* etcd saves its own snapshots in the background, so the record of an older one may follow that
+     * of a newer one. */
     if (error != 0 || point.index <= etcd_wal_snapshot(wal))
         return error;
     return points_add(&wal->snapshots, point);

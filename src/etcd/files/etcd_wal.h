@@ -28,16 +28,22 @@
 
 enum etcd_entry_kind {
     ETCD_ENTRY_REQUEST = 1, /* a request of the v3 API */
-    ETCD_ENTRY_MEMBERS, /* {2 type, 3 member, 4 JSON}; types from 0: add, remove, update, add a learner */
-    ETCD_ENTRY_NAME_V2, /* {3 "/0/members/ID/attributes", 4 JSON} */
-    ETCD_ENTRY_NAME     /* {1301 {1 member, 2 {1 name}}} */
+    /* A change of members, with the fields {2 type, 3 member, 4 JSON}. The types, from 0, are add,
+     * remove, update and add a learner. */
+    ETCD_ENTRY_MEMBERS,
+    /* A member publishes its name with the v2 API. The fields are {3 "/0/members/ID/attributes", 4
+     * JSON}. */
+    ETCD_ENTRY_NAME_V2,
+    /* A member publishes its name. The fields are {1301 {1 member, 2 {1 name}}}. */
+    ETCD_ENTRY_NAME
 };
 
 struct etcd_wal_entry {
     uint64_t index;
     uint64_t at; /* the offset of the payload in its file */
     uint32_t size;
-    uint32_t file; /* in the order of etcd_wal_add(), from 0 */
+    /* The number of the entry's file, counted from 0 in the order of etcd_wal_add(). */
+    uint32_t file;
     enum etcd_entry_kind kind;
 };
 
@@ -65,7 +71,8 @@ struct etcd_wal {
     size_t entry_count, entry_room;
 
     uint32_t file_count;
-    uint64_t at;        /* where the last file ends; after CORRUPT, where the bad frame begins */
+    /* The offset at which the last file ends. After CORRUPT, it is that of the bad frame. */
+    uint64_t at;
     const char *reason; /* explains the error CORRUPT */
     struct crc32c crc;
     uint8_t *record;
@@ -75,7 +82,7 @@ struct etcd_wal {
 void etcd_wal_init(struct etcd_wal *wal, uint64_t applied);
 void etcd_wal_release(struct etcd_wal *wal);
 
-/* Reads the next file. Errors: CORRUPT, NOMEM, and those of the file. */
+/* Reads the next file of etcd's Raft log. Errors: CORRUPT, NOMEM, and those of the file. */
 int etcd_wal_add(struct etcd_wal *wal, struct bolt_file file, bool is_last);
 
 /* Returns the highest index of a committed snapshot, or 0 if there is no such snapshot. */
@@ -84,8 +91,8 @@ uint64_t etcd_wal_snapshot(const struct etcd_wal *wal);
 /* Returns the term of the entry at this index, or 0 for an index before the log. */
 uint64_t etcd_wal_term(const struct etcd_wal *wal, uint64_t index);
 
-/* Through this port, the owner of the files reads a payload again. The bytes are valid until the
- * next call. Returns 0 or an error. */
+/* The owner of the log's files supplies this function, which reads an entry's payload. The bytes
+ * are valid until the next call. It returns 0 or an error. */
 struct etcd_payloads {
     void *context;
     int (*read)(void *context, const struct etcd_wal_entry *entry, struct kv_bytes *ret_payload);

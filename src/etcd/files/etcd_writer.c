@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_writer.c -- see etcd_writer.h. Both passes go through the same stages, an entry at a time. */
+/* etcd_writer.c -- writes a store as a database of etcd; see etcd_writer.h. One pass measures the
+ * file and a second one writes it. Both go through the same stages, an entry at a time. */
 #include "etcd_writer.h"
 
 #include <stdlib.h>
@@ -11,11 +12,12 @@
 
 #define WORK_PER_CALL 512u /* One call writes at most this many entries. */
 #define NUMBER_BYTES 8u    /* the size of the keys in all buckets except the small ones and `key` */
-/* A chunk of this size fills one leaf. */
+/* The ordered log and the registers are stored in chunks of this size, which fill one leaf each. */
 #define CHUNK_BYTES (BOLT_LEAF_BYTES - 2 * BOLT_HEAD_BYTES - NUMBER_BYTES)
 #define CHUNK_WORK 256u
 
-/* The registers come last, because the member may wait for its peers to confirm them. */
+/* The parts of the file, in the order of writing. The registers come last, because the member may
+ * wait for its peers to confirm them. */
 enum stage {
     STAGE_SMALL = 1,
     STAGE_HISTORY,
@@ -44,7 +46,7 @@ struct etcd_writer {
     bool is_measured;
     uint64_t left;
 
-    /* ---- the place in a pass ---- */
+    /* ---- how far the present pass has come ---- */
     enum stage stage;
     uint64_t count; /* entries of the stage so far */
     struct reader small_place;
@@ -193,8 +195,9 @@ static void add_lease(struct etcd_writer *writer)
     }
 }
 
-/* Reads the next bytes of an annex stream, and adds an entry when the chunk is full or the stream
- * ends. So both passes have the same entries. Returns 0, ANNEX_WAITS or an error. */
+/* Reads the next bytes of the ordered log or the registers. It adds an entry only when the chunk is
+ * full or the stream ends, so that both passes have the same entries. Returns 0, ANNEX_WAITS or an
+ * error. */
 static int add_of_stream(struct etcd_writer *writer, enum annex_stream stream, const char *bucket)
 {
     size_t size = 0;

@@ -19,15 +19,15 @@ struct etcd_writer;
 struct etcd_writer *etcd_writer_new(const struct kv *kv, const struct annex_source *annex);
 void etcd_writer_free(struct etcd_writer *writer); /* NULL is fine */
 
-/* Does a slice of the work of measuring the file. Returns ANNEX_MORE, ANNEX_WAITS, or 0 when the
- * size is known. Errors: those of the annex. */
+/* Does a slice of the first pass, which computes the size of the file. Returns ANNEX_MORE,
+ * ANNEX_WAITS, or 0 when the size is known. Errors: those of annex_source.read(). */
 int etcd_writer_measure(struct etcd_writer *writer);
 
 /* Returns the number of bytes that remain to be read. It is valid once measuring has finished. */
 uint64_t etcd_writer_left(const struct etcd_writer *writer);
 
-/* Copies the next bytes to data, at most `size` of them. A call does only one slice of work, so it
- * may return no bytes. Errors: those of the annex. */
+/* Copies the next bytes of the file to `data`, at most `size` of them. A call does only one slice
+ * of work, so it may return no bytes. Errors: those of annex_source.read(). */
 int etcd_writer_read(struct etcd_writer *writer, uint8_t *data, size_t size, size_t *ret_size);
 
 #endif

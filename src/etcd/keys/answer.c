@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* answer.c -- see answer.h.
+/* answer.c -- builds and sends answers that contain ranges of any size; see answer.h.
  *
  *     out      | prefix, header ... | nested message ... |
  *     parts            ^ at, 200 MB         ^ at, 3 MB
@@ -23,9 +23,11 @@
 /* When large answers have held up a compaction for this long, new ones wait for the compaction. */
 #define COMPACTION_WAITS_MS 5000u
 #define UNREAD_MS 60000u /* A client that does not read may delay a compaction for this long. */
-/* An answer whose client has not read for this long lets other answers pass. */
+/* An answer whose client has not read for this long stops counting in spooled_bytes, so that it
+ * does not hold up other answers. */
 #define STALLED_MS 200u
-#define FRAME_BYTES ((size_t)256 << 10) /* Once `out` has this size, further pairs become parts. */
+/* Once answer.out has this size, further pairs are kept outside of it, as "parts" (answer.h). */
+#define FRAME_BYTES ((size_t)256 << 10)
 
 enum { FIELD_PAIRS = 2, FIELD_MORE, FIELD_COUNT, FIELD_DELETED = 3 };
 
@@ -35,7 +37,8 @@ struct answer_part {
     struct range_request request;
     uint8_t *bytes; /* a copy of the request's keys */
     bool is_deleted;
-    struct spool pairs; /* if it has bytes, these are the part, and there is no reader */
+    /* If this has bytes, they are the part's encoded pairs, and `reader` is not used. */
+    struct spool pairs;
     const struct spool_block *next_block;
 };
 
@@ -56,7 +59,8 @@ static void write_pair(void *context, const struct kv_pair *pair)
         pair_write(output->out, output->field, pair, output->keys_only);
 }
 
-/* Writes a slice. Returns true if there is more. If counted is not NULL, pairs only add their sizes to it. */
+/* Writes the next slice of a range's pairs. Returns true if there is more. If `counted` is not
+ * NULL, the pairs are not written, and only their sizes are added to it. */
 static bool write_some(struct range_reader *reader, bool is_deleted, struct byte_buffer *out,
                        size_t *counted)
 {
@@ -88,7 +92,8 @@ static bool write_part(struct answer_part *part, bool only_counts, struct byte_b
 
 /* ---- building ---- */
 
-/* Returns the heap for spools, or NULL if the member has no budget. Nothing is spooled then. */
+/* Returns the allocator for answers that wait for their client, or NULL if the member has no memory
+ * budget. Nothing is spooled then. */
 static const struct allocator *spools_of(const struct grpc_call *call)
 {
     const struct member_memory *memory = call_backend(call)->memory;
@@ -125,7 +130,8 @@ static void place_readers(struct answer *answer)
         range_reader_move(&answer->parts[i].reader, &answer->parts[i].request);
 }
 
-/* Returns the new part, which is empty, or NULL if the answer has failed. */
+/* Adds an empty part to the answer, which stands for pairs that are inserted later. Returns NULL if
+ * the answer has failed. */
 static struct answer_part *add_part(struct answer *answer)
 {
     struct answer_part *parts = realloc(answer->parts, (answer->part_count + 1) * sizeof(*parts));
@@ -144,8 +150,8 @@ static struct answer_part *add_part(struct answer *answer)
 }
 
 /* Tries to write a whole range at once. Returns false if it is too large for that. Short ranges
- * must not become parts, because clients ask for many at a time, and only a few large answers are
- * written at a time. */
+ * must not be put off like large ones, because clients ask for many at a time, and only a few large
+ * answers are written at a time. */
 static bool write_short_range(struct range_reader *reader, bool is_deleted, struct byte_buffer *out)
 {
     for (size_t begin = out->size, before = begin; write_some(reader, is_deleted, out, NULL);
@@ -155,8 +161,8 @@ static bool write_short_range(struct range_reader *reader, bool is_deleted, stru
     return true;
 }
 
-/* Appends a range. A short one is written at once. Any other becomes a part as a whole, so that
- * `out` stays small. */
+/* Appends a range. A short one is written at once. Any other is written later as a whole, so that
+ * answer->out stays small. */
 static enum kv_error add_range(struct answer *answer, const struct range_request *request,
                                uint64_t moment, bool is_deleted)
 {
@@ -305,13 +311,14 @@ void answer_fail(struct answer *answer, enum kv_error error)
 
 /* ---- putting together ---- */
 
-/* The large answer of a kept call. */
+/* The state of a call whose answer is written in slices. */
 struct large_answer {
     struct deferred_call deferred;
     struct answer answer;
     struct byte_buffer frame; /* answer.out, which has everything but the parts */
     struct byte_buffer whole;
-    size_t part, copied; /* the parts that are complete, and the copied bytes of the frame */
+    /* How many parts are complete, and how many bytes of `frame` are copied. */
+    size_t part, copied;
     const struct kv *kv;
     /* The answer is too large to keep in memory, so the first pass only counts its bytes. */
     bool is_measured;
@@ -328,8 +335,8 @@ static void copy_frame(struct large_answer *large, size_t end)
     large->copied = end;
 }
 
-/* Fills in the lengths of the nested messages: in the whole answer, or in the frame if the answer
- * was only measured. */
+/* Fills in the lengths of the nested messages. They go into large->whole, or into large->frame if
+ * the answer was only measured. */
 static void write_lengths(struct large_answer *large)
 {
     uint8_t *bytes = large->is_measured ? large->frame.data : large->whole.data;
@@ -352,7 +359,7 @@ static void write_lengths(struct large_answer *large)
     }
 }
 
-/* Writes a slice. Returns true if there is more. */
+/* Writes the next slice of a large answer. Returns true if there is more. */
 static bool put_together(struct large_answer *large)
 {
     struct answer_part *part = &large->answer.parts[large->part];
@@ -467,7 +474,7 @@ static enum deferred_state sending_step(struct deferred_call *deferred, bool sto
     if (result == DECREE_FULL && !holds_up_compaction(large, now_ms))
         return DEFERRED_WAITS;
     assert(result != 0 || large->spool.sent == large->size);
-    /* This comes first, because the call may be gone after the next line. */
+    /* Unpin the store first, because the call may be gone after the next line. */
     release(&large->answer, large->kv);
     if (deferred_call_resume(deferred, stop)) {
         if (result == 0)
@@ -481,8 +488,9 @@ static enum deferred_state sending_step(struct deferred_call *deferred, bool sto
     return DEFERRED_DONE;
 }
 
-/* Begins the second pass, which sends the answer that the first one has measured. Like a snapshot,
- * it holds up compaction, but no other answers. */
+/* Begins the second pass over an answer that is too large for the memory. The first has only
+ * measured it, and this one sends it. Like a snapshot, it holds up compaction, but no other
+ * answers. */
 static void begin_second_reading(struct large_answer *large)
 {
     large->size = large->frame.size - GRPC_ROOM_BYTES;
@@ -551,7 +559,7 @@ static enum deferred_state large_answer_step(struct deferred_call *deferred, boo
         begin_sending(large);
         return DEFERRED_WORKS;
     }
-    /* This comes first, because the call may be gone after the next line. */
+    /* Unpin the store first, because the call may be gone after the next line. */
     release(&large->answer, large->kv);
     if (deferred_call_resume(deferred, stop))
         grpc_reply_whole(call, &large->whole);
@@ -559,8 +567,8 @@ static enum deferred_state large_answer_step(struct deferred_call *deferred, boo
     return DEFERRED_DONE;
 }
 
-/* Returns a tight copy of the frame. It may be kept for long, and the buffer has grown to hold a
- * whole slice. */
+/* Returns a copy of `out` without spare room. The copy may be kept for long, and `out` has grown to
+ * hold a whole slice. */
 static struct byte_buffer take_frame(struct byte_buffer *out)
 {
     struct byte_buffer frame = {0};
@@ -625,8 +633,8 @@ static bool compaction_is_first(struct large_answers *answers, const struct kv *
     return answers->compaction_first;
 }
 
-/* Returns true if the call may be answered now. Otherwise a read waits, instead of filling the
- * spools' files. */
+/* Returns true if there is room for the call's answer now. Otherwise a read waits, so that unread
+ * answers do not fill the disk. */
 static bool has_room(struct grpc_call *call, bool has_parts)
 {
     struct large_answers *answers = call_services(call)->large_answers;

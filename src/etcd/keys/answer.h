@@ -20,20 +20,21 @@
 
 struct answer_part;
 
-struct large_answers {       /* one for each member; all zero at first */
-    unsigned count;          /* the large answers that are being written now */
-    uint64_t spooled_bytes;  /* the spooled bytes of answers that clients are reading */
-    uint32_t pins;           /* how often answers pin the store */
-    uint64_t waits_since_ms; /* since when compaction has waited for these answers */
-    /* Compaction has waited too long, so it gets its turn before other large answers. */
+struct large_answers {      /* one for each member; all zero at first */
+    unsigned count;         /* the large answers that are being written now */
+    uint64_t spooled_bytes; /* the spooled bytes of answers that clients are reading */
+    uint32_t pins;          /* the number of pins that answers hold on the store */
+    /* The time since which a compaction has waited for large answers. */
+    uint64_t waits_since_ms;
+    /* A compaction has waited too long for large answers, so new ones must wait for it. */
     bool compaction_first;
     struct page_counts page_counts;
 };
 
-/* The length prefix of a nested message that contains parts. It has five bytes, which are filled in
- * at the end. */
+/* The length prefix of a nested message that contains ranges which are written later. It has five
+ * bytes, which are filled in at the end. */
 struct answer_length {
-    size_t at, end; /* the offsets in `out` of these bytes, and of the message's end */
+    size_t at, end; /* The offsets in answer.out of the prefix, and of the message's end. */
 };
 
 struct answer {
@@ -45,26 +46,31 @@ struct answer {
     uint32_t counted_pins; /* this answer's share of large_answers.pins */
 };
 
-/* Begins the response of a call of KV with its header. */
+/* Begins the response to a call of the service KV, and writes its header. */
 void answer_begin(struct answer *answer, struct grpc_call *call, int64_t revision);
 
-/* Appends the fields of a RangeResponse after its header. moment is that of kv_range_request, or 0.
- * After an error the caller calls answer_fail(). Errors: as kv_range(). */
+/* Appends the fields of a RangeResponse after its header. `moment` is 0, or the kv_op_result.unread
+ * of a range in a txn, which says what state to read. After an error the caller calls
+ * answer_fail(). Errors: as kv_range(). */
 enum kv_error answer_range(struct answer *answer, const struct range_request *request,
                            uint64_t moment);
 
-/* Works like pair_write(). */
+/* Appends a key and its value as an mvccpb.KeyValue in this field. With keys_only, the value is
+ * left out. */
 void answer_pair(struct answer *answer, uint32_t field, const struct kv_pair *pair, bool keys_only);
 
-/* Appends the pairs that a delete_range has deleted, which were too many for its result. */
+/* Appends the pairs that a delete_range has deleted. It reads them from the store's history,
+ * because they were too many for the command's result. */
 void answer_deleted(struct answer *answer, struct kv_bytes key, struct kv_bytes range_end,
                     uint64_t moment);
 
-/* Works like message_end(), for messages that may contain parts. */
+/* Ends a nested message, like message_end(). Use this if the message may contain large ranges,
+ * which are written later. */
 void answer_message_end(struct answer *answer, size_t begun);
 
-/* Sends the answer now, or when all parts are written. again, if not NULL, answers the call from the
- * beginning; it is called, some time later, if too many large answers are being written now. */
+/* Sends the answer now, or when all its large ranges are written. If too many large answers are
+ * being written, `again` is called some time later, to answer the call from the beginning. It may
+ * be NULL. */
 void answer_end(struct answer *answer, void (*again)(struct grpc_call *call));
 
 void answer_fail(struct answer *answer, enum kv_error error);

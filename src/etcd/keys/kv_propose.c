@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_propose.c -- see kv_propose.h. */
+/* kv_propose.c -- checks the limits for a client's write, and proposes its command; see
+ * kv_propose.h. */
 #include "kv_propose.h"
 
 #include <assert.h>
@@ -10,7 +11,8 @@
 #include "rights.h"
 #include "value.h"
 
-/* A put of at most this size may pass all limits; see lets_compaction_go_on(). */
+/* A fully compacted store accepts a put of at most this size even if it is full; see
+ * lets_compaction_go_on(). */
 #define SMALL_PUT_BYTES 256u
 
 /* Encodes the command into a new value, whose struct and bytes are one allocation. */
@@ -47,9 +49,9 @@ static bool takes_room(const struct command *command)
                                           any_takes_room(txn->failure, txn->failure_count));
 }
 
-/* A compaction keeps the deletions of its own revision, and only a compaction at a later revision
- * frees them. So a fully compacted store accepts one small put, even if its memory, its quota or
- * its disk is full. */
+/* Returns true for a small put to a fully compacted store, which is accepted even if memory, quota
+ * or disk are full. A compaction keeps the deletions of its own revision. Only a compaction at a
+ * later revision frees them, and the put makes that revision. */
 static bool lets_compaction_go_on(struct backend *backend, const struct command *command,
                                   size_t size)
 {
@@ -58,9 +60,9 @@ static bool lets_compaction_go_on(struct backend *backend, const struct command 
 }
 
 /* Returns true if the command would read a damaged value. Once in the journal, such a command would
- * stop all members that have this damage, also after each restart. A test for equality stops no
- * member, but its answer would be lost. Only a sole member reads the value a second time to prevent
- * that. */
+ * stop all members that have this damage, also after each restart. A compare for equality stops no
+ * member, but the client would lose its answer. Checking that costs a second read of the value, so
+ * only a sole member does it. */
 static bool would_meet_damage(struct backend *backend, const struct command *command)
 {
     const struct roster *roster;

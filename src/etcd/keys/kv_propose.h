@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_propose.h -- takes a change from a service to the log, and its outcome back to the client. */
+/* kv_propose.h -- proposes the command for a client's write, and passes its outcome back to the
+ * client. */
 #ifndef DECREE_ETCD_KV_PROPOSE_H
 #define DECREE_ETCD_KV_PROPOSE_H
 
@@ -11,7 +12,7 @@
 /* Returns the encoded command, with one reference; NULL when out of memory. */
 struct decree_value *command_value(const struct command *command);
 
-/* Works like command_value(), with the call's user as the caller. */
+/* Encodes a command like command_value(), with the call's user as its caller. */
 struct decree_value *command_value_of_call(const struct grpc_call *call,
                                            const struct command *command);
 
@@ -20,14 +21,14 @@ struct decree_value *command_value_of_call(const struct grpc_call *call,
 int kv_offer(struct backend *backend, const struct command *command, decree_done *done,
              void *argument);
 
-/* Keeps the call and proposes the command for its user. The rights are judged first, so a refused
- * command reaches neither the journal nor the quota. The handler passes the result on to
+/* Checks the user's rights, keeps the call, and proposes the command. The check comes first, so a
+ * refused command reaches neither the journal nor the quota. The handler passes the result on to
  * kept_call_offered(). */
 int kv_ask(struct grpc_call *call, const struct command *command, decree_done *done);
 
-/* Keeps the call and proposes the command. The function `then` answers it, but is not called after an
- * error, or if the client has gone. If it is NULL, the answer is a header alone. Returns what the handler
- * has to return: 0, or FULL. */
+/* kv_propose() keeps the call and proposes the command. When that is applied, `then` answers the
+ * call. It is not called after an error, or if the client has gone. If it is NULL, the answer is a
+ * header alone. Returns what the handler has to return: 0, or FULL. */
 typedef void kv_applied(struct grpc_call *call, const struct kv_result *outcome);
 int kv_propose(struct grpc_call *call, const struct command *command, kv_applied *then);
 
@@ -35,15 +36,17 @@ int kv_propose(struct grpc_call *call, const struct command *command, kv_applied
  * kv_report_deletion(). */
 int kv_propose_deletion(struct grpc_call *call, const struct command *command, kv_applied *then);
 
-/* Call this from the done() of kv_ask(), before kv_proposed(). It passes the deletions of the
- * result on to the hook on_deletion. */
+/* Reports the keys that a command has deleted to the hook on_deletion (service_feature.h). Call
+ * this in the completion of kv_ask(), before kv_proposed(). */
 void kv_report_deletion(const struct grpc_call *call, int error, const struct kv_result *result);
 
-/* Call this from the done() of kv_ask(). Returns the outcome if the call is to be answered with it
- * now. Returns NULL if its client has gone, or it was answered with the error. */
+/* Resumes the call in the completion of kv_ask(). Returns the command's outcome if the call is to
+ * be answered with it now. Returns NULL if its client has gone, or if it was answered with the
+ * error. */
 const struct kv_result *kv_proposed(struct grpc_call *call, int error, void *result);
 
-/* These return the header of a response that shows the store at a revision, in two forms. */
+/* These return the header of a response that shows the store at this revision, as decree's own
+ * struct and as a message of protobuf-c. */
 struct response_header kv_header(const struct grpc_call *call, int64_t revision);
 Etcdserverpb__ResponseHeader kv_header_message(const struct grpc_call *call, int64_t revision);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* page_counts.c -- see page_counts.h. */
+/* page_counts.c -- caches the key counts of lists that clients read in pages; see page_counts.h. */
 #include "page_counts.h"
 
 #include <assert.h>
@@ -52,9 +52,9 @@ void page_counts_note(struct page_counts *counts, uint64_t store,
     memcpy(page->bytes + key_size, request->range_end.data, end_size);
 }
 
-/* The gap between the two pages is a range that ends at the requested key. As a range_end, an empty
- * key and a single zero byte have special meanings. That does no harm: no key sorts before them, so
- * both pages then begin at the same key, and the gap is not read. */
+/* This counts the keys between the two pages as a range whose range_end is the requested key. An
+ * empty range_end and a single zero byte have special meanings. That does no harm: no key sorts
+ * before them, so both pages then begin at the same key, and nothing is read. */
 bool page_counts_find(struct page_counts *counts, uint64_t store, const struct kv *kv,
                       const struct kv_range_request *request, uint64_t *ret_count)
 {

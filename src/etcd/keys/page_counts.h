@@ -13,9 +13,10 @@
 #include "kv.h"
 
 #define PAGE_COUNTS_MAX 32u
-/* This is the room for both ends of a range together. A longer range is counted each time. */
+/* The first key and the end of a range may have this many bytes together. The count of a longer
+ * range is not cached. */
 #define PAGE_COUNT_KEY_BYTES 512u
-#define PAGE_COUNT_MIN 1000u /* A smaller count is not worth remembering. */
+#define PAGE_COUNT_MIN 1000u /* A range with fewer keys than this is not worth caching. */
 
 struct page_count {
     uint64_t store;
@@ -27,11 +28,11 @@ struct page_count {
 
 struct page_counts { /* all zero at first */
     struct page_count pages[PAGE_COUNTS_MAX];
-    uint32_t next; /* the place that a new list takes */
+    uint32_t next; /* the entry that the next new listing replaces */
 };
 
-/* Remembers a page's count. `store` is a number that changes whenever the member's store is
- * replaced. Of the request, only the two ends and the revision matter. */
+/* Remembers how many keys a page's range has. `store` is a number that changes whenever the
+ * member's store is replaced. Of the request, only the two ends and the revision matter. */
 void page_counts_note(struct page_counts *counts, uint64_t store,
                       const struct kv_range_request *request, uint64_t count);
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* range_reader.c -- see range_reader.h. A range in another order is read first, then sorted, then
- * visited. */
+/* range_reader.c -- reads the pairs of a RangeRequest in slices; see range_reader.h. If the request
+ * wants another order than by key, the range is read first, then sorted, then visited. */
 #include "range_reader.h"
 
 #include "arithmetic.h"
@@ -136,8 +136,8 @@ bool range_reader_step(struct range_reader *reader, kv_visit *visit, void *conte
     return !reader->sort.failed && visit_some(reader, visit, context);
 }
 
-/* A step that has reached its limit of keys has taken long enough. The size of the remaining pairs
- * is estimated from those so far. */
+/* A step that has written less than BYTES_PER_STEP has stopped at its limit of keys, and so has
+ * taken long enough. The size of the remaining pairs is estimated from those so far. */
 bool range_reader_may_be_short(const struct range_reader *reader, size_t step_bytes, size_t bytes)
 {
     const struct kv_reader *inner = &reader->reader;

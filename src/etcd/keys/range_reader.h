@@ -23,8 +23,8 @@ struct range_reader {
     uint64_t count;
 };
 
-/* Prepares a reader. request, and its bytes, are borrowed. moment is that of kv_range_request, or
- * 0. Errors: as kv_range(). */
+/* Prepares a reader. `request` and its bytes are borrowed. `moment` is 0, or the
+ * kv_op_result.unread of a range in a txn, which says what state to read. Errors: as kv_range(). */
 enum kv_error range_reader_init(struct range_reader *reader, const struct kv *kv,
                                 const struct range_request *request, uint64_t moment);
 
@@ -35,10 +35,12 @@ void range_reader_sort_in(struct range_reader *reader, const struct allocator *h
  * ones. Call this before the first step, and not in a txn. */
 void range_reader_count_in(struct range_reader *reader, struct page_counts *counts, uint64_t store);
 
-/* Works like kv_reader_rewind(). */
+/* Makes the next steps show the same pairs again, from the first one. kv_reader_rewind() has the
+ * conditions. */
 void range_reader_rewind(struct range_reader *reader);
 
-/* Call this when the request has moved to another address. */
+/* Points the reader to a copy of its request. Call this when the request has moved to another
+ * address. */
 void range_reader_move(struct range_reader *reader, const struct range_request *request);
 
 /* Visits the next slice of pairs. Returns true if there is more to do. The pairs have their values

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* range_sort.c -- a merge sort that can stop at any pair.
+/* range_sort.c -- sorts the pairs of a range, with a merge sort that can pause at any pair.
  *
  *     runs of RUN_PAIRS, each sorted at once --> merged in twos --> ... --> one run
  *
@@ -23,7 +23,7 @@ static bool has_bounds(const struct range_request *request)
 
 bool range_is_sorted(const struct range_request *request)
 {
-    /* Keys come in ascending order anyhow. */
+    /* The store returns keys in ascending order, so that order needs no sort. */
     bool by_key = request->sort_target == SORT_KEY && request->sort_order != SORT_DESCEND;
 
     return !by_key || has_bounds(request);

@@ -15,7 +15,9 @@
 
 struct range_item {
     uint64_t place;
-    uint64_t rank;   /* This is the sort target as a number. For a value, it is the first bytes. */
+    /* The field by which the pair is sorted, as a number. For a value, these are its first
+     * bytes. */
+    uint64_t rank;
     uint64_t number; /* the item's place in the order of keys */
 };
 
@@ -30,14 +32,14 @@ struct range_sort {
     struct range_source source;
     struct range_item *items; /* after the last step, the requested items in their order */
     size_t count;
-    bool more;   /* the limit has left some out */
-    bool failed; /* out of memory: there may be no pairs */
+    bool more;   /* The request's limit has left some pairs out. */
+    bool failed; /* Memory has run out, so pairs may be missing. */
 
     /* The remaining fields are private to range_sort.c. */
     size_t capacity, keep;
     uint64_t added;
-    struct range_item *merged; /* while merging: where the pairs go */
-    size_t run;                /* the size of sorted runs */
+    struct range_item *merged; /* the destination of the present pass of merges */
+    size_t run;                /* the length of the sorted runs that this pass merges */
     size_t at;                 /* pairs that this pass has sorted or merged */
     /* The rests of the two runs that are being merged are [left, middle) and [right, end). */
     size_t left, middle, right, end;
@@ -49,7 +51,7 @@ bool range_is_sorted(const struct range_request *request);
 /* Returns how many pairs to read from the store, in key order. 0 means the whole range. */
 uint64_t range_fetch_limit(const struct range_request *request);
 
-/* request is borrowed. */
+/* Begins a sort without any pairs. `request` is borrowed. */
 void range_sort_begin(struct range_sort *sort, const struct range_request *request,
                       struct range_source source);
 

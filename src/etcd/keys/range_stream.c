@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* range_stream.c -- see range_stream.h. The call is a kept one that sends its messages in pieces. */
+/* range_stream.c -- answers KV.RangeStream; see range_stream.h. The call outlives its handler, and
+ * sends its messages in pieces. */
 #include "range_stream.h"
 
 #include <assert.h>
@@ -91,7 +92,8 @@ static enum kv_error range_stream_read(struct range_stream *stream, struct chunk
     stream->is_read = !kv_reader_step(&reader, chunk_add_pair, chunk);
     stream->left -= chunk->pairs;
     stream->shown += chunk->pairs;
-    /* A reader that has more pairs to show may have counted them already. */
+    /* A reader that has more pairs to show may have counted them already. Its count is used only
+     * when no more pairs will be sent, so that none counts twice. */
     stream->count += stream->is_read || stream->left == 0 ? kv_reader_result(&reader).count
                                                           : chunk->pairs;
     if (!stream->is_read) {
@@ -221,7 +223,7 @@ static void range_stream_answer_whole(struct grpc_call *call, const struct range
     answer_end(&answer, again);
 }
 
-/* Returns NULL when out of memory. */
+/* Allocates the state of a RangeStream. Returns NULL when out of memory. */
 static struct range_stream *range_stream_new(struct grpc_call *call,
                                              const struct range_request *request)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* range_stream.h -- the answer of KV.RangeStream: a range in chunks, all at one revision.
+/* range_stream.h -- answers KV.RangeStream, which sends a range in chunks, all at one revision.
  *
  *     RangeStreamResponse{kvs} ... RangeStreamResponse{header, kvs, more, count}
  *
@@ -16,8 +16,8 @@
 /* Returns etcd's error text if the request cannot be streamed, or NULL. */
 const char *range_stream_refusal(const struct range_request *request);
 
-/* Answers a call whose rights are checked, from the store as it is now. answer_end() explains
- * `again`. */
+/* Answers a RangeStream from the store as it is now. The caller has checked the rights. If there is
+ * no room, `again` is called later to start over; see answer_end(). */
 void range_stream_begin(struct grpc_call *call, const struct range_request *request,
                         void (*again)(struct grpc_call *call));
 

@@ -27,7 +27,7 @@
 #define WORD_BITS 64u
 
 struct key_set {          /* a bit set of the numbers of keys */
-    struct key_set *next; /* in search.free_sets */
+    struct key_set *next; /* the next in the list search.free_sets */
     uint64_t words[];
 };
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* txn_duplicates.h -- etcd's rule that no key may be put twice by a txn. */
+/* txn_duplicates.h -- checks etcd's rule that a txn must not put a key twice. */
 #ifndef DECREE_ETCD_TXN_DUPLICATES_H
 #define DECREE_ETCD_TXN_DUPLICATES_H
 

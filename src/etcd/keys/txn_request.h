@@ -19,10 +19,10 @@
 
 struct txn_request;
 
-/* The details of an op that its command does not carry. */
+/* The details of a txn's operation that are needed for the response, but are not in its command. */
 struct txn_op {
     struct range_request range; /* the whole request, if the op is a range */
-    /* This is the nested txn, if the op is one. */
+    /* The nested txn, if the operation is one. */
     struct txn_request *txn;
 };
 
@@ -30,10 +30,10 @@ struct txn_request {
     struct command command;
     struct txn_op *success, *failure; /* one for each op in the branches of `command` */
     bool read_only;                   /* Both branches have nothing but ranges. */
-    bool serializable;                /* These ranges may show an old state. */
+    bool serializable; /* All ranges are serializable, so they may show an old state. */
 };
 
-/* Reads the message and checks it as etcd does. If it returns ETCD_OK and *ret_txn is NULL, the
+/* Decodes a TxnRequest, and checks it as etcd does. If it returns ETCD_OK and *ret_txn is NULL, the
  * message is malformed or too large for the arena. */
 enum etcd_error txn_request_read(struct arena *arena, size_t ops_max, const uint8_t *message,
                                  size_t size, struct txn_request **ret_txn);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* txn_service.c -- etcdserverpb.KV/Txn and /Compact.
+/* txn_service.c -- handles the methods Txn and Compact of etcdserverpb.KV.
  *
  *     Txn   read and check -> writes: command -> backend.propose -> response
  *                             only ranges: [backend.read ->] backend.query -> response
@@ -149,7 +149,8 @@ static void write_branch(struct writing *writing, const struct txn_request *txn,
         write_op(writing, &ops[i], &commands[i]);
 }
 
-/* Appends the response after its header; result is that of the txn's command. */
+/* Appends the fields of a TxnResponse after its header. `result` is the result of the txn's
+ * command. */
 static void txn_response_write(struct answer *answer, const struct txn_request *txn,
                                const struct kv_result *result)
 {
@@ -161,13 +162,13 @@ static void txn_response_write(struct answer *answer, const struct txn_request *
 
 #define TXN_ARENA_BYTES_MAX (16u << 20)
 
-/* A call that writes keeps this in its state. */
+/* The state of a Txn call that writes, while it waits for its command. */
 struct pending {
     struct arena *arena;
     struct txn_request *txn;
 };
 
-/* A call that only reads keeps this in its state. The request is borrowed until it is answered. */
+/* The state of a Txn call that only reads. The request is borrowed until it is answered. */
 struct request {
     const uint8_t *message;
     size_t size;
@@ -189,7 +190,8 @@ static void txn_pending_free(struct pending *pending)
     *pending = (struct pending){0};
 }
 
-/* Sends the response of a txn. answer_end() explains `again`. */
+/* Sends the response of a txn. If there is no room for it, `again` is called later to start over;
+ * see answer_end(). */
 static void txn_reply(struct grpc_call *call, const struct txn_request *txn,
                       const struct kv_result *result, void (*again)(struct grpc_call *call))
 {
@@ -242,8 +244,8 @@ static struct request *request_of(struct grpc_call *call)
     return (struct request *)(void *)call->state;
 }
 
-/* Answers a read-only txn after its wait. The call has kept only a pointer to the request, so it is
- * decoded again. It is known to be valid. */
+/* Answers a read-only txn after its linearizable read. The call has kept only a pointer to the
+ * request, so it is decoded again. It is known to be valid. */
 static void answer_query(struct grpc_call *call)
 {
     const struct request *request = request_of(call);
@@ -328,7 +330,7 @@ int kv_txn_call(struct grpc_call *call, const uint8_t *message, size_t size)
 
 /* ---- Compact ---- */
 
-/* A call keeps this in its state while it waits until the store is tidy. */
+/* The state of a Compact call that waits until the store has freed the compacted history. */
 struct compaction {
     struct deferred_call deferred;
     int64_t revision;
@@ -345,7 +347,8 @@ static enum deferred_state wait_until_tidy(struct deferred_call *deferred, bool 
     return DEFERRED_DONE;
 }
 
-/* Waits until the store has freed what the compaction left, which it does in slices. */
+/* Continues a Compact with `physical` after its command is applied. The answer waits until the
+ * store has freed the compacted history, which it does in slices. */
 static void physical_compact_done(struct grpc_call *call, const struct kv_result *outcome)
 {
     struct compaction *compaction = (struct compaction *)(void *)call->state;

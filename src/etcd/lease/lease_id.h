@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* lease_id.h -- ids for leases whose clients chose none. */
+/* lease_id.h -- chooses the id of a lease if its client has given none. */
 #ifndef DECREE_ETCD_LEASE_ID_H
 #define DECREE_ETCD_LEASE_ID_H
 

@@ -14,7 +14,7 @@
 
 /* ---- LeaseGrant ---- */
 
-/* The call keeps this in its state. */
+/* The state of a LeaseGrant call. */
 struct grant {
     int64_t id, seconds;
 };
@@ -75,7 +75,7 @@ int lease_revoke_call(struct grpc_call *call, const uint8_t *message, size_t siz
 
 /* ---- LeaseTimeToLive ---- */
 
-/* The call keeps this in its state. */
+/* The state of a LeaseTimeToLive call. */
 struct question {
     int64_t id;
     bool with_keys;
@@ -122,7 +122,7 @@ static bool question_is_permitted(struct grpc_call *call)
                                                     : rights_on_user(call));
 }
 
-struct asked { /* a question to the lessor, for a kept call */
+struct asked { /* a call that waits for a lease's remaining time */
     struct lease_question question;
     struct grpc_call *call;
 };
@@ -141,7 +141,7 @@ static void on_told(struct lease_question *question, int error, int64_t seconds)
 }
 
 /* Continues LeaseTimeToLive after its linearizable read. Only the leader knows how much time is
- * left, so this asks the lessor. */
+ * left, so this asks through lessor.h. */
 static void time_to_live_done(struct grpc_call *call)
 {
     struct asked *asked;
@@ -181,8 +181,8 @@ struct listed {
     uint64_t ends_ms, stamp;
 };
 
-/* The lease that ends first comes first, as in etcd; of two that end together, the older one
- * does. */
+/* Orders leases by their end, as etcd lists them. Of two that end together, the older one comes
+ * first. */
 static int compare_listed(const void *a, const void *b)
 {
     const struct listed *one = a, *other = b;
@@ -227,7 +227,7 @@ static void reply_leases(struct grpc_call *call, const struct listed *list, size
     grpc_reply_end(call);
 }
 
-/* The call keeps this in its state. */
+/* The state of a LeaseLeases call while its rights are checked. */
 struct listing {
     struct deferred_call deferred;
     struct listed *list; /* the permitted leases move to its front */
@@ -278,7 +278,7 @@ static void listing_begin(struct grpc_call *call, struct listed *list, size_t co
 
 static void leases_done(struct grpc_call *call)
 {
-    /* As both key and end, this means all keys. */
+    /* A range whose key and end are both a zero byte means all keys. */
     const struct kv_bytes zero = {(const uint8_t *)"", 1};
     struct listed *list;
     size_t count;
@@ -305,33 +305,33 @@ int lease_leases_call(struct grpc_call *call, const uint8_t *message, size_t siz
 
 /* ---- LeaseKeepAlive ----
  *
- * A stream of renewals, each with a response.
+ * The client sends a stream of renewals, and gets a response for each.
  *
  * A stream has a bounded number of renewals under way. While responses wait for the client to read,
  * its next requests wait too.
  *
- * A renewal needs WRITE on all keys of its lease. It is judged when it comes, and again when it is
- * done, because this member may have lagged. A refusal ends the stream, as in etcd. Only a new
- * stream needs a valid token: a short lease could end while its client logs in again.
+ * A renewal needs WRITE on all keys of its lease. That is checked when it arrives, and again when
+ * it is done, because this member may have lagged. A refusal ends the stream, as in etcd. Only a
+ * new stream needs a valid token: a short lease could end while its client logs in again.
  */
 
 #define RENEWALS_MAX 1024u /* A stream has at most this many renewals at a time. */
 
 struct keep_alive {
     struct lease_renewal renewal;
-    struct list_link link;  /* in the stream's under_way or answers */
+    struct list_link link;  /* in lease_stream.under_way or lease_stream.answers */
     struct grpc_call *call; /* NULL: the call has ended */
     int64_t revision;       /* the revision of the store before the renewal */
     int64_t seconds;        /* the granted time; 0 if there is no such lease */
 };
 
-/* The call keeps this in its state. */
+/* The state of a LeaseKeepAlive stream. */
 struct lease_stream {
     struct list_link under_way, answers;
     uint32_t count;
     bool request_waits, half_closed;
-    /* The last permitted lease, and the state of the store at that time. The result is cached,
-     * because a lease may have many keys to check. */
+    /* Caches the last lease that passed the check of rights, with the store's revision and
+     * rights_version() at that time. A lease may have many keys to check. */
     int64_t permitted_id, permitted_revision;
     uint64_t permitted_version;
 };
@@ -368,7 +368,8 @@ static bool keep_alive_admit(struct grpc_call *call, int64_t id)
     struct lease_stream *stream = lease_stream_of(call);
     enum etcd_error verdict;
 
-    /* This keeps a simple token alive, and finds the user of a stream that began without one. */
+    /* Checking the token again extends the life of a simple token. It also finds the user of a
+     * stream that began without one. */
     if (kv_auth_is_enabled(call_kv(call)) && call_proof_error(call) == ETCD_OK)
         (void)call_check_proof(call);
     verdict = keep_alive_judge(call, id);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* lease_table.h -- a hash table with the lessor's entry for each lease, by id.
+/* lease_table.h -- keeps the deadline and state of each lease, in a hash table by id.
  *
  * An entry does not move until it is removed, so its deadline may be linked into a timer wheel.
  */
@@ -14,16 +14,17 @@
 
 struct lease_entry {
     struct lease_entry *next; /* in the same bucket */
-    /* This deadline is the next check of the lease. It is on the wheel or, once the lease has
-     * ended, in the list of ended leases. */
+    /* The time at which the lease is checked next. It is linked into the timer wheel or, once the
+     * lease has ended, into the list of ended leases. */
     struct deadline deadline;
     int64_t id;
     uint64_t ends_ms;
-    /* The number of the log's latest event about this lease; see lessor.event_count. */
+    /* The value of lessor.event_count after the last command about this lease. */
     uint64_t last_event;
-    bool has_question; /* a call of this member waits for the next event */
-    bool has_ended;    /* its time is up */
-    bool is_revoked;   /* The command that revokes the ended lease was proposed. */
+    /* A LeaseTimeToLive call at this member waits for the next command about the lease. */
+    bool has_question;
+    bool has_ended;  /* The lease's time is up. */
+    bool is_revoked; /* The command that revokes the ended lease was proposed. */
 };
 
 struct lease_table { /* empty if all but the seed is zero */
@@ -32,13 +33,13 @@ struct lease_table { /* empty if all but the seed is zero */
     size_t bucket_count, count; /* bucket_count is a power of two, or 0 */
 };
 
-/* Returns NULL if there is no entry. */
+/* Returns the entry of a lease, or NULL if it has none. */
 struct lease_entry *lease_table_find(const struct lease_table *table, int64_t id);
 
 /* Adds an entry for an id that has none. Returns NULL when out of memory. */
 struct lease_entry *lease_table_add(struct lease_table *table, int64_t id);
 
-/* The entry's deadline must not be armed. */
+/* Removes and frees an entry. Its deadline must not be armed. */
 void lease_table_remove(struct lease_table *table, struct lease_entry *entry);
 
 /* Frees all entries, also those with armed deadlines. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* lessor.c -- the lessor's states, the work of a leader, and its turns. lessor.h explains the
- * design, and lessor_inside.h lists the lessor's files. */
+/* lessor.c -- tracks whether this member decides about leases, and lets leases expire if it does.
+ * lessor.h explains the design, and lessor_inside.h lists the lessor's files. */
 #include "lessor.h"
 
 #include <assert.h>
@@ -64,9 +64,9 @@ static bool add_missing_entries(struct lessor *lessor)
     return true;
 }
 
-/* Completes the command with which this member begins to lead. The command may be from an earlier
- * time that it led. That makes no difference, because what counts is that the store shows all that
- * was in the log before it. */
+/* Handles the completion of the command with which a new leader takes over the leases. The command
+ * may be from an earlier time that this member led. That makes no difference, because what counts
+ * is that the store shows all that was in the log before it. */
 static void on_begun(void *argument, int error, decree_slot slot, void *result)
 {
     struct lessor *lessor = argument;
@@ -102,10 +102,10 @@ static void begin_to_lead(struct lessor *lessor, uint64_t term)
 
 /* ---- ARMS to LEADS ---- */
 
-/* Gives a lease its deadline at a new leader. An earlier leader may have renewed leases with a
- * proof of leadership from before this member began. So each lease gets LESSOR_PROOF_MS_MAX of
- * extra time. The first checks are spread, so that no tick has more checkpoints to write than it
- * may. */
+/* Gives a lease its deadline at a new leader. The earlier leader may still have renewed it, relying
+ * on a check of its leadership from before this member began. So each lease gets
+ * LESSOR_PROOF_MS_MAX of extra time. The first checks are spread, so that no tick has too many
+ * lease checkpoints to write. */
 static void arm_lease(struct lessor *lessor, struct lease_entry *entry)
 {
     struct kv_lease lease;
@@ -137,7 +137,7 @@ static void arm_some_leases(struct lessor *lessor)
         lessor->state = LESSOR_LEADS;
 }
 
-/* Makes the lessor begin again if the store was replaced, because the new store may have other
+/* Makes the lessor start over if the store was replaced, because the new store may have other
  * leases. Entries of leases that it lacks are removed when all leases get their deadlines. */
 static void check_store(struct lessor *lessor)
 {
@@ -154,7 +154,8 @@ static void lessor_update_state(struct lessor *lessor)
     bool leads = is_leader(lessor, &term);
 
     check_store(lessor);
-    /* The leases of another master come without events, and only that master may end them. */
+    /* While another master has the data, such as etcd in a migration, leases appear without events,
+     * and only that master may end them. */
     if (kv_custody(lessor_kv(lessor))->has_other_master) {
         lessor->entries_missing = true;
         leads = false;
@@ -179,12 +180,14 @@ static void lessor_update_state(struct lessor *lessor)
  *     the proof arrives --> renewals are done, ended leases are revoked by the log
  */
 
-#define PROOF_SHARED_MS 50u /* how long a proof serves later renewals */
-/* At most this many expiries are under way, so that turns stay short, and the writes of clients
- * come between them. */
+/* A read that has proved this member's leadership also covers the renewals of this long
+ * afterwards. */
+#define PROOF_SHARED_MS 50u
+/* At most this many commands that revoke expired leases are under way, so that turns stay short,
+ * and the writes of clients come between them. */
 #define EXPIRIES_OPEN_MAX 256u
 
-/* ---- the wheel ---- */
+/* ---- the timer wheel ---- */
 
 /* Requests a checkpoint of the lease, and schedules its next check. */
 static void checkpoint_lease(struct lessor *lessor, struct lease_entry *entry)
@@ -216,8 +219,8 @@ static void check_lease(void *context, struct deadline *deadline)
 
 /* ---- expiries ---- */
 
-/* Completes the expiry of a lease. If the store has refused the command, the lessor's view is
- * wrong, so it begins to lead again. */
+/* Handles the completion of a command that revokes an expired lease. If the store has refused it,
+ * the lessor's data are wrong, so it starts over as a new leader would. */
 static void on_expired(void *argument, int error, decree_slot slot, void *result)
 {
     struct lessor *lessor = argument;
@@ -257,7 +260,7 @@ static void expire_ended(struct lessor *lessor)
     }
 }
 
-/* ---- proofs ---- */
+/* ---- reads that prove that this member still leads ---- */
 
 /* Completes the read that proves leadership. The error can be ignored. It can only be LOST, because
  * the member stops or its commands wait, and the next turn notices both. */
@@ -272,8 +275,9 @@ static void on_proof(void *argument, int error, decree_slot slot, void *result)
     lessor_wake(lessor);
 }
 
-/* Starts a linearizable read as the proof of leadership, if renewals or expiries need one. A proof
- * may take no time, so an expiry for which the backend had no room waits before it asks again. */
+/* Starts a linearizable read as the proof of leadership, if renewals or expiries need one. Such a
+ * read may complete at once, so an expiry for which the backend had no room waits before it asks
+ * again. */
 static void ask_for_proof(struct lessor *lessor)
 {
     bool expires = can_expire(lessor) && !task_is_queued(&lessor->room);
@@ -287,9 +291,9 @@ static void ask_for_proof(struct lessor *lessor)
     list_move_all(&lessor->unproven_renewals, &lessor->new_renewals);
 }
 
-/* Renews and expires the leases that have waited for the proof. It shows that this member led when
- * the proof was asked for. If that is long ago, another member may lead by now, and not know of
- * these renewals. They then go through the log. */
+/* Renews and expires the leases that have waited for the proof of leadership. The proof shows that
+ * this member led when its read began. If that is long ago, another member may lead by now, and not
+ * know of these renewals. They then go through the log. */
 static void use_proof(struct lessor *lessor)
 {
     lessor->proof = LESSOR_PROOF_NONE;
@@ -301,7 +305,8 @@ static void use_proof(struct lessor *lessor)
     expire_ended(lessor);
 }
 
-/* For a member that does not lead: drops a proof that has arrived; renewals wait for another. */
+/* Discards a proof of leadership that has arrived while this member does not lead. Its renewals
+ * wait for another. */
 static void lessor_drop_proof(struct lessor *lessor)
 {
     if (lessor->proof == LESSOR_PROOF_ARRIVED)
@@ -314,7 +319,7 @@ static bool has_recent_proof(const struct lessor *lessor)
     return lessor->proven_ms > 0 && lessor->clock_ms - lessor->proven_ms <= PROOF_SHARED_MS;
 }
 
-/* A turn of a member that leads. */
+/* Does the work of one turn while this member leads. */
 static void lessor_lead(struct lessor *lessor)
 {
     assert(lessor->state == LESSOR_LEADS);
@@ -328,7 +333,8 @@ static void lessor_lead(struct lessor *lessor)
     ask_for_proof(lessor);
 }
 
-/* A closing leader waits at most this long for the checkpoints of its leases. */
+/* A leader that is stopping waits at most this long until the remaining times of its leases are in
+ * the log. */
 #define CLOSE_MS_MAX 500u
 
 /* ---- events of the log ---- */
@@ -392,7 +398,7 @@ static bool has_work(const struct lessor *lessor)
            !list_alone(&lessor->log_renewals);
 }
 
-/* What a lessor does in each state. */
+/* Does the work of one turn that belongs to the lessor's present state. */
 static void act_by_state(struct lessor *lessor)
 {
     switch (lessor->state) {
@@ -491,7 +497,8 @@ struct lessor *lessor_new(struct backend *backend, struct tasks *tasks, uint64_t
 
 /* ---- closing ---- */
 
-/* Continues closing. A leader waits until all checkpoints are in the log, or until close_by_ms. */
+/* Continues closing. A leader waits until the remaining times of all leases are in the log, or
+ * until close_by_ms. */
 static void continue_closing(struct lessor *lessor)
 {
     bool waits = !lessor->is_closed && lessor_clock_ms(lessor) < lessor->close_by_ms &&

@@ -50,7 +50,7 @@
 
 struct lessor;
 
-/* The caller owns this struct, and keeps it until done() is called. */
+/* A request to renew a lease. The caller owns this struct, and keeps it until done() is called. */
 struct lease_renewal {
     struct list_link link, age_link;
     struct lessor *lessor;
@@ -67,13 +67,14 @@ struct lease_renewal {
 /* This error means that the request has taken too long. All other errors are negative. */
 #define LESSOR_LATE 1
 
-/* A question for the time that a lease has left. The caller owns this struct, and keeps it until
+/* A request for the time that a lease has left. The caller owns this struct, and keeps it until
  * done() is called. */
 struct lease_question {
     struct list_link link;
     int64_t id;
     uint64_t since_ms;
-    uint64_t asked_ms;    /* when it was last put into the log; 0: never */
+    /* When the request was last sent to the leader through the log, or 0 if it never was. */
+    uint64_t asked_ms;
     uint64_t event_count; /* the lessor's event_count at that time */
     /* This is called once, later, with the error 0, LESSOR_LATE or LOST. seconds is -1 if the lease
      * does not exist. */
@@ -86,7 +87,8 @@ struct lease_question {
 struct lessor *lessor_new(struct backend *backend, struct tasks *tasks, uint64_t seed,
                           uint32_t late_ms);
 
-/* Does what is due. To be called after a turn of the backend, not in its completions. */
+/* Does the due work on renewals, expiries and lease checkpoints. Call it after a turn of the
+ * backend, and not in its completions. */
 void lessor_turn(struct lessor *lessor);
 
 /* Begins to renew a lease. The caller has set id, done and late. */
@@ -96,16 +98,16 @@ void lessor_renew(struct lessor *lessor, struct lease_renewal *renewal);
  * done is called at once. */
 void lessor_ask(struct lessor *lessor, struct lease_question *question);
 
-/* Begins to write checkpoints of all leases, before another member is to lead. Does nothing unless
- * this member leads. */
+/* Begins to write the remaining time of all leases into the log, before another member takes over.
+ * Does nothing unless this member leads. */
 void lessor_checkpoint_all(struct lessor *lessor);
 
 /* Works like lessor_checkpoint_all(), before a snapshot. It skips leases whose recorded time is
  * only a second too high, so that snapshots in quick succession are equal. */
 void lessor_checkpoint_stale(struct lessor *lessor);
 
-/* Returns true if the checkpoints that one of the two functions above has begun are all in the
- * log. */
+/* Returns true once the remaining times that lessor_checkpoint_all() or lessor_checkpoint_stale()
+ * has begun to write are all in the log. */
 bool lessor_has_checkpointed_all(const struct lessor *lessor);
 
 /* Returns when the lease ends, by this member's own clock. The result is only good for comparing
@@ -118,8 +120,8 @@ uint64_t lessor_ends_ms(const struct lessor *lessor, int64_t id);
 void lessor_close(struct lessor *lessor, bool may_wait);
 bool lessor_is_closed(const struct lessor *lessor);
 
-/* The lessor must be closed or have had no request, and the backend must have completed all its
- * operations. Does nothing with NULL. */
+/* Frees the lessor. It must be closed or have had no request, and the backend must have completed
+ * all its operations. Does nothing with NULL. */
 void lessor_free(struct lessor *lessor);
 
 #endif

@@ -112,7 +112,7 @@ static void on_checkpoint(void *argument, int error, decree_slot slot, void *res
     (void)result;
     assert(lessor->checkpoints_under_way > 0);
     lessor->checkpoints_under_way--;
-    if (error != 0) { /* the member stops, or its commands wait */
+    if (error != 0) { /* The member is stopping, or waits for a repair. */
         lessor->checkpointing_all = false;
         lessor->checkpoint_count = 0;
     }
@@ -139,8 +139,8 @@ static bool propose_checkpoint(struct lessor *lessor, const struct command_lease
     return true;
 }
 
-/* ret_left gets the lease's remaining time in whole seconds, rounded up, so that the lease never
- * ends early. Returns false if the lease is about to end. */
+/* Computes the lease's remaining time in whole seconds, rounded up so that it never ends early.
+ * Returns false if the lease is about to end. */
 static bool read_remaining(const struct lessor *lessor, const struct lease_entry *entry,
                            struct kv_lease *ret_lease, struct command_lease_grant *ret_left)
 {
@@ -194,8 +194,9 @@ static bool needs_checkpoint(const struct lessor *lessor, const struct lease_ent
                (lease.remaining > 0 ? lease.remaining : lease.granted);
 }
 
-/* Adds checkpoints for the next slice of all leases. If the command fills up within a bucket, that
- * bucket is visited again, so its first leases may be added twice. */
+/* Collects the remaining times of the next slice of the lease table, while all leases are being
+ * written to the log. If the command fills up within a bucket, that bucket is visited again, so its
+ * first leases may be added twice. */
 static void add_some_of_all(struct lessor *lessor)
 {
     size_t end = lessor->next_bucket + LESSOR_BUCKETS_PER_TURN;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* lessor_inside.h -- the state and the functions that the lessor's files share. Only they include
- * it.
+/* lessor_inside.h -- declares the state and the functions that the files behind lessor.h share.
+ * Only they include it.
  *
  *     lessor.c              whether this member decides about leases; what a leader does; turns
  *     lessor_requests.c     renewals, and questions for the remaining time
@@ -23,17 +23,18 @@
  * new leader gives all leases this much extra time. */
 #define LESSOR_PROOF_MS_MAX 250u
 
-/* One command has the checkpoints of at most this many leases. */
+/* One command records the remaining times of at most this many leases. */
 #define LESSOR_CHECKPOINTS_MAX 1024u
-#define LESSOR_CHECKPOINTS_PER_TICK 8u /* One tick proposes at most this many such commands. */
-/* A lease that nobody renews gets a checkpoint at least this often. */
+/* One tick proposes at most this many commands with remaining times. */
+#define LESSOR_CHECKPOINTS_PER_TICK 8u
+/* The remaining time of a lease that nobody renews is written to the log at least this often. */
 #define LESSOR_CHECKPOINT_EVERY_MS 60000u
 
 /* The states of a lessor, which lessor.c explains. */
 enum lessor_state { LESSOR_FOLLOWS, LESSOR_BEGINS, LESSOR_ARMS, LESSOR_LEADS };
 
-/* The state of the proof that this member leads: it was not asked for, its read is under way, or
- * the read has completed since the last turn. */
+/* A linearizable read proves that this member still leads. It is either not started, or under way,
+ * or has completed since the last turn. */
 enum lessor_proof { LESSOR_PROOF_NONE, LESSOR_PROOF_ASKED, LESSOR_PROOF_ARRIVED };
 
 struct lessor {
@@ -49,37 +50,41 @@ struct lessor {
     /* ---- the state ---- */
     enum lessor_state state;
     uint64_t term; /* the term in which this member begins or leads */
-    /* The lease stamp at which this member began to lead. The store has a later one if another
-     * member has begun since. */
+    /* The value of kv_lease_stamp() when this member began to lead. kv_leases_begun() is higher if
+     * another member has begun since. */
     uint64_t stamp;
     uint64_t led_since_ms; /* when it began to lead, by the clock of leases */
     /* The bucket of the table at which the lessor continues to give all leases deadlines, or
      * checkpoints. */
     size_t next_bucket;
-    bool must_begin_again; /* a step that may not fail has failed */
-    /* Some leases have no entry, because the store was restored or memory was short. */
+    /* A step has failed that must not, so the lessor starts over as a new leader would. */
+    bool must_begin_again;
+    /* Some leases are missing from `table`, because the store was restored or memory was short. */
     bool entries_missing;
     uint64_t store_changes; /* the backend's store_changes that the lessor has seen */
 
     /* ---- leases ---- */
     struct lease_table table;
-    struct deadline_wheel wheel; /* only a leader turns it */
+    struct deadline_wheel wheel; /* The timers of the leases. Only a leader advances them. */
     struct list_link ended;      /* entries whose time is up, the oldest first */
-    unsigned expiries_open;      /* proposed, and not yet applied */
+    /* The commands that revoke expired leases, and are proposed but not applied yet. */
+    unsigned expiries_open;
 
     /* ---- the proof that this member leads; times are by clock_ms ---- */
     enum lessor_proof proof;
     uint64_t proof_asked_ms;
-    uint64_t proven_ms; /* when the last proof that has arrived was asked for; 0: none has */
+    /* The start time of the last read that has proved the leadership, or 0 if none has. */
+    uint64_t proven_ms;
 
     /* ---- renewals; each is in one of the first three lists, or in a batch ---- */
     struct list_link new_renewals;
-    struct list_link unproven_renewals; /* these wait for the proof that is under way */
-    struct list_link log_renewals;      /* these wait for the next batch */
-    bool has_batch;                     /* A batch is under way. */
-    struct list_link renewals_by_age;   /* all renewals that are not late, oldest first */
+    /* These wait for the read that proves the leadership. */
+    struct list_link unproven_renewals;
+    struct list_link log_renewals;    /* These wait for the next command that renews leases. */
+    bool has_batch;                   /* A command that renews leases is under way. */
+    struct list_link renewals_by_age; /* All renewals that have not timed out, oldest first. */
 
-    /* ---- checkpoints ---- */
+    /* ---- lease checkpoints, which record remaining times in the log ---- */
     int64_t checkpoint_ids[LESSOR_CHECKPOINTS_MAX]; /* leases for the next command */
     size_t checkpoint_count;
     unsigned checkpoints_left;      /* the commands that this tick may still propose */
@@ -90,7 +95,7 @@ struct lessor {
      * this many seconds too high. */
     int64_t slack_seconds;
 
-    /* ---- questions ---- */
+    /* ---- requests for a lease's remaining time ---- */
     struct list_link questions;
     uint64_t event_count; /* how many events about leases the log has had */
 
@@ -109,13 +114,13 @@ static inline uint64_t lessor_clock_ms(const struct lessor *lessor)
     return tasks_now_ns(lessor->tasks) / 1000000;
 }
 
-/* Returns true if the deadlines of leases count on this member. */
+/* Returns true if this member has taken over the leases as leader, so that its deadlines count. */
 static inline bool lessor_has_begun(const struct lessor *lessor)
 {
     return lessor->state == LESSOR_ARMS || lessor->state == LESSOR_LEADS;
 }
 
-/* Requests a turn with work, which comes at once. */
+/* Notes that the lessor has work, and schedules its turn at once. */
 static inline void lessor_wake(struct lessor *lessor)
 {
     lessor->has_work = true;
@@ -124,13 +129,13 @@ static inline void lessor_wake(struct lessor *lessor)
 
 /* ---- lessor.c ---- */
 
-/* Called every LESSOR_TICK_MS. */
+/* Does the lessor's periodic work. It is called every LESSOR_TICK_MS. */
 void lessor_tick(struct lessor *lessor);
 
 /* ---- lessor_requests.c ---- */
 
-/* These renew all leases in the list. The first moves their deadlines, now that this member is
- * proven to lead. The second renews them later, through the log. */
+/* These renew all leases in the list. lessor_renew_here() moves their deadlines, which needs a
+ * proof that this member leads. lessor_renew_by_log() queues them for a command in the log. */
 void lessor_renew_here(struct lessor *lessor, struct list_link *renewals);
 void lessor_renew_by_log(struct lessor *lessor, struct list_link *renewals);
 
@@ -142,24 +147,27 @@ void lessor_report_late_renewals(struct lessor *lessor);
 /* Ends the waiting renewals with LOST. */
 void lessor_drop_renewals(struct lessor *lessor);
 
-/* Answers the questions that it can, and puts others into the log. */
+/* Answers the waiting requests for a lease's remaining time. If only the leader knows it, they are
+ * sent there through the log. */
 void lessor_answer_questions(struct lessor *lessor);
-/* Ends the waiting questions with LOST. */
+/* Ends the waiting requests for a lease's remaining time with LOST. */
 void lessor_drop_questions(struct lessor *lessor);
 
 /* ---- lessor_deadlines.c ---- */
 
-/* Adds the lease to the next checkpoint command. Returns false if that is full. */
+/* Adds the lease to the next command that records remaining times. Returns false if that command is
+ * full. */
 bool lessor_add_checkpoint(struct lessor *lessor, int64_t id);
 
 /* Works like lessor_add_checkpoint(), but proposes the command if it is full. Do not call it from a
  * completion. */
 bool lessor_want_checkpoint(struct lessor *lessor, int64_t id);
 
-/* Proposes the checkpoints that were added, and goes on with those of all leases. */
+/* Proposes the remaining times that were collected. If all leases are being recorded, it continues
+ * with the next ones. */
 void lessor_propose_checkpoints(struct lessor *lessor);
 
-/* Returns how long it takes until this many checkpoints are proposed. */
+/* Returns how long it takes until the remaining times of this many leases are proposed. */
 static inline uint64_t lessor_checkpoint_delay_ms(size_t count)
 {
     return count / (LESSOR_CHECKPOINTS_PER_TICK * LESSOR_CHECKPOINTS_MAX) * LESSOR_TICK_MS;
@@ -168,9 +176,9 @@ static inline uint64_t lessor_checkpoint_delay_ms(size_t count)
 /* Advances the clock of leases, by half a second at most. */
 void lessor_advance_clock(struct lessor *lessor);
 
-/* Gives the lease its remaining time, or its full time if the log has no checkpoint of it, and
- * extra_ms more. After check_ms, or half of its time, it is checked whether the lease needs a
- * checkpoint. */
+/* Sets the lease's deadline. It gets the remaining time that the log has recorded, or else its full
+ * time, plus extra_ms. After check_ms, or half of its time, the lessor checks whether to record its
+ * remaining time. */
 void lessor_set_deadline(struct lessor *lessor, struct lease_entry *entry,
                          const struct kv_lease *lease, uint64_t extra_ms, uint64_t check_ms);
 
@@ -185,7 +193,8 @@ void lessor_clear_deadline(struct lessor *lessor, struct lease_entry *entry);
  * half of its time. If the end is near, the check is at the end. */
 uint64_t lessor_next_check_ms(const struct lessor *lessor, uint64_t ends_ms, uint64_t check_ms);
 
-/* Returns the check_ms for leases that nobody has renewed since this member leads. */
+/* Returns the delay until the first check of a lease that nobody has renewed since this member
+ * leads. */
 uint64_t lessor_first_check_ms(const struct lessor *lessor);
 
 /* Returns the whole seconds that the lease has left, as the leader knows it. The extra time that a

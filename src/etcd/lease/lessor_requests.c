@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* lessor_requests.c -- renewals of leases, and questions for their remaining time. A member that is
- * proven to lead renews leases by itself. Otherwise they are renewed through the log, many with one
- * command. */
+/* lessor_requests.c -- renews leases, and answers requests for their remaining time. A member that
+ * is proven to lead renews leases by itself. Otherwise they are renewed through the log, many with
+ * one command. */
 #include <stdlib.h>
 
 #include "kv_propose.h"
@@ -68,7 +68,8 @@ static void on_batch_applied(void *argument, int error, decree_slot slot, void *
     finish_batch(argument, error == 0 && outcome->error == KV_NOT_MASTER ? DECREE_LOST : error);
 }
 
-/* Takes as many renewals as a command may have. Returns NULL when out of memory. */
+/* Moves as many waiting renewals into a new batch as one command may have. Returns NULL when out of
+ * memory. */
 static struct renewal_batch *take_batch(struct lessor *lessor)
 {
     struct renewal_batch *batch = malloc(sizeof(*batch) +
@@ -89,7 +90,7 @@ static struct renewal_batch *take_batch(struct lessor *lessor)
     return batch;
 }
 
-/* Puts the renewals back, before those that have come since. */
+/* Puts a batch's renewals back into the queue, ahead of those that have come since. */
 static void return_batch(struct lessor *lessor, struct renewal_batch *batch)
 {
     list_move_all(&batch->renewals, &lessor->log_renewals);
@@ -139,8 +140,8 @@ void lessor_renew_by_log(struct lessor *lessor, struct list_link *renewals)
 
 /* ---- at the leader, without the log ---- */
 
-/* Returns true if the renewal must go through the log. Only such a renewal voids a checkpoint,
- * including one that is still under way. */
+/* Returns true if the renewal must go through the log. Only such a renewal cancels a remaining time
+ * that the log has recorded, or is about to record. */
 static bool needs_log(const struct lessor *lessor, const struct lease_entry *entry,
                       const struct kv_lease *lease)
 {
@@ -148,9 +149,9 @@ static bool needs_log(const struct lessor *lessor, const struct lease_entry *ent
            lessor->checkpoints_under_way > 0;
 }
 
-/* Renews a lease at the leader. A proof that is older than the renewal cannot show that a lease is
- * missing, because the next leader may have granted it since. Such a renewal stays among the new
- * ones, and gets a proof of its own. */
+/* Renews a lease at the leader. If the lease is missing, a proof of leadership from before the
+ * request is not enough to say so, because the next leader may have granted it since. Such a
+ * renewal then waits for a new proof. */
 static void renew_one_here(struct lessor *lessor, struct lease_renewal *renewal, bool is_new)
 {
     struct lease_entry *entry = lease_table_find(&lessor->table, renewal->id);
@@ -180,7 +181,7 @@ void lessor_renew_here(struct lessor *lessor, struct list_link *renewals)
         renew_one_here(lessor, first_renewal(&taken), renewals == &lessor->new_renewals);
 }
 
-/* ---- late, and lost ---- */
+/* ---- renewals that time out or are dropped ---- */
 
 void lessor_report_late_renewals(struct lessor *lessor)
 {
@@ -244,7 +245,8 @@ void lessor_drop_questions(struct lessor *lessor)
 
 /* ---- answers ---- */
 
-/* Returns true if the log has had an event about the lease since the question was put into it. */
+/* Returns true if a command about the lease was applied since its remaining time was asked for
+ * through the log. */
 static bool has_news(const struct lessor *lessor, const struct lease_question *question)
 {
     const struct lease_entry *entry = lease_table_find(&lessor->table, question->id);
@@ -252,9 +254,9 @@ static bool has_news(const struct lessor *lessor, const struct lease_question *q
     return question->asked_ms != 0 && entry != NULL && entry->last_event > question->event_count;
 }
 
-/* Answers a question if it can, and returns true then. The answer is the whole seconds that are
- * surely left. That is one less than a checkpoint has, which rounds up, or than the full time of a
- * lease without a checkpoint. */
+/* Answers a request for a lease's remaining time if it can, and returns true then. The answer is
+ * the whole seconds that are surely left. That is one less than the log has recorded, because that
+ * number is rounded up. Without such a record it is one less than the full time. */
 static bool answer_question(struct lessor *lessor, struct lease_question *question)
 {
     struct kv_lease lease;
@@ -274,7 +276,7 @@ static bool answer_question(struct lessor *lessor, struct lease_question *questi
 
 /* ---- questions to the leader ---- */
 
-/* This does nothing, because the answer comes with the leader's checkpoint. */
+/* This completion does nothing, because the leader answers with a command of its own. */
 static void on_question_applied(void *argument, int error, decree_slot slot, void *result)
 {
     (void)argument;
@@ -283,7 +285,8 @@ static void on_question_applied(void *argument, int error, decree_slot slot, voi
     (void)result;
 }
 
-/* If the backend does not take the command, the questions are asked again after ASK_AGAIN_MS. */
+/* Asks the leader, through the log, for the remaining times of these leases. If the backend does
+ * not take the command, they are asked for again after ASK_AGAIN_MS. */
 static void propose_questions(struct lessor *lessor, const int64_t *ids, size_t count)
 {
     const struct command command = {.op = COMMAND_LEASE_QUESTION,
@@ -293,8 +296,8 @@ static void propose_questions(struct lessor *lessor, const int64_t *ids, size_t 
         (void)kv_offer(lessor->backend, &command, on_question_applied, lessor);
 }
 
-/* Marks the question as asked, so that the lease's next event wakes the lessor. A lease that has no
- * entry gets one here. */
+/* Notes that a lease's remaining time was asked for, so that the next command about the lease wakes
+ * the lessor. A lease that has no entry gets one here. */
 static void note_asked(struct lessor *lessor, struct lease_question *question)
 {
     struct lease_entry *entry = lease_table_find(&lessor->table, question->id);
@@ -302,7 +305,7 @@ static void note_asked(struct lessor *lessor, struct lease_question *question)
     if (entry == NULL) {
         entry = lease_table_add(&lessor->table, question->id);
         if (entry != NULL)
-            entry->ends_ms = UINT64_MAX; /* unknown on this member */
+            entry->ends_ms = UINT64_MAX; /* Its end is unknown on this member. */
     }
     question->asked_ms = lessor->now_ms;
     question->event_count = lessor->event_count;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* election_observe.c -- v3electionpb.Election.Observe, which streams the values that an election's
- * leaders proclaim.
+/* election_observe.c -- implements v3electionpb.Election.Observe, which streams the values that an
+ * election's leaders proclaim.
  *
  *     READING    a linearizable read is under way ------------------------> SEARCHING
  *     SEARCHING  a leader has a key -> sends it --------------------------> FOLLOWING
@@ -31,13 +31,13 @@ struct observer {
     struct grpc_call *call; /* NULL: the call has ended */
     enum observer_state state;
     bool was_permitted;
-    bool is_reading;        /* The backend has a read of this observer. */
+    bool is_reading;        /* A linearizable read is under way for this observer. */
     bool is_watching;       /* the watch stream is open */
     bool ignores_watch;     /* responses are ignored until the task opens the next watch */
     int64_t sent_revision;  /* the revision of the value that was sent last */
     struct byte_buffer key; /* the leader's key, while FOLLOWING */
     int64_t from;           /* the revision from which that key is watched */
-    bool has_no_key;        /* Memory ran out for that key. */
+    bool has_no_key;        /* Memory ran out while `key` was copied. */
     struct watch_stream stream;
     struct byte_buffer out;
     struct lock_prefix prefix;
@@ -90,7 +90,7 @@ static void observer_schedule(struct observer *observer, enum observer_state sta
     tasks_add(observer->services->tasks, &observer->task);
 }
 
-/* Checks the caller's rights, and ends the call and returns false if they are lacking. Without a
+/* Checks the caller's rights. If they are lacking, it ends the call and returns false. Without a
  * watch the observer learns of no change of rights, so it checks before it reads the store or
  * begins to watch. */
 static bool observer_is_permitted(struct observer *observer)
@@ -297,7 +297,8 @@ static void observer_read(struct observer *observer)
         observer_fail(observer, etcd_error_of_backend(error));
 }
 
-/* Sends the leader's current value. After the error FULL, observe_writable() begins again. */
+/* Sends the current value of the election's leader. After the error FULL, observe_writable() starts
+ * over. */
 static int observer_send_leader(struct observer *observer, const struct kv_pair *pair)
 {
     struct byte_buffer kv = {0};

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* lock_contender.c -- see lock_contender.h.
+/* lock_contender.c -- takes a call through the steps of getting a lock; see lock_contender.h.
  *
  *     its task --> contender_run(): the step of its state --> backend --> on_...(): the next state
  *
@@ -20,16 +20,19 @@
 #include "services.h"
 #include "watch_hub.h"
 
-#define GRANTED_SECONDS 60u /* etcd's sessions have this time by default. */
+/* A call without a lease is granted one of this time, which is the default of etcd's sessions. */
+#define GRANTED_SECONDS 60u
 
 enum contender_state {
     GRANTING = 1,
     ENTERING,
-    WAITING, /* watches the key before its own; its task checks again which key that is */
+    /* The contender watches the key ahead of its own. When it wakes, it checks again which key that
+     * is. */
+    WAITING,
     CONFIRMING,
     FAILING, /* out of memory */
     LEAVING,
-    EVICTING, /* the server deletes the key, because the user may not */
+    EVICTING, /* The server deletes the contender's key, because its user lacks the right. */
 };
 
 struct lock_contender {
@@ -120,8 +123,8 @@ enum etcd_error lock_contender_judge(const struct lock_contender *contender)
 
 /* ---- winning, losing, giving up ---- */
 
-/* Returns true if another call waits with the same key. It reads all contenders, so only tasks may
- * call it, because their time is bounded. */
+/* Returns true if another call waits with the same key. It scans all contenders, so only tasks may
+ * call it, whose time per turn is limited. */
 static bool is_shared(const struct lock_contender *contender)
 {
     const struct list_link *head = &contender->services->contenders->all;
@@ -145,7 +148,7 @@ static void contender_schedule(struct lock_contender *contender, enum contender_
     tasks_add(contender->services->tasks, &contender->task);
 }
 
-/* Deletes what the contender made, then frees it. */
+/* Deletes the key or lease that the contender has created, and then frees the contender. */
 static void contender_give_up(struct lock_contender *contender)
 {
     contender->events = NULL;
@@ -169,8 +172,8 @@ static bool asks_for_login(enum etcd_error error)
     return error == ETCD_USER_EMPTY || error == ETCD_OLD_AUTH_REVISION;
 }
 
-/* Reports the loss, and gives up. A client repeats its call after a new login, so the error asks
- * for a login only if nothing was changed. */
+/* Reports that the call does not get the lock, and cleans up. A client repeats its call after a new
+ * login, so the error asks for a login only if nothing was changed. */
 static void contender_lose(struct lock_contender *contender, enum etcd_error error)
 {
     if (asks_for_login(error) && (contender->granted || contender->entered))
@@ -197,8 +200,8 @@ void lock_contender_leave(struct lock_contender *contender)
         contender_give_up(contender);
 }
 
-/* To be called first when an operation has completed. Returns false if the contender does not go
- * on; it may be freed then. */
+/* Notes that the contender's operation has completed; each completion calls this first. Returns
+ * false if the contender does not go on; it may be freed then. */
 static bool contender_completed(struct lock_contender *contender, int error)
 {
     assert(contender->under_way);
@@ -271,8 +274,8 @@ static void contender_grant(struct lock_contender *contender)
 
 /* ---- waiting ---- */
 
-/* Wakes the contender. Any event means that the key before its own was deleted. It also has to
- * check for itself if the watch was cancelled. */
+/* Wakes the contender when its watch responds. Any event means that the key ahead of its own was
+ * deleted. If the watch was cancelled, the contender has to look at the store too. */
 static int contender_on_response(struct watch_stream *stream, const uint8_t *response, size_t size)
 {
     struct lock_contender *contender = list_owner(stream, struct lock_contender, stream);
@@ -314,7 +317,8 @@ static void contender_watch(struct lock_contender *contender, struct kv_bytes ke
     (void)watch_stream_request(&contender->stream, &request);
 }
 
-/* Watches the last key that was made before its own. Returns false if there is none. */
+/* Watches the key that is directly ahead of the contender's own in the queue for the lock. Returns
+ * false if there is none. */
 static bool contender_finds_other(struct lock_contender *contender)
 {
     struct kv_pair before;
@@ -351,7 +355,7 @@ static void contender_confirm(struct lock_contender *contender)
     contender_offered(contender, backend->ops->read(backend, on_confirmed, contender));
 }
 
-/* ---- entering ---- */
+/* ---- writing the contender's key ---- */
 
 static void contender_note_entry(struct lock_contender *contender, const struct kv_result *outcome)
 {
@@ -364,8 +368,8 @@ static void contender_note_entry(struct lock_contender *contender, const struct 
     contender->services->contenders->joined_count += made ? 0 : 1;
 }
 
-/* If no other key exists, the contender has won without another read: its key existed when the
- * command was applied, just now. */
+/* Handles the completion of the command that writes the contender's key. If no other key exists, it
+ * has won without another read, because its key existed when the command was applied, just now. */
 static void on_entered(void *argument, int error, decree_slot slot, void *result)
 {
     struct lock_contender *contender = argument;
@@ -410,8 +414,8 @@ static void on_left(void *argument, int error, decree_slot slot, void *result)
         contender_free(contender);
 }
 
-/* Revokes the lease that the contender was granted, which deletes its key too. Otherwise it deletes
- * the key, unless another call shares it. */
+/* Cleans up after a contender that gives up. If a lease was granted for it, that is revoked, which
+ * deletes its key too. Otherwise its key is deleted, unless another call shares it. */
 static void contender_take_back(struct lock_contender *contender)
 {
     struct command revoke = {.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = contender->lease};

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* lock_contender.h -- one call that wants a lock, or to lead an election: from its request until it
- * has the lock, or gives up.
+/* lock_contender.h -- runs a "contender": a call that waits for a lock or for the lead of an election,
+ * until it wins or gives up.
  *
  *     [GRANTING -->] ENTERING --> [WAITING -->] CONFIRMING --> won() or lost()
  *          \-------------\------------\--------------\-------> LEAVING, when the caller leaves
@@ -35,40 +35,42 @@ struct lock_contenders { /* all contenders of one member */
     uint32_t joined_count; /* contenders that share the key of another one */
 };
 
-/* Exactly one of these is called, in a later turn, unless lock_contender_leave() comes first. The
- * contender is freed afterwards. */
+/* The callbacks that report whether a contender got the lock. Exactly one is called, in a later
+ * turn, unless lock_contender_leave() comes first. The contender is freed afterwards. */
 struct lock_contender_events {
-    /* `revision` is the store's revision at which the contender was seen to have won. Returns false
-     * if no client got the answer; then the contender gives up the lock. */
+    /* Reports that the contender has the lock, as of this revision of the store. Return false if no
+     * client got the answer; then the contender gives up the lock. */
     bool (*won)(void *context, const struct lock_contender *contender, int64_t revision);
     void (*lost)(void *context, enum etcd_error error);
 };
 
 struct lock_request { /* bytes are borrowed for the call */
     struct kv_bytes name, value;
-    int64_t lease;   /* 0: the contender is granted one */
-    bool sets_value; /* see lock_entry */
+    int64_t lease;   /* With 0, a new lease is granted for the call. */
+    bool sets_value; /* If the key exists already, it gets `value` too. */
 };
 
-/* Returns NULL when out of memory. */
+/* Begins to compete for a lock or an election. Returns NULL when out of memory. */
 struct lock_contender *lock_contender_new(const struct services *services,
                                           const struct lock_request *request,
                                           const struct caller *caller,
                                           const struct lock_contender_events *events,
                                           void *context);
 
-/* Checks the user's rights on the prefix, on its own key and, before it enters, on its lease. */
+/* Checks the user's rights on the lock's prefix and on its own key. Before that key is written, it
+ * also checks those on the lease. */
 enum etcd_error lock_contender_judge(const struct lock_contender *contender);
 
 /* Withdraws the contender. Neither won() nor lost() is called afterwards. */
 void lock_contender_leave(struct lock_contender *contender);
 
-/* won() may use these accessors. */
+/* These return details of a contender. won() may call them. */
 struct kv_bytes lock_contender_name(const struct lock_contender *contender);
 struct kv_bytes lock_contender_key(const struct lock_contender *contender);
 int64_t lock_contender_lease(const struct lock_contender *contender);
-/* These return the revision at which the key was created, and the store's revision when the
- * contender entered. */
+/* lock_contender_made() returns the revision at which the contender's key was created.
+ * lock_contender_entered() returns the store's revision when the contender joined the queue for the
+ * lock. */
 int64_t lock_contender_made(const struct lock_contender *contender);
 int64_t lock_contender_entered(const struct lock_contender *contender);
 

@@ -14,8 +14,8 @@
 #include "backend.h"
 #include "caller.h"
 
-/* begin is "name/". end is "name0", the first key after all keys with that prefix. size is the size
- * of the name plus one. */
+/* The range of a lock's keys. `begin` is "name/". `end` is "name0", the first key after all keys
+ * with that prefix. `size` is the size of the name plus one. */
 struct lock_prefix {
     const uint8_t *begin, *end;
     size_t size;
@@ -26,7 +26,7 @@ struct lock_prefix {
 /* Writes the prefix to bytes, which must have room for 2 * (name.size + 1) bytes. */
 struct lock_prefix lock_prefix_write(uint8_t *bytes, struct kv_bytes name);
 
-/* Judges whether the caller may read all keys under the prefix. */
+/* Checks that the caller may read all keys under the prefix. */
 enum etcd_error lock_prefix_judge(const struct lock_prefix *prefix, const struct kv *kv,
                                   const struct caller *caller);
 
@@ -38,7 +38,8 @@ size_t lock_lease_write(char *digits, int64_t lease);
  * until the store changes. */
 bool lock_first(const struct kv *kv, const struct lock_prefix *prefix, struct kv_pair *ret_pair);
 
-/* Finds the newest key that was made before the revision, without its value. */
+/* Finds the newest key under the prefix that was created before `revision`, without its value.
+ * Returns false if there is none. */
 bool lock_before(const struct kv *kv, const struct lock_prefix *prefix, int64_t revision,
                  struct kv_pair *ret_pair);
 
@@ -48,8 +49,8 @@ bool lock_is_alone(const struct kv *kv, const struct lock_prefix *prefix);
 /* Returns true if the key exists, and was made at this revision. */
 bool lock_is_there(const struct kv *kv, struct kv_bytes key, int64_t revision);
 
-/* Holds the parts of a command. Each function below fills it, and returns the command in it, which
- * has no caller yet. */
+/* The memory for a command on a lock. lock_enter(), lock_release() and lock_proclaim() fill it, and
+ * return the command in it, whose caller is not set yet. */
 
 struct lock_command {
     struct command txn, change, otherwise[2];
@@ -62,18 +63,19 @@ struct lock_entry {
     bool sets_value; /* An existing key gets the value too. */
 };
 
-/* Makes the key, unless the lease has it already; see lock_entered(). */
+/* Builds the command that creates a contender's key, unless it exists already. lock_entered() reads
+ * its outcome. */
 struct command *lock_enter(struct lock_command *parts, const struct lock_entry *entry);
 
-/* Takes the outcome of lock_enter(). Returns the revision at which the key was made, and sets
- * ret_made if this command has made it. */
+/* Reads the outcome of the command from lock_enter(). Returns the revision at which the key was
+ * created, and sets *ret_made if this command has created it. */
 int64_t lock_entered(const struct kv_result *outcome, bool *ret_made);
 
-/* Deletes the key if it is the one that was made at the revision. */
+/* Builds a command that deletes the key if it was created at this revision. */
 struct command *lock_release(struct lock_command *parts, struct kv_bytes key, int64_t revision);
 
-/* Sets the value of the key if the key was made at this revision; outcome->succeeded shows that.
- * With lease 0, the key keeps its lease. */
+/* Builds a command that sets the key's value if the key was created at this revision;
+ * outcome->succeeded shows that. With lease 0, the key keeps its lease. */
 struct command *lock_proclaim(struct lock_command *parts, const struct lock_entry *entry,
                               int64_t revision);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* lock_service.c -- v3lockpb.Lock and v3electionpb.Election.
+/* lock_service.c -- handles the methods of v3lockpb.Lock and v3electionpb.Election.
  *
  * Lock waits as long as its client does, and gives up when the client ends the call. So it is
  * served as a stream of one message (grpc_stream_handler.answers_once). In etcd this service is a
@@ -18,9 +18,9 @@
 #include "rpc.pb-c.h"
 #include "services.h"
 
-/* ---- a call that has a contender: what Lock and Campaign share ---- */
+/* ---- what Lock and Campaign share ---- */
 
-/* The call keeps this in its state. */
+/* The state of a Lock or Campaign call. */
 struct lock_call {
     struct lock_contender *contender; /* NULL: not made yet, or freed */
     bool begun;
@@ -42,8 +42,9 @@ static void lock_call_gone(struct grpc_call *call)
     state->contender = NULL;
 }
 
-/* Makes the contender. Its events get the call as context. A second message of one call is ignored,
- * as in etcd. Returns what the handler has to return: 0, or FULL. */
+/* Begins to compete for the lock (lock_contender.h). The callbacks get the call as their context. A
+ * second message of one call is ignored, as in etcd. Returns what the handler has to return: 0, or
+ * FULL. */
 static int lock_call_begin(struct grpc_call *call, size_t size, const struct lock_request *request,
                            const struct lock_contender_events *events)
 {
@@ -69,8 +70,8 @@ static int lock_call_begin(struct grpc_call *call, size_t size, const struct loc
     return rights_pass(call, verdict) ? 0 : DECREE_FULL;
 }
 
-/* Answers the call from won(). Returns false if the call has ended, or there is no memory for the
- * response. */
+/* Answers a call that has got its lock. Returns false if the call has ended, or there is no memory
+ * for the response. */
 static bool lock_call_answer(struct grpc_call *call, const ProtobufCMessage *response)
 {
     int error;
@@ -86,7 +87,8 @@ static bool lock_call_answer(struct grpc_call *call, const ProtobufCMessage *res
     return error == 0;
 }
 
-/* Serves as the lost() event of both Lock and Campaign. */
+/* Fails a Lock or Campaign call that cannot get its lock. It serves as
+ * lock_contender_events.lost. */
 static void lock_call_lost(void *call, enum etcd_error error)
 {
     assert(lock_call_of(call)->contender != NULL);
@@ -275,7 +277,7 @@ int election_resign_call(struct grpc_call *call, const uint8_t *message, size_t 
 
 /* ---- Leader ---- */
 
-/* The call keeps this in its state. The name is borrowed from the request. */
+/* The state of a Leader call. The name is borrowed from the request. */
 struct question {
     struct kv_bytes name;
 };

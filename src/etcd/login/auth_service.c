@@ -32,7 +32,8 @@ typedef enum deferred_state auth_step(struct auth_task *task);
 struct auth_method {
     auth_step *begin;        /* the first step, which runs after the linearizable read */
     enum auth_action action; /* 0 for a method that only reads */
-    struct wire_field fields[AUTH_REQUEST_FIELDS_MAX]; /* the fields of struct auth_request */
+    /* Says where in struct auth_request each field of the message goes. */
+    struct wire_field fields[AUTH_REQUEST_FIELDS_MAX];
 };
 
 struct auth_request {
@@ -65,13 +66,14 @@ struct auth_task {
          * right. */
         uint64_t since;
         bool is_correct;
-        bool is_alone; /* the member has no leader, and judges by the users that it knows */
+        /* The member has no leader, and checks the login against the users that it knows. */
+        bool is_alone;
         struct login_print print;
         struct simple_token simple;
         struct jwt_work jwt;
     } login;
     size_t message_size;
-    uint8_t message[]; /* a copy: the task may outlive its client */
+    uint8_t message[]; /* A copy of the request, because the task may outlive its client. */
 };
 
 static const struct kv *auth_task_kv(const struct auth_task *task)
@@ -132,7 +134,7 @@ static enum deferred_state auth_task_fail(struct auth_task *task, enum etcd_erro
                              etcd_error_status(error), etcd_error_text(error));
 }
 
-/* Fails the task because its job has given no result. */
+/* Fails the call because its job on a worker thread has given no result. */
 static void auth_task_fail_job(struct auth_task *task, enum auth_job_outcome outcome)
 {
     bool is_over = outcome == AUTH_JOB_SKIPPED || outcome == AUTH_JOB_STOPPED;
@@ -185,7 +187,8 @@ static enum deferred_state auth_task_step(struct deferred_call *deferred, bool s
     return task->next(task);
 }
 
-/* A completion calls this. The next step runs in the next turn, unless the client has gone. */
+/* Schedules the next step from a completion. It runs in the next turn, unless the client has
+ * gone. */
 static void auth_task_continue(struct auth_task *task, auth_step *next)
 {
     grpc_restore_own_deadline(task->deferred.call);
@@ -193,7 +196,8 @@ static void auth_task_continue(struct auth_task *task, auth_step *next)
     deferred_call_add(&task->deferred);
 }
 
-/* A step calls this with the backend's result for an operation that it has offered. */
+/* Handles the backend's answer to a proposal or read of this task. Returns what the step has to
+ * return. */
 static enum deferred_state auth_task_offered(struct auth_task *task, int error)
 {
     if (error == DECREE_FULL)
@@ -225,7 +229,8 @@ static void auth_task_start(struct auth_task *task)
     auth_task_continue(task, task->login.is_alone ? task->method->begin : auth_task_read);
 }
 
-/* Keeps the call, and wipes its request. Returns NULL if out of memory; the call is then answered. */
+/* Creates the task for a call, keeps the call, and wipes its request. Returns NULL if out of
+ * memory; the call is then answered. */
 static struct auth_task *auth_task_new(struct grpc_call *call, const struct auth_method *method,
                                        const uint8_t *message, size_t size)
 {
@@ -259,7 +264,7 @@ static enum etcd_error auth_task_judge_root(struct auth_task *task)
     return error != ETCD_OK || verdict == KV_OK ? error : etcd_error_of_kv(verdict);
 }
 
-/* ---- jobs ---- */
+/* ---- jobs for the worker threads ---- */
 
 static struct auth_task *auth_task_of_job(struct auth_job *job)
 {
@@ -288,7 +293,8 @@ static enum deferred_state auth_task_hash(struct auth_task *task)
     task->job.size = sizeof(task->password);
     task->job.run = task->auth->ports->crypto->hash_password;
     task->job.may_be_abandoned = true;
-    grpc_lift_own_deadline(task->deferred.call); /* a long queue is no fault of the cluster */
+    /* The wait for a worker must not count as a timeout of the cluster. */
+    grpc_lift_own_deadline(task->deferred.call);
     task->auth->ports->add_job(task->auth->ports->context, AUTH_JOB_HASH, &task->job);
     return DEFERRED_DONE;
 }
@@ -416,8 +422,8 @@ static enum deferred_state login_issue(struct auth_task *task)
 
 /* ---- the password ---- */
 
-/* Returns true if the password must still be hashed. This is asked when the job's turn comes,
- * because an equal login may have been hashed meanwhile. */
+/* Returns true if the password must still be hashed. This is asked when the job reaches a worker,
+ * because an equal login may have been cached meanwhile. */
 static bool login_needs_hashing(struct auth_job *job)
 {
     struct auth_task *task = auth_task_of_job(job);
@@ -759,8 +765,8 @@ static enum deferred_state auth_list_role(struct auth_task *task)
 
 /* ---- the methods, and the fields of their requests ---- */
 
-/* This limits the size of a request. A task keeps its copy after the client has gone, and the
- * limits of the client port do not count that. */
+/* This limits the size of a request. Its copy stays in memory even after the client has gone, and
+ * the limits of the client port do not count that copy. */
 #define AUTH_REQUEST_BYTES_MAX 32768u
 
 #define FIELD(kind, member)                         \
@@ -798,7 +804,7 @@ static bool auth_request_read(struct auth_request *request, const struct auth_me
 }
 
 /* Returns true if this member may check the login without a quorum. A member that is rebuilding its
- * store must not, because it passes through passwords that are known to be old. */
+ * store must not, because the store then passes through old states with outdated passwords. */
 static bool login_is_alone(const struct grpc_call *call)
 {
     struct backend *backend = call_backend(call);

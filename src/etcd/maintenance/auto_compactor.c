@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* auto_compactor.c -- see auto_compaction.h for the rule, and auto_compactor.h for its use. */
+/* auto_compactor.c -- compacts the store automatically. auto_compaction.h has the rule, and
+ * auto_compactor.h the interface. */
 #include "auto_compactor.h"
 
 #include <assert.h>
@@ -33,8 +34,8 @@ uint64_t auto_compaction_interval_ms(const struct auto_compaction *compaction)
     return ms > 0 ? ms : 1;
 }
 
-/* Records the current revision. One interval passes after each note, so the oldest note of a full
- * ring is at least one period old. */
+/* Records the current revision in a ring buffer. One interval passes after each entry, so the
+ * oldest entry of a full ring is at least one period old. */
 static void take_note(struct auto_compaction *compaction, int64_t revision)
 {
     size_t at = compaction->note_first + compaction->note_count;

@@ -27,7 +27,7 @@ int auto_compactor_open(struct auto_compactor *compactor, struct tasks *tasks,
                         struct backend *backend, const struct auto_compaction_options *options,
                         const struct logger *logger);
 
-/* Does nothing if it is not open. */
+/* Stops the automatic compaction. Does nothing if it is not open. */
 void auto_compactor_close(struct auto_compactor *compactor);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* cluster_service.c -- etcdserverpb.Cluster: lists and changes the members.
+/* cluster_service.c -- handles the methods of etcdserverpb.Cluster, which list and change the
+ * members.
  *
  *     request -> backend.change_members -> refusal: etcd's error for it, or else our text
  *                                       -> in effect here -> a leader is known -> response
@@ -102,7 +103,7 @@ static void peer_urls_init(struct peer_urls *urls, const struct roster_contact *
 
 /* ---- the listing ----
  *
- * The members as etcd's API lists them.
+ * This part describes the members as etcd's API lists them.
  *
  * The roster has the members. Their addresses for clients come from what they have published
  * (publisher.h); until a member has done so, only the member itself knows them.
@@ -144,8 +145,8 @@ static void listed_member_init(struct listed_member *listed, struct backend *bac
     message->peerurls = listed->peer_urls.list;
     message->n_peerurls = listed->peer_urls.count;
     message->clienturls = listed->client_urls;
-    /* The published name is preferred, because the roster names founders from the DNS by their
-     * addresses. */
+    /* Prefer the name that the member has published. Founders that were found in the DNS have only
+     * their addresses as names in the roster. */
     if (published != NULL)
         message->name = (char *)(uintptr_t)published->name.data;
     else if (roster_added_in(member->id) == 0 || (member->flags & ROSTER_STARTED) != 0)
@@ -184,7 +185,8 @@ static void cluster_listing_init(struct cluster_listing *listing, struct backend
               cluster_listing_compare);
 }
 
-/* The response waits for a leader for at most this many steps of 10 ms. */
+/* After a change of members, the response waits for a leader for at most this many steps of 10
+ * ms. */
 #define LEADER_STEPS_MAX 30u
 /* A change times out this long before its call, so that the reason still reaches the client. */
 #define ANSWER_MARGIN_MS 100u

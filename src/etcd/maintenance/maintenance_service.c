@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* maintenance_service.c -- etcdserverpb.Maintenance: the status of this member, and its alarms.
+/* maintenance_service.c -- handles the methods of etcdserverpb.Maintenance, such as Status, Alarm
+ * and HashKV.
  *
  *     Alarm       GET: backend.read -> the alarms of the store; else: command -> backend.propose
  *     Defragment  does nothing: the store frees what compaction leaves by itself
@@ -19,7 +20,7 @@
 #include "rpc.pb-c.h"
 #include "services.h"
 
-/* Reported as the version of the stored data. */
+/* Status reports this as the version of the stored data. */
 #define STORAGE_VERSION "3.6.0"
 #define ALARM_TEXT_BYTES 64u
 #define STATUS_ALARMS_MAX 16u /* The response of Status names at most this many alarms. */
@@ -99,7 +100,7 @@ int maintenance_status_call(struct grpc_call *call, const uint8_t *message, size
 
 /* ---- Alarm ---- */
 
-/* The call keeps this in its state. */
+/* The state of an Alarm call. */
 struct pending {
     uint64_t member;
     uint32_t type; /* for GET; 0 means any type */
@@ -111,7 +112,7 @@ static struct pending *pending_of(struct grpc_call *call)
     return (struct pending *)(void *)call->state;
 }
 
-/* Responds with the alarms of the type; 0: with all. */
+/* Responds with the alarms of this type, or with all if `type` is 0. */
 static void reply_alarms(struct grpc_call *call, const struct kv_alarm *alarms, size_t count,
                          uint32_t type)
 {
@@ -143,8 +144,8 @@ static void list_done(struct grpc_call *call)
     reply_alarms(call, alarms, count, type);
 }
 
-/* As in etcd, the response to ACTIVATE has the alarm even if it was active before; that to
- * DEACTIVATE has it only if it was active. */
+/* Answers an Alarm call that has raised or disarmed an alarm. As in etcd, the response to ACTIVATE
+ * has the alarm even if it was active before. That to DEACTIVATE has it only if it was active. */
 static void change_done(struct grpc_call *call, const struct kv_result *outcome)
 {
     struct pending pending = *pending_of(call);
@@ -210,7 +211,7 @@ int maintenance_defragment_call(struct grpc_call *call, const uint8_t *message, 
 
 /* ---- Hash and HashKV ----
  *
- * They hash this member's own store as it is at one moment, in slices while the store goes on.
+ * Both hash this member's own store as it is at one moment. They work in slices, while the store keeps changing.
  *
  * HashKV gives etcd's number. Releases before 0.3.0 give the native hash, which is decree's own function cut to 32 bits. Tools
  * compare the members' answers, so HashKV gives that too while a member may run such a release. Hash is always native, because
@@ -219,7 +220,7 @@ int maintenance_defragment_call(struct grpc_call *call, const uint8_t *message, 
 
 struct hashing {
     struct deferred_call deferred;
-    struct kv_hasher *native; /* A call uses this hasher or the next one. */
+    struct kv_hasher *native; /* A call uses either this hasher or as_etcd. */
     struct etcd_hasher *as_etcd;
     int64_t revision, compacted; /* the revisions of the store that is hashed */
     bool all;                    /* the call is Hash, and not HashKV */
@@ -287,8 +288,8 @@ int maintenance_hash_call(struct grpc_call *call, const uint8_t *message, size_t
     return 0;
 }
 
-/* Hashes of two members can be compared only if revision and compact_revision are equal: compacted
- * revisions are not hashed. */
+/* Handles HashKV. The hashes of two members can be compared only if their revision and
+ * compact_revision are equal, because compacted revisions are not hashed. */
 int maintenance_hash_kv_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     struct backend *backend = call_backend(call);
@@ -309,18 +310,20 @@ int maintenance_hash_kv_call(struct grpc_call *call, const uint8_t *message, siz
  * call is answered when this member sees the other one lead.
  */
 
-/* A move waits for the checkpoints of the leases for at most this many steps of 10 ms. */
+/* MoveLeader waits for at most this many steps of 10 ms until the remaining times of the leases are
+ * in the log. */
 #define WRITE_STEPS_MAX 100u
 #define ASK_AGAIN_STEPS 50u
 
-/* The call keeps this in its state. */
+/* The state of a MoveLeader call. */
 struct move {
     struct deferred_call deferred;
     struct backend *backend;
     struct lessor *lessor;
     uint64_t target;
-    bool has_checkpoints; /* All leases have their checkpoints. */
-    /* Counts the steps until has_checkpoints is set, and then the steps since. */
+    bool has_checkpoints; /* The remaining times of all leases are in the log. */
+    /* Counts the steps of the wait for has_checkpoints. It then starts again, and counts those of
+     * the wait for the new leader. */
     unsigned steps;
 };
 

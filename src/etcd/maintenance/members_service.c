@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* members_service.c -- decree.v1.Members: checks changes, passes them to the backend, and reports. */
+/* members_service.c -- handles the methods of decree.v1.Members, which change the members and
+ * report their progress. */
 #include "members_service.h"
 
 #include <limits.h>
@@ -20,7 +21,8 @@
 
 #define CLIENT_URLS_MAX 8u
 #define CLIENT_PORT_DEFAULT 2379
-/* The command for a new member names at most this many peers. One running peer is enough. */
+/* The command line that is suggested for starting a new member names at most this many peers. One
+ * running peer is enough. */
 #define COMMAND_PEERS_MAX 5u
 #define COMMAND_BYTES 8192u
 
@@ -154,7 +156,8 @@ static long report_client_port(const struct report *report, const struct roster_
     return shares_host ? 0 : CLIENT_PORT_DEFAULT;
 }
 
-/* Appends to the command, and cuts off text that does not fit. */
+/* Appends to the command line that is suggested for a new member. Text that does not fit is cut
+ * off. */
 __attribute__((format(printf, 2, 3))) static void command_add(struct report_row *row,
                                                               const char *format, ...)
 {
@@ -203,8 +206,8 @@ static void report_fill_command(struct report *report, uint32_t index, const cha
         command_add(row, "%s", name);
 }
 
-/* Builds a report, or returns NULL without memory. It borrows from the backend until the next turn,
- * and free() releases it. */
+/* Builds a report on all members, or returns NULL without memory. It borrows from the backend until
+ * the next turn, and free() releases it. */
 static Decree__V1__MembersReport *members_report_new(const struct services *services,
                                                      const struct roster *roster)
 {
@@ -329,7 +332,8 @@ static int members_change(struct grpc_call *call, struct roster_change *change)
         backend->ops->change_members(backend, change, CHANGE_TIMEOUT_NS, members_on_changed, call));
 }
 
-/* Reads the contacts of a change. Returns false if the call is answered. */
+/* Parses the names and addresses of a change of members. Returns false if the call was answered
+ * with an error. */
 static bool members_parse(struct grpc_call *call, const char *text, struct roster_change *change)
 {
     char error_text[SENTENCE_BYTES];

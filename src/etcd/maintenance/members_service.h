@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* members_service.h -- the clients that observe a change of members.
+/* members_service.h -- sends reports to the clients that observe a change of members.
  *
  * Reports are pushed, because a change can remove all members that a client knows between two of its polls.
  */
@@ -16,7 +16,8 @@ struct members_observers { /* all zero: none */
     uint64_t epoch, sent_ns; /* the epoch and the time of the last report */
 };
 
-/* Sends a report if one is due. To be called after each turn of the node. */
+/* Sends the observing clients a report on the members, if one is due. Call it after each turn of
+ * the node. */
 void members_observers_turn(const struct services *services);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* publisher.c -- see publisher.h. */
+/* publisher.c -- writes this member's name and client URLs into the log; see publisher.h. */
 #include "publisher.h"
 
 #include <assert.h>
@@ -10,7 +10,7 @@
 #include "services.h"
 
 #define CHECK_MS 1000u
-/* The checks come at this shorter interval until the member serves requests. */
+/* Until the member serves requests, the publisher checks the store at this shorter interval. */
 #define FIRST_CHECK_MS 50u
 #define URLS_MAX 64u
 
@@ -55,7 +55,8 @@ static void schedule_check(struct publisher *publisher, uint64_t delay_ms)
         tasks_add_in(publisher->tasks, &publisher->check, delay_ms);
 }
 
-/* Whatever became of the command, the store is checked again: at once if it was applied. */
+/* Handles the completion of the publisher's command. Whatever its outcome, the store is checked
+ * again, and at once if it was applied. */
 static void on_published(void *argument, int error, decree_slot slot, void *result)
 {
     struct publisher *publisher = argument;

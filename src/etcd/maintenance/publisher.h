@@ -37,10 +37,10 @@ void publisher_open(struct publisher *publisher, struct tasks *tasks, struct bac
                     const char *name, const char *urls, size_t url_count,
                     const struct logger *logger);
 
-/* Does nothing if it is not open. */
+/* Stops the publisher. Does nothing if it is not open. */
 void publisher_close(struct publisher *publisher);
 
-/* Returns what the member has published, or NULL. */
+/* Returns the name and client URLs that a member has published, or NULL. */
 const struct kv_member *publisher_find(const struct kv *kv, uint64_t member_id);
 
 #endif

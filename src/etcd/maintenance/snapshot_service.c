@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* snapshot_service.c -- etcdserverpb.Maintenance/Snapshot: the store of this member as a stream.
+/* snapshot_service.c -- handles etcdserverpb.Maintenance/Snapshot, which streams this member's
+ * store.
  *
  *     SnapshotResponse{remaining_bytes, blob of 32 KiB, version} ... the last blob may be shorter
  *     SnapshotResponse{0, SHA-256 of all blobs}
@@ -28,7 +29,7 @@
 #define SNAPSHOT_BLOB_BYTES (32u << 10)
 #define STREAMS_MAX 8u
 #define TIMEOUT_MS (2u * 60 * 1000)
-/* A snapshot may take one more timeout period for each piece of this size. */
+/* A snapshot gets one more timeout period for each this many bytes of its size. */
 #define BYTES_PER_TIMEOUT ((uint64_t)8 << 20)
 #define GROWTH_BYTES_MIN ((uint64_t)256 << 20)
 #define CHECK_MS_MAX 1000u
@@ -39,12 +40,12 @@
 
 /* ---- a stream ---- */
 
-/* The call keeps this in its state. */
+/* The state of a Snapshot call. */
 struct snapshot_stream {
     struct list_link link;
     struct snapshot_pump *pump; /* NULL: it has ended, or has not begun */
-    /* A stream has this writer or the next one. It has neither while the leases are being
-     * recorded. */
+    /* A stream uses either `native` or `writer`, depending on the format. Both are NULL while it
+     * waits for the remaining times of the leases. */
     struct snapshot_writer *native;
     struct etcd_writer *writer;
     struct sha256 *sum;
@@ -87,7 +88,8 @@ static void snapshot_close(struct grpc_call *call)
     stream->blob = NULL;
 }
 
-/* Closes the stream first, so that its memory is free when the client gets the status. */
+/* Ends the call with this status. The snapshot's memory is freed first, so that it is available
+ * when the client gets the status. */
 static void stream_end(struct snapshot_stream *stream, enum grpc_status status, const char *text)
 {
     snapshot_close(snapshot_call_of(stream));
@@ -114,7 +116,8 @@ static uint64_t stream_left(const struct snapshot_stream *stream)
                                   : etcd_writer_left(stream->writer);
 }
 
-/* Reads more bytes into the blob. Returns true when it is full, or is the last one. */
+/* Reads more of the snapshot into the next message's blob. Returns true when that is full, or is
+ * the last one. */
 static bool fill_blob(struct snapshot_stream *stream)
 {
     uint8_t *room = stream->blob + stream->blob_size;
@@ -149,7 +152,7 @@ static void wait_for_client(struct snapshot_stream *stream)
     stream->waiting_since_ms = tasks_now_ms(stream->pump->tasks);
 }
 
-/* Returns true if the blob was sent. */
+/* Sends the filled blob to the client. Returns true if it was sent. */
 static bool stream_send_blob(struct snapshot_stream *stream, uint64_t left)
 {
     Etcdserverpb__SnapshotResponse response = ETCDSERVERPB__SNAPSHOT_RESPONSE__INIT;
@@ -167,7 +170,7 @@ static bool stream_send_blob(struct snapshot_stream *stream, uint64_t left)
     return error == 0;
 }
 
-/* The sum is the last blob. */
+/* Makes the last blob, which is the SHA-256 of all earlier ones. */
 static void make_sum(struct snapshot_stream *stream)
 {
     stream->pump->crypto->sum_end(stream->sum, stream->blob);
@@ -210,7 +213,7 @@ static void stream_measure(struct snapshot_stream *stream)
         stream->time_ms = timeout_ms + stream_left(stream) * timeout_ms / BYTES_PER_TIMEOUT;
 }
 
-/* One slice of work, about 0.1 ms. */
+/* Does one slice of work on a snapshot, which takes about 0.1 ms. */
 static void stream_work(struct snapshot_stream *stream)
 {
     if (!stream->measured) {
@@ -252,8 +255,9 @@ static uint64_t pump_growth(const struct snapshot_pump *pump)
     return bytes - pump->pinned_bytes;
 }
 
-/* Lets the streams take turns, one slice each. The slices are limited, because a write passes the
- * event loop several times, and must not wait for a whole turn each time. */
+/* Works on the running snapshots in turn, one slice each. The number of slices is limited, because
+ * a client's write passes through the event loop several times, and must not wait for a whole turn
+ * each time. */
 static void pump_work(struct task *task)
 {
     struct snapshot_pump *pump = list_owner(task, struct snapshot_pump, work);
@@ -291,7 +295,8 @@ static void pump_poll(struct task *task)
 
 /* ---- limits of time and memory ---- */
 
-/* Sets the limit for the growth of the records, when the first snapshot begins. */
+/* Sets how much the store may grow while snapshots hold back compaction. Call it when the first
+ * snapshot begins. */
 static void pump_begin_to_pin(struct snapshot_pump *pump)
 {
     struct backend_status status;
@@ -365,7 +370,7 @@ static void pump_check_limits(struct task *task)
 
 /* ---- beginning ---- */
 
-/* Returns why no other stream may begin now, or NULL. */
+/* Returns why no further snapshot may begin now, or NULL. */
 static const char *stream_refusal(const struct snapshot_pump *pump)
 {
     if (pump->count == STREAMS_MAX)

@@ -23,12 +23,12 @@
 
 struct snapshot_pump {
     struct tasks *tasks;
-    /* `work` is queued while a stream works, `poll` while one pauses, and `check` while any stream
-     * exists. */
+    /* Each snapshot is one stream. `work` is queued while any stream has work, `poll` while one
+     * waits for other members, and `check` while any exists. */
     struct task work, poll, check;
     const struct etcd_crypto *crypto;
     struct backend *backend;
-    /* Lists of streams. A stream waits while its client does not read. */
+    /* These list the snapshots that have work, and those whose client does not read. */
     struct list_link working, waiting;
     struct list_link pausing; /* streams that wait for other members, for some seconds at most */
     uint32_t count;
@@ -38,8 +38,8 @@ struct snapshot_pump {
     uint64_t growth_max;
 };
 
-/* Initializes the pump. A timeout_ms of 0 selects the default of two minutes. The services are
- * borrowed. */
+/* Initializes the writing of snapshots. A timeout_ms of 0 selects the default of two minutes. The
+ * services are borrowed. */
 void snapshot_pump_init(struct snapshot_pump *pump, const struct services *services,
                         uint32_t timeout_ms);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* register_errors.c -- see register_errors.h. */
+/* register_errors.c -- answers calls to the registers with errors; see register_errors.h. */
 #include "register_errors.h"
 #include "kept_call.h"
 #include "memory_budget.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* register_errors.h -- the errors that the services of registers answer with. */
+/* register_errors.h -- answers calls to the registers with errors, and checks that there is room
+ * for their writes. */
 #ifndef DECREE_ETCD_REGISTER_ERRORS_H
 #define DECREE_ETCD_REGISTER_ERRORS_H
 
@@ -20,11 +21,12 @@ bool register_waits_for_disk(struct grpc_call *call, uint32_t size);
  * Returns what the handler has to return. */
 int register_await_disk(struct grpc_call *call);
 
-/* Works like kept_call_offered(), but answers errors with register_fail(). A call waits only
- * briefly for room. */
+/* Handles the backend's answer to a request for the registers, like kept_call_offered(), but
+ * answers errors with register_fail(). A call waits only briefly for room. */
 int register_offered(struct grpc_call *call, int error);
 
-/* Works like kept_call_resume(), but answers errors with register_fail(). */
+/* Resumes a call in the completion of its request, like kept_call_resume(), but answers errors with
+ * register_fail(). */
 bool register_resume(struct grpc_call *call, int error, bool may_be_done);
 
 #endif

@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* register_load.c -- see register_load.h. */
+/* register_load.c -- limits the waiting work of the registers, for each key; see
+ * register_load.h. */
 #include "register_load.h"
 
 #include <assert.h>
 
 #include "checksum.h"
 
-/* A round trip counts as this many parts, because it can carry up to 256 sets, or 256 KiB. */
+/* Load is measured in parts. A round trip counts as this many, because it can carry up to 256 sets,
+ * or 256 KiB. */
 #define ROUND_PARTS 256u
 #define PART_BYTES 1024u
 /* No further request is admitted for a bucket of keys that has this many rounds of work waiting. */

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* auth_state.c -- see auth_state.h. */
+/* auth_state.c -- maintains a member's local state of authentication, and resets root's password;
+ * see auth_state.h. */
 #include "auth_state.h"
 #include "member_event.h"
 
 #define SWEEP_MS 5000u
-/* The upkeep runs at this shorter interval while a new password for root waits to be proposed. */
+/* While a new password for root waits to be proposed, the periodic task runs at this shorter
+ * interval. */
 #define ROOT_RESET_MS 50u
 
 static const struct kv_bytes ROOT = {(const uint8_t *)"root", 4};

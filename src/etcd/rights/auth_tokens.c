@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* auth_tokens.c -- see auth_tokens.h. */
+/* auth_tokens.c -- verifies simple tokens and JWTs; see auth_tokens.h. */
 #include "auth_tokens.h"
 
 #include "checksum.h"
@@ -71,7 +71,8 @@ void auth_tokens_note_alone(struct auth_tokens *tokens, const struct command *lo
                       tokens->life_ms);
 }
 
-/* Any change of users or roles ends these tokens, so they cannot outlast a time without authentication. */
+/* Any change of users or roles invalidates the tokens from logins without a quorum. So they cannot
+ * outlast a time in which authentication was off. */
 bool auth_tokens_verify_alone(struct auth_tokens *tokens, struct kv_bytes text,
                               struct caller *ret_caller)
 {
@@ -135,8 +136,8 @@ static enum etcd_error tokens_learn_jwt(struct auth_tokens *tokens, struct kv_by
                                    etcd_wall_ms(tokens->ports) / 1000, &claims)) {
         uint64_t spent_ns = etcd_now_ns(tokens->ports) - began_ns;
 
-        /* One check counts for a limited time, because a longer one means that the process was not
-         * running. */
+        /* Only a limited time is charged for one check, because a longer one means that the process
+         * was not running. */
         tokens->wasted_ns += spent_ns < WASTED_NS_MAX / 20 ? spent_ns : WASTED_NS_MAX / 20;
         return ETCD_INVALID_AUTH_TOKEN;
     }

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* auth_tokens.h -- verifies the kind of tokens that --auth-token names.
  *
- * Simple tokens exist only in the table. For JWTs the table is a cache, so a signature is checked once.
+ * Simple tokens exist only in a table in memory (token_table.h). For JWTs that table is a cache, so a
+ * signature is checked once.
  */
 #ifndef DECREE_ETCD_AUTH_TOKENS_H
 #define DECREE_ETCD_AUTH_TOKENS_H
@@ -21,11 +22,12 @@ struct auth_tokens {
     uint64_t life_ms; /* the lifetime of simple tokens */
     uint64_t started_ns;
     uint64_t store_changes; /* the backend's store_changes when the table was last used */
-    uint64_t wasted_ns, wasted_second; /* time spent on invalid JWTs in this second of the uptime */
+    /* The time spent on invalid JWTs, and the second of the uptime in which that was. */
+    uint64_t wasted_ns, wasted_second;
 };
 
-/* `seconds` is the lifetime of a simple token. The tables must be released after an error too.
- * Errors: NOMEM. */
+/* Initializes the tables of tokens. `seconds` is the lifetime of a simple token. The tables must be
+ * released after an error too. Errors: NOMEM. */
 int auth_tokens_init(struct auth_tokens *tokens, struct backend *backend,
                      const struct etcd_ports *ports, uint32_t seconds);
 
@@ -39,8 +41,8 @@ static inline bool auth_tokens_are_jwts(const struct auth_tokens *tokens)
 enum etcd_error auth_tokens_verify(struct auth_tokens *tokens, struct kv_bytes text,
                                    struct caller *ret_caller);
 
-/* Records a login that this member has checked by itself. The command has the same form as for the
- * log. */
+/* Records the token of a login that this member has checked without a quorum. `login` is the
+ * command that would otherwise have gone into the log. */
 void auth_tokens_note_alone(struct auth_tokens *tokens, const struct command *login);
 
 /* Returns true if auth_tokens_note_alone() has recorded the token, and no user or role has changed
@@ -48,14 +50,15 @@ void auth_tokens_note_alone(struct auth_tokens *tokens, const struct command *lo
 bool auth_tokens_verify_alone(struct auth_tokens *tokens, struct kv_bytes text,
                               struct caller *ret_caller);
 
-/* See caller_token_may_be_new(). */
+/* Returns true if an unknown token may belong to a login that this member has not applied yet. */
 bool auth_tokens_may_learn(const struct auth_tokens *tokens, struct kv_bytes text);
 
 /* Caches a valid JWT. Returns NULL if out of memory. */
 struct known_token *auth_tokens_note_jwt(struct auth_tokens *tokens, struct kv_bytes text,
                                          const struct jwt_claims *claims);
 
-/* Serves as backend.on_auth_command, with the tokens as its context. */
+/* Updates the tokens after a command about logins, users or roles. It serves as
+ * backend.on_auth_command, with the struct auth_tokens as its context. */
 void auth_tokens_on_command(void *context, const struct command *command);
 
 void auth_tokens_sweep(struct auth_tokens *tokens);

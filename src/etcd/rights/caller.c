@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* caller.c -- see caller.h.
+/* caller.c -- finds out which user makes a call; see caller.h.
  *
  * A token may come from a login that this member has not applied yet. So a call whose token is unknown
  * waits for one linearizable read, and is then judged.
@@ -12,8 +12,8 @@
 #include "kept_call.h"
 #include "services.h"
 
-/* This is stored in grpc_call.admission. While authentication is off, a call without a token does
- * not initialize it. */
+/* What is known about a call's user. It is stored in grpc_call.admission. While authentication is
+ * off, a call without a token does not initialize it. */
 struct admission {
     struct user_account *account; /* the account that this call counts against; may be NULL */
     enum etcd_error proof_error;
@@ -23,7 +23,7 @@ struct admission {
 
 _Static_assert(sizeof(struct admission) <= GRPC_ADMISSION_BYTES, "a call has room for its caller");
 
-/* ---- proofs ---- */
+/* ---- tokens and certificates ---- */
 
 static void caller_reset(struct caller *caller, enum command_caller_kind kind)
 {
@@ -59,7 +59,8 @@ enum etcd_error caller_identify(struct auth_state *auth, const struct caller_pro
     return ETCD_OK;
 }
 
-/* While authentication is off, a leftover token must not stall calls that need no leader. */
+/* While authentication is off, a client may still send an old token. That must not make its calls
+ * wait if there is no leader. */
 bool caller_token_may_be_new(struct auth_state *auth, struct kv_bytes token)
 {
     struct backend_status status;
@@ -140,8 +141,8 @@ static enum etcd_error call_prove(const struct grpc_call *call, struct caller *r
     return caller_identify(auth, &proof, ret_caller);
 }
 
-/* If the client has gone, its token and certificate are gone too, so the caller from the last check
- * stays. */
+/* If the client has gone, its token and certificate are gone too, so the call keeps the user from
+ * the last check. */
 enum etcd_error call_check_proof(struct grpc_call *call)
 {
     struct admission *admission = call_admission(call);

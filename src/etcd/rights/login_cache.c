@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* login_cache.c -- see login_cache.h. */
+/* login_cache.c -- remembers correct passwords for a while; see login_cache.h. */
 #include "login_cache.h"
 
 #include <string.h>

@@ -27,8 +27,8 @@ struct login_cache { /* an all-zero struct is an empty cache */
     } entries[LOGIN_CACHE_ENTRIES];
 };
 
-/* Computes the fingerprint of a login. `host` is a seeded hash of the client's address. Errors:
- * NOMEM. */
+/* Computes the fingerprint under which a login is cached. `host` is a seeded hash of the client's
+ * address. Errors: NOMEM. */
 int login_cache_print(struct login_cache *cache, const struct etcd_ports *ports,
                       struct kv_bytes user, uint64_t host, const struct password_work *work,
                       struct login_print *ret_print);

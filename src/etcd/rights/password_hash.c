@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* password_hash.c -- see password_hash.h. */
+/* password_hash.c -- checks the form of passwords and of bcrypt hashes; see password_hash.h. */
 #include "password_hash.h"
 
 #include <assert.h>

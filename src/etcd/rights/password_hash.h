@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* password_hash.h -- checks passwords and their bcrypt hashes. A port computes the hashes. */
+/* password_hash.h -- checks the form of passwords and of bcrypt hashes. The hashing itself is
+ * behind etcd_ports.h. */
 #ifndef DECREE_ETCD_PASSWORD_HASH_H
 #define DECREE_ETCD_PASSWORD_HASH_H
 
@@ -19,7 +20,7 @@ uint32_t password_hash_cost(struct kv_bytes hash);
 void password_work_init(struct password_work *work, struct kv_bytes password, struct kv_bytes known,
                         uint32_t cost);
 
-/* Compares in constant time, wherever the bytes differ. */
+/* Returns true if the two secrets are equal. It takes the same time wherever they differ. */
 bool secrets_are_equal(const void *one, const void *other, size_t size);
 
 bool password_work_matches(const struct password_work *work);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* rights.c -- see rights.h. */
+/* rights.c -- checks that a call's user has the rights that the call needs; see rights.h. */
 #include "rights.h"
 
 #include "kept_call.h"
@@ -12,7 +12,7 @@ static enum rights_need rights_need_of(const struct grpc_call *call)
     return need == RIGHTS_LISTING && call_settings(call)->public_member_list ? RIGHTS_NOBODY : need;
 }
 
-/* ---- verdicts ---- */
+/* ---- checks ---- */
 
 enum etcd_error rights_on_user(const struct grpc_call *call)
 {
@@ -86,15 +86,16 @@ static enum etcd_error rights_on_arrival(const struct grpc_call *call, enum righ
     return rights_on_method(call);
 }
 
-/* ---- acting on a verdict ---- */
+/* ---- acting on the result of a check ---- */
 
 static bool rights_wait(struct grpc_call *call, enum rights_wait wait)
 {
     return rights_barrier_holds(&call_services(call)->rights->barrier, call, wait);
 }
 
-/* A call without a user waits too, if briefly: authentication may have been switched off. Registers work
- * without a leader, as do the calls that observe a member, so their refusals must not depend on one. */
+/* A call without a user waits briefly before it is refused, because authentication may have been
+ * switched off. Calls to the registers, and those that observe a member, also wait only briefly:
+ * they work without a leader, so their refusals must not depend on one. */
 bool rights_postpone(struct grpc_call *call, enum etcd_error verdict)
 {
     if (verdict == ETCD_USER_EMPTY)
@@ -144,8 +145,8 @@ static bool rights_postpone_until_built(struct grpc_call *call, const struct met
 }
 
 /* After ETCD_LEARNER the Go client repeats a call at its next endpoint, but it gives up a watch.
- * Clients may still list a member that is being repaired or replaced, so its streams get an error
- * that they retry. */
+ * Clients may still list a member that is being repaired or replaced, so the streams of such a
+ * member get another error, which they retry. */
 bool learner_gate_refuses(struct grpc_call *call)
 {
     enum backend_role role = call_backend(call)->role;
@@ -165,7 +166,7 @@ bool rights_admit(struct grpc_call *call)
             ? !rights_pass(call, rights_on_arrival(call, rights_need_of(call)))
             : rights_postpone_until_built(call, rule))
         return false;
-    if (grpc_is_unopened_stream(call)) { /* each of the stream's requests has a wait of its own */
+    if (grpc_is_unopened_stream(call)) { /* Each request of the stream will wait by itself. */
         rights_barrier_reset(call);
         return true;
     }

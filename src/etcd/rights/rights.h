@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* rights.h -- judges whether the caller of a call has the rights that the call needs.
+/* rights.h -- checks that a call's user has the rights that the call needs.
  *
  *     rights_admit()     the method's row in method_table.h: a user, or root
  *     the handler        keys and leases, which only the request names
  *     kv_apply()         commands once more, with the same verdict on all members
  *
  * The store of this member may lag. So a call waits for the cluster (rights_barrier.h) before it is
- * refused, and before it does something that the log does not judge. Reads are judged at the state
- * that they show.
+ * refused, and before it does something that is not checked again when a command is applied. Reads
+ * are checked against the state that they show.
  */
 #ifndef DECREE_ETCD_RIGHTS_H
 #define DECREE_ETCD_RIGHTS_H
@@ -15,21 +15,21 @@
 #include "caller.h"
 #include "rights_barrier.h"
 
-struct rights {    /* all zero before the barrier is started */
-    bool is_built; /* this member was not rebuilding its store at the last check */
+struct rights {    /* all zero at first */
+    bool is_built; /* At the last check, this member was not rebuilding its store. */
     struct rights_barrier barrier;
 };
 
 /* Checks the right that the call's method needs. Returns false if the call was answered, or waits
- * and is offered again. The handler of a stream with one request calls this again for that message,
- * which may come much later, and returns FULL on false. */
+ * and is tried again later. The handler of a stream with one request calls this again when that
+ * request arrives, which may be much later, and returns FULL on false. */
 bool rights_admit(struct grpc_call *call);
 
-/* Returns true, after it has answered the call, if this member is a learner. Handlers call it too,
- * if a learner serves their method for some requests only. */
+/* Refuses the call, and returns true, if this member is a learner. A handler calls this itself if a
+ * learner serves its method for some requests only. */
 bool learner_gate_refuses(struct grpc_call *call);
 
-/* ---- verdicts, by the store as it is now; they judge the user, and not its token ---- */
+/* ---- checks of a user's rights in the present store; they do not check its token ---- */
 
 enum etcd_error rights_on_method(const struct grpc_call *call);
 enum etcd_error rights_on_user(const struct grpc_call *call);
@@ -42,14 +42,15 @@ enum etcd_error rights_on_lease(const struct grpc_call *call, enum auth_access a
 /* Checks the token again, for a new request on a stream. */
 enum etcd_error rights_on_proof(struct grpc_call *call);
 
-/* ---- acting on a verdict ---- */
+/* ---- acting on the result of a check ---- */
 
 /* Delays a refusal that may be due only to this member's lag, and returns true then. The request is
- * offered again later; the handler of a stream returns FULL. Handlers call this before they have
+ * tried again later; the handler of a stream returns FULL. Handlers call this before they have
  * changed anything. */
 bool rights_postpone(struct grpc_call *call, enum etcd_error verdict);
 
-/* Returns true for ETCD_OK, and otherwise answers the call as etcd refuses its method. */
+/* Returns true if `verdict` is ETCD_OK. Otherwise it refuses the call, with the error that etcd has
+ * for this method. */
 bool rights_enforce(struct grpc_call *call, enum etcd_error verdict);
 
 /* Combines rights_postpone() and rights_enforce(). Returns true if the handler may continue. */
@@ -59,8 +60,8 @@ bool rights_pass(struct grpc_call *call, enum etcd_error verdict);
  * refused. */
 bool rights_remain(struct grpc_call *call);
 
-/* Ends a stream that has lost a right, with Unavailable. Its client then opens another one, and gets
- * a refusal that it understands. */
+/* Ends a stream whose user has lost a right, with Unavailable. Its client then opens another one,
+ * and gets a refusal that it understands. */
 void rights_end_stream(struct grpc_call *call);
 
 /* ---- for work that outlives a call, or has none ---- */
@@ -68,7 +69,7 @@ void rights_end_stream(struct grpc_call *call);
 /* Returns the caller for a command that the server makes for itself. */
 struct command_caller rights_server_caller(const struct kv *kv);
 
-/* Returns a number that changes whenever a verdict on a user or on keys may change. */
+/* Returns a number that changes whenever the result of a check of rights may change. */
 uint64_t rights_version(const struct kv *kv);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* rights_barrier.c -- see rights_barrier.h. */
+/* rights_barrier.c -- holds a request until this member knows the cluster's users and roles; see
+ * rights_barrier.h. */
 #include "rights_barrier.h"
 
 #include <assert.h>
@@ -9,36 +10,37 @@
 #include "kv_auth.h"
 #include "services.h"
 
-/* This is the length of the short waits in enum rights_wait. */
+/* The short waits of enum rights_wait last this long. */
 #define BRIEF_MS 1000u
-/* The registers take no more requests than this, so further waiters are a flood. */
+/* At most this many calls to the registers wait here. The registers take no more requests than
+ * this, so further ones are a flood. */
 #define REGISTER_WAITERS_MAX 4096u
 
-/* grpc_call.waits has a bit for each kind of wait that the request has passed, and the bit
+/* grpc_call.waits has a bit for each enum rights_wait that the request has passed, and the bit
  * IS_WAITING. */
 #define IS_WAITING 1u
 #define PASSED_ALL 0xfeu
 
 struct rights_waiter {
     struct list_link link;
-    struct grpc_call *call; /* the call, which is kept */
+    struct grpc_call *call; /* the call, kept with grpc_keep() */
     enum rights_wait wait;
     uint64_t read; /* the number of the first read that begins after the request came */
     uint64_t since_ms;
 };
 
-/* ---- this member among the others, by their heartbeats ---- */
+/* ---- whether this member lags, by the heartbeats of the others ---- */
 
 struct barrier_view {
     bool hears_quorum;
-    /* A quorum of voters is heard, and none of them has reported more slots than this member
+    /* This member hears from a quorum of voters, and none of them has reported more slots than it
      * has. */
     bool is_level;
     bool may_lag;
 };
 
-/* Returns true if this member is a founder, or has applied its own published entry. A member that
- * has joined has then seen the log up to its first start. */
+/* Returns true if this member is a founder, or has applied the command in which it published its
+ * own name (publisher.h). A member that has joined has then seen the log up to its first start. */
 static bool barrier_has_arrived(const struct kv *kv, const struct roster_member *self)
 {
     size_t count;
@@ -58,8 +60,8 @@ bool rights_barrier_is_rebuilding(struct backend *backend)
            !barrier_has_arrived(backend->ops->kv(backend), self);
 }
 
-/* Compares this member's progress with that of the others. It counts a prepare quorum, because that
- * has a member of every quorum that has decided a slot. */
+/* Compares this member's progress with that of the others. It needs a prepare quorum of them,
+ * because that shares a member with every quorum that has decided a slot. */
 static struct barrier_view barrier_survey(struct backend *backend)
 {
     const struct roster *roster = backend->ops->roster(backend);
@@ -116,7 +118,7 @@ static bool barrier_knows_leader(const struct rights_barrier *barrier)
 
 /* ---- the end of a wait ---- */
 
-/* Frees the waiter, and offers its request again unless the call has ended. */
+/* Ends a call's wait, and has its request tried again unless the call has ended. */
 static void waiter_release(struct rights_waiter *waiter, unsigned passed)
 {
     struct grpc_call *call = waiter->call;
@@ -132,8 +134,9 @@ static void waiter_release(struct rights_waiter *waiter, unsigned passed)
         grpc_offer_again(call);
 }
 
-/* Returns true if a waiting call may continue without its read. A member that knows that
- * authentication is on has checked root's proof, so it may serve an old state. */
+/* Returns true if a waiting call may continue although the linearizable read has not completed. A
+ * member that knows that authentication is on has checked root's token or certificate, so it may
+ * serve an old state. */
 static bool waiter_may_go_on(const struct rights_waiter *waiter, const struct barrier_view *view,
                              uint64_t waited_ms)
 {
@@ -227,8 +230,8 @@ static void barrier_on_read(void *argument, int error, decree_slot slot, void *r
     tasks_add(barrier->tasks, &barrier->turn);
 }
 
-/* Releases the calls whose read has completed, and starts the next read. If the backend takes no
- * read now, the next check brings another turn. */
+/* Lets the calls continue whose linearizable read has completed, and starts the next read. If the
+ * backend takes no read now, the next periodic check tries again. */
 static void barrier_turn(struct task *task)
 {
     struct rights_barrier *barrier = list_owner(task, struct rights_barrier, turn);

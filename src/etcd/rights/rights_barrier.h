@@ -22,12 +22,14 @@ struct rights_barrier {
     uint64_t level_ms;
 };
 
-/* The barrier's memory must stay until the backend has completed all operations. */
+/* Initializes the barrier. Its memory must stay valid until the backend has completed all
+ * operations. */
 void rights_barrier_init(struct rights_barrier *barrier, struct tasks *tasks,
                          struct backend *backend);
 
-/* Makes a request wait at the barrier, and returns true. The call is then offered again later, or
- * fails. Returns false if the request has waited already, or need not wait. */
+/* Makes a request wait until this member knows the current users and roles, and returns true. The
+ * call is then tried again later, or fails. Returns false if the request has waited already, or
+ * need not wait. */
 bool rights_barrier_holds(struct rights_barrier *barrier, struct grpc_call *call,
                           enum rights_wait wait);
 
@@ -41,7 +43,7 @@ bool rights_barrier_has(const struct grpc_call *call);
 /* Call this when a stream has taken a request, so that its next request can wait again. */
 void rights_barrier_reset(struct grpc_call *call);
 
-/* To be called when all calls have ended. */
+/* Closes the barrier. Call it when all calls have ended. */
 void rights_barrier_close(struct rights_barrier *barrier);
 
 #endif

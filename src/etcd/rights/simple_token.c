@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* simple_token.c -- see simple_token.h. */
+/* simple_token.c -- makes and looks up random login tokens; see simple_token.h. */
 #include "simple_token.h"
 
 #include <inttypes.h>
@@ -76,8 +76,9 @@ bool simple_token_has_form(struct kv_bytes text)
     return simple_token_key(text, &key);
 }
 
-/* Returns true if a foreign token may have this text. The random part of one of decree's own tokens
- * is refused: it would have that token's digest, but must not pass as a token. */
+/* Returns true if a token that another server has issued may have this text. A text as long as the
+ * random part of decree's own tokens is refused. That part would have the digest of its whole
+ * token, but must not pass as a token. */
 static bool may_be_adopted(struct kv_bytes text)
 {
     return text.size > 0 && text.size != RANDOM_DIGITS;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* simple_token.h -- random tokens, which all members learn from the log.
+/* simple_token.h -- makes and looks up random login tokens, which all members learn from the log.
  *
  *   token    48 hex digits: random;  ".";  16 hex digits: the key, the first 8 bytes of the digest
  *   record   32 bytes digest: SHA-256 of the 48 digits;  8 bytes time of issue, in ms since 1970
@@ -22,7 +22,7 @@ struct simple_token {
     uint8_t record[SIMPLE_TOKEN_RECORD_BYTES];
 };
 
-/* Makes a random token and its record. Errors: NOMEM. */
+/* Makes a random token, and the record by which the other members learn of it. Errors: NOMEM. */
 int simple_token_make(const struct etcd_ports *ports, struct simple_token *ret_token);
 
 bool simple_token_has_form(struct kv_bytes text);
@@ -36,8 +36,9 @@ void simple_token_note(struct token_table *table, const struct command *login, u
 struct known_token *simple_token_use(struct token_table *table, const struct etcd_crypto *crypto,
                                      struct kv_bytes text, uint64_t uptime_ms, uint64_t life_ms);
 
-/* These two make the record of a token that another master of the store has issued, and look up
- * such a token. Its digest covers its whole text. */
+/* These handle tokens that another master of the store has issued, such as etcd in a migration.
+ * simple_token_adopt() makes the record of such a token, and simple_token_use_adopted() looks it
+ * up. Its digest covers its whole text. */
 bool simple_token_adopt(const struct etcd_ports *ports, struct kv_bytes text,
                         uint8_t ret_record[SIMPLE_TOKEN_RECORD_BYTES]);
 struct known_token *simple_token_use_adopted(struct token_table *table,

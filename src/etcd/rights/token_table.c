@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* token_table.c -- see token_table.h. */
+/* token_table.c -- stores the tokens that a member knows; see token_table.h. */
 #include "token_table.h"
 
 #include <stdlib.h>
@@ -78,8 +78,8 @@ static void token_table_note_size(struct token_table *table, struct user_account
         table->largest = account;
 }
 
-/* Drops the oldest token of the largest account. If that account has shrunk to the average, another
- * one may be larger, so all are searched again. */
+/* Drops the oldest token of the user that has the most. If the remembered one has shrunk to the
+ * average, another user may have more, so all are searched again. */
 static void token_table_make_room(struct token_table *table, struct user_account *account)
 {
     if (table->largest->token_count <= table->count / table->account_count) {

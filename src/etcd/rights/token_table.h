@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* token_table.h -- the tokens that a member knows, and an account for each user that is active there.
+/* token_table.h -- stores the tokens that a member knows, and an account for each user that is active
+ * there.
  *
  * The number of tokens is bounded. In a full table, a new token replaces the least recently used one of the
  * same user, or of a user that has more tokens. So a user that logs in without end harms only itself.
@@ -16,7 +17,9 @@ struct user_account {
     struct user_account *next; /* in its bucket */
     struct list_link tokens;   /* the least recently used one is first */
     uint32_t token_count;
-    uint32_t open_calls; /* counted by the table's owner; they keep the account alive */
+    /* The table's owner counts the user's open calls here. They keep the account from being
+     * freed. */
+    uint32_t open_calls;
     size_t name_size;
     uint8_t name[];
 };
@@ -41,14 +44,17 @@ struct token_table {
     uint32_t count, count_max, account_count;
 };
 
-/* Errors: NOMEM. A table that is all zero, or has failed, may be released too. */
+/* Initializes a table for at most count_max tokens. Errors: NOMEM. A table that is all zero, or has
+ * failed, may be released too. */
 int token_table_init(struct token_table *table, uint32_t count_max, uint64_t seed);
 void token_table_release(struct token_table *table);
 
-/* Finds or makes the account of a name, which is not empty. Returns NULL if out of memory. */
+/* Finds or creates the account of a user, whose name is not empty. Returns NULL if out of
+ * memory. */
 struct user_account *token_table_account(struct token_table *table, struct kv_bytes user);
 
-/* Adds a token, whose fields from `revision` on the caller sets. Returns NULL if out of memory. */
+/* Adds a token. The caller then sets its fields from `revision` on. Returns NULL if out of
+ * memory. */
 struct known_token *token_table_add(struct token_table *table, uint64_t key, struct kv_bytes user,
                                     size_t text_room);
 
@@ -57,10 +63,10 @@ struct known_token *token_table_find(const struct token_table *table, uint64_t k
 
 void token_table_forget_tokens(struct token_table *table);
 
-/* Frees idle accounts, and expired tokens in the order of their use. */
+/* Frees idle accounts and expired tokens, beginning with the least recently used. */
 void token_table_sweep(struct token_table *table, uint64_t now_ms);
 
-/* Compares in constant time. */
+/* Returns true if the token has this text. It compares in constant time. */
 bool known_token_has_text(const struct known_token *token, struct kv_bytes text);
 void known_token_note_use(struct known_token *token);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* compaction_pace.c -- see compaction_pace.h. */
+/* compaction_pace.c -- decides how long a compaction pauses between its slices; see
+ * compaction_pace.h. */
 #include "compaction_pace.h"
 
 #include "arithmetic.h"
@@ -13,7 +14,8 @@
 /* Each written byte shortens the pause by this time, so there is hardly a pause at 400 MB a
  * second. */
 #define NS_PER_BYTE 12u
-/* After this many compactions have overtaken an unfinished one, there are no more pauses. */
+/* When this many compactions were requested while an earlier one was unfinished, compaction no
+ * longer pauses. */
 #define OVERTAKINGS_MAX 3u
 
 uint64_t compaction_pace_rest_ns(struct compaction_pace *pace, int64_t revision,

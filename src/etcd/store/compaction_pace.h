@@ -18,8 +18,9 @@ struct compaction_pace { /* all zero while there is nothing to compact */
     uint64_t rests_until_ns;
 };
 
-/* Returns the time until the next slice, or 0 if it may run now. `revision` is the target of the
- * compaction. written_bytes is the total that clients have written, so it never decreases. */
+/* Returns the time until the next slice of the compaction, or 0 if it may run now. `revision` is
+ * the target of the compaction. written_bytes is the total that clients have written, so it never
+ * decreases. */
 uint64_t compaction_pace_rest_ns(struct compaction_pace *pace, int64_t revision,
                                  uint64_t written_bytes, uint64_t now_ns);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* joint_exchange.c -- see joint_exchange.h. */
+/* joint_exchange.c -- transfers the store and a second state machine in one stream; see
+ * joint_exchange.h. */
 #include "joint_exchange.h"
 
 #include <assert.h>
@@ -14,10 +15,11 @@
 enum joint_hint { JOINT_STATE = 0, JOINT_PART = 1 };
 
 struct joint_stream {
-    /* The two machines' own handles for this stream. `other` is NULL in a stream for a part, and
-     * once the other machine is saved. */
+    /* Each machine's own handle for this stream. `other` is NULL if only a part of the store is
+     * sent, and once the other machine is saved. */
     void *store, *other;
-    /* The sender's buffer. It holds a portion with its size, and perhaps the end mark. */
+    /* The sender's buffer. It holds a portion of the other machine's state with its size, and
+     * perhaps the four zeros that end that state. */
     uint8_t *bytes;
     /* At the sender, `at` is the position in `bytes`, and `size` is their number. At the receiver,
      * `at` counts the bytes of `head`, and `size` those that the portion still lacks. */
@@ -144,8 +146,8 @@ static void joint_take_end(void *context, void *take)
     free(stream);
 }
 
-/* Makes the receiver's state around `store`, the store's own stream. Returns NULL if that is NULL,
- * or without memory. */
+/* Allocates the receiver's state for a stream. `store` is the store's own handle for it. Returns
+ * NULL if that is NULL, or without memory. */
 static void *joint_take(void *context, void *store, enum joint_hint kind,
                         struct exchange_hint *hint)
 {

@@ -16,9 +16,9 @@
 
 struct joint_exchange {
     struct machine_exchange store; /* has its own context */
-    /* Only its functions for saving and loading are used. */
+    /* The second state machine. Only its functions for saving and loading are used. */
     struct decree_machine other;
-    /* Begins a local checkpoint of both. */
+    /* Begins a local checkpoint of both machines. */
     void *(*local_begin)(void *owner);
     void *owner;
 };

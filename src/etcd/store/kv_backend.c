@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_backend.c -- passes proposals and reads to the engine directly: services and node share one
- * thread.
+/* kv_backend.c -- implements backend.h with an engine and a store. The services and the node share
+ * one thread, so proposals and reads go to the engine directly.
  *
  * The node's turn, at the end of each iteration of the loop, sends what the services have asked for
  * before it. What they ask for later in the same iteration is sent by the next turn, which then
@@ -125,8 +125,8 @@ static uint64_t public_id(struct backend *backend, decree_node_id id)
     return member == NULL ? 0 : member->public_id;
 }
 
-/* Lowers status->applied while commands wait for a repair. Asking for the engine costs an iteration
- * of the loop, so this check stops once no command waits. */
+/* Lowers status->applied while commands wait for a repair. Getting the engine schedules a turn of
+ * the loop, so this check stops once no command waits. */
 static void note_held(struct kv_backend *backend, struct backend_status *status)
 {
     const struct engine *engine = backend_engine(&backend->base);
@@ -149,7 +149,8 @@ static void get_status(struct backend *base, struct backend_status *ret_status)
     kv_stats(backend->stores.kv, &stats);
     ret_status->storage_bytes = stats.memory_bytes + stats.file_bytes +
                                 backend->quota.register_bytes;
-    /* A store without records still has its revisions, which a snapshot keeps in its header. */
+    /* Even a store without records has revisions to save, so the header of a snapshot counts as
+     * used. */
     ret_status->storage_in_use_bytes = SNAPSHOT_HEADER_BYTES + stats.record_bytes +
                                        backend->quota.register_bytes;
     ret_status->storage_quota_bytes = backend->quota.bytes;
@@ -317,8 +318,8 @@ static void stop_at_damage(const struct kv_backend *backend)
                                                                    damage.file_bytes});
 }
 
-/* Returns true if this is the sole member and its store is complete, so that only a value can be
- * damaged. The roster is known only after the journal is replayed, so commands are held until
+/* Returns true if this is the sole member and no slab of its store is missing, so that only a value
+ * can be damaged. The roster is known only after the journal is replayed, so commands wait until
  * then. */
 static bool lacks_value_alone(struct kv_backend *backend)
 {
@@ -338,8 +339,9 @@ void kv_backend_stop_at_value(const struct kv_backend *backend)
                                              .key = folder->spoiled.key});
 }
 
-/* Handles a command that needs a damaged value on a sole member. No new command gets here, because
- * kv_files_spoil() refuses it before it is proposed. */
+/* Handles a command that needs a damaged value, on a sole member. The member stops unless it
+ * accepts damage. New commands never get here, because they are checked with kv_files_spoil()
+ * before they are proposed. */
 static void apply_alone(struct kv_backend *backend, const uint8_t *data, uint32_t size)
 {
     if (backend->losses.stores == NULL || backend->stores.port.folder->spoiled.read_error != 0)
@@ -400,7 +402,8 @@ bool kv_backend_tidy(struct kv_backend *backend)
     return kv_tidy(backend->stores.kv) || has_more;
 }
 
-/* Returns the milliseconds until the files need the next turn. */
+/* Retries slab files that have failed, if that is due. Returns the milliseconds until it must be
+ * called again, or TASKS_NEVER. */
 static uint64_t tend_folder(struct kv_backend *backend)
 {
     const struct slab_folder *folder = backend->stores.port.folder;
@@ -431,8 +434,8 @@ static bool can_be_mended(struct kv_backend *backend)
     return backend->stores.port.folder->has_lists || !kv_is_complete(backend->stores.kv);
 }
 
-/* Tidies a slice of the store, unless the compaction has to pause. Returns true if there is more to
- * do at once. *ret_rest_ms is TASKS_NEVER unless a compaction pauses. */
+/* Frees a slice of the compacted history, unless the compaction has to pause. Returns true if there
+ * is more to do at once. *ret_rest_ms is the length of the pause, or TASKS_NEVER without one. */
 static bool tidy_at_pace(struct kv_backend *backend, uint64_t *ret_rest_ms)
 {
     const struct tasks *tasks = etcd_tasks(backend->etcd);
@@ -458,9 +461,9 @@ static bool tidy_at_pace(struct kv_backend *backend, uint64_t *ret_rest_ms)
     return has_more;
 }
 
-/* Tidies the store after a turn. Watches come first, while the store still has the history that a
- * compaction of this turn removes. The quota is checked last, once everything that can be freed has
- * been freed. */
+/* Frees compacted history after a turn. Watches get their events first, while the store still has
+ * the history that a compaction of this turn removes. The quota is checked last, once everything
+ * that can be freed has been freed. */
 static void tidy_between_turns(struct task *task)
 {
     struct kv_backend *backend = list_owner(task, struct kv_backend, tidying);
@@ -609,7 +612,8 @@ static int load_next(void *context, void *load, const uint8_t *data, size_t size
     return kv_stores_load_next(&backend->stores, load, data, size);
 }
 
-/* The result of the last command points into the old store, so it is cleared here. */
+/* Ends the load of a state. The result of the last command points into the old store, so it is
+ * cleared here. */
 static int load_end(void *context, void *load, bool accept)
 {
     struct kv_backend *backend = context;
@@ -628,11 +632,11 @@ static int load_end(void *context, void *load, bool accept)
 
 #define INDEX_BYTES 16u /* the approximate size of a change's index entry */
 #define LEASE_BYTES 64u
-/* A list of slab files has about one byte for this many bytes of records. */
+/* A checkpoint that only lists the slab files has about one byte for this many bytes of records. */
 #define BYTES_PER_LISTED 16384u
 
-/* Estimates the size of the saved state. Compacted records still count until they are removed, so
- * this returns 0, for unknown, until the store is tidy. */
+/* Estimates the size of the saved state. Compacted records still count until they are freed, so
+ * until then this returns 0, for unknown. */
 static uint64_t save_size(void *context)
 {
     const struct kv_backend *backend = context;

@@ -20,7 +20,8 @@
 #define KV_BACKEND_URLS_BYTES 4096u
 
 struct kv_backend_rules {
-    bool accepts_damage; /* applies only to a sole member; see kv_losses.h */
+    /* --accept-damaged-values is given. This applies only to a sole member; see kv_losses.h. */
+    bool accepts_damage;
     /* The next two fields apply to changes of members. */
     bool strict;
     uint32_t learners_max;
@@ -28,7 +29,7 @@ struct kv_backend_rules {
 };
 
 struct kv_node_port {
-    void *context; /* NULL before the node has started, and after it has ended */
+    void *context; /* This is NULL before the node has started, and after it has ended. */
     decree_node_id self;
     const struct decree_status *status; /* as of the last turn */
     /* Returns the engine, with its time set, and schedules a turn. Returns NULL if the engine has
@@ -36,10 +37,10 @@ struct kv_node_port {
     struct engine *(*engine)(void *context);
     const struct roster *(*roster)(void *context);
     struct engine_progress (*progress)(void *context, decree_node_id member);
-    /* The remaining functions may be NULL. This one reports that the engine was full and has
-     * refused a request, so no turn is needed for it. */
+    /* This function and the following ones may be NULL. not_taken() reports that the engine was
+     * full and has refused a request, so no turn is needed for it. */
     void (*not_taken)(void *context);
-    /* Works like engine_proposal_bytes(), but schedules no turn. */
+    /* Returns the total size of this node's unfinished proposals, without scheduling a turn. */
     uint64_t (*proposal_bytes)(void *context);
     /* Adds the disk usage and the human-readable texts to the status. */
     void (*describe)(void *context, struct backend_status *status);
@@ -49,26 +50,28 @@ struct kv_backend {
     struct backend base;
     struct kv_node_port node;
     struct etcd *etcd; /* the services; NULL before there is a node */
-    /* This task is in the services' queue while the store has work left. */
+    /* This task frees compacted history and old stores. It is queued while there is such work. */
     struct task tidying;
     struct compaction_pace pace;
     struct write_pace write_pace;
-    uint64_t undecided_bytes_max; /* set by the owner; see disk_guard.h */
+    /* The owner sets this limit for the size of undecided writes; see disk_guard.h. */
+    uint64_t undecided_bytes_max;
     /* The total size of the values that this member has written to registers. */
     uint64_t register_set_bytes;
-    /* Two hooks of the owner, which may be NULL. The first applies a command in place of
-     * kv_apply(). The second is called after each slice of tidying, and returns the milliseconds
-     * until it wants to be called again, or TASKS_NEVER. */
+    /* These two hooks of the owner may be NULL. apply() applies a command in place of kv_apply().
+     * upkeep() is called after each slice of tidying, and returns the milliseconds until it wants
+     * to be called again, or TASKS_NEVER. */
     void (*apply)(struct kv_backend *backend, const uint8_t *data, uint32_t size);
     uint64_t (*upkeep)(struct kv_backend *backend);
-    /* The time of the last retry of files that could not be written. */
+    /* When the store last retried slab files that it could not write or read. */
     uint64_t retried_ms;
     /* A command that this release does not know has been skipped. */
     bool has_skipped;
     struct kv_stores stores;
     struct kv_mending mending;
     struct kv_losses losses;
-    /* The engine uses kv_exchange.h, so commands can wait for a repair. */
+    /* The engine uses kv_exchange.h, so a command that needs damaged records can wait for their
+     * repair. */
     bool can_hold;
     /* Commands are waiting for a repair, or were at the last check. */
     bool has_held;
@@ -76,7 +79,7 @@ struct kv_backend {
     struct kv_quota quota;
     struct kv_backend_rules rules;
     uint64_t era; /* the roster's era, as of the last turn */
-    /* Until this time, the voters of this era may still be electing a leader. */
+    /* After a change of voters, the cluster may still be electing a leader until this time. */
     uint64_t electing_until_ms;
     /* This member's URLs, separated by zero bytes. */
     char client_urls[KV_BACKEND_URLS_BYTES];
@@ -94,8 +97,8 @@ void kv_backend_set_quota(struct kv_backend *backend, int64_t bytes);
 /* Returns the state machine to open the engine with. */
 struct decree_machine kv_backend_machine(struct kv_backend *backend);
 
-/* The state machine's functions for local checkpoints; see machine_exchange.h. The context is the
- * backend. */
+/* The state machine's functions for local checkpoints, which rely on the slab files; see
+ * machine_exchange.h. Their context is the backend. */
 void *kv_backend_local_begin(void *context);
 void kv_backend_on_checkpoint(void *context);
 bool kv_backend_wants_checkpoint(void *context);
@@ -105,24 +108,26 @@ bool kv_backend_wants_checkpoint(void *context);
 void kv_backend_attach(struct kv_backend *backend, const struct kv_node_port *node,
                        struct etcd *etcd, struct kv_backend_rules rules);
 
-/* Call this before the engine closes, because its last completions must not call into it. */
+/* Disconnects the backend from the node. Call this before the engine closes, because its last
+ * completions must not call into it. */
 static inline void kv_backend_detach(struct kv_backend *backend)
 {
     backend->node.context = NULL;
 }
 
-/* Returns true while a start that accepts damage has not yet replayed its journal, or has not saved
- * the result. */
+/* Returns true while a start with --accept-damaged-values has not yet replayed its journal, or has
+ * not saved the result. */
 bool kv_backend_is_accepting_damage(struct kv_backend *backend);
 
-/* To be called for each new roster: updates this member's role. */
+/* Updates this member's role. Call it for each new roster. */
 void kv_backend_follow_roster(struct kv_backend *backend);
 
-/* To be called after each turn of the engine: lets the services see what was applied, and only
- * then tidies the store. */
+/* Lets the services see what was applied, and only then frees compacted history. Call it after each
+ * turn of the engine. */
 void kv_backend_after_turn(struct kv_backend *backend);
 
-/* Frees a slice of what compaction left, and of old stores. Returns true if there is more to free. */
+/* Frees a slice of the compacted history, and of stores that were replaced. Returns true if there
+ * is more to free. */
 bool kv_backend_tidy(struct kv_backend *backend);
 
 /* Sets this member's addresses for clients: "http://host:port,http://...". Errors: TOO_LARGE. */

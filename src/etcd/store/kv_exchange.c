@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_exchange.c -- see kv_exchange.h. */
+/* kv_exchange.c -- sends the store to a peer, and receives one; see kv_exchange.h. */
 #include "kv_exchange.h"
 
 #include <inttypes.h>
@@ -9,13 +9,14 @@
 #include "delta.h"
 #include "image.h"
 
-/* One slice sends this many bytes of records for a damaged slab. */
+/* When a peer asks for the records of a damaged slab, one slice sends this many bytes. */
 #define RECORDS_BYTES (256u << 10)
 
 enum hint_kind { HINT_BASE = 1, HINT_RANGE, HINT_ACCEPTS_DAMAGE };
 enum stream_form { FORM_IMAGE = 1, FORM_DELTA };
 
-/* The sender's state. It has one of the two writers, or else a range. */
+/* The state of the sender. It sends a whole image, or a delta, or the records of a range of
+ * revisions. */
 struct kv_giving {
     struct image_writer *image;
     struct delta_writer *delta;
@@ -27,12 +28,12 @@ struct kv_giving {
     bool has_begun;
 };
 
-/* The receiver's state. `image` and `delta` are both NULL before the first byte. */
+/* The state of the receiver. `image` and `delta` are both NULL before the first byte. */
 struct kv_taking {
     struct kv_loading *image;
     struct delta_taker *delta;
     bool has_base;
-    bool mends; /* the backend's mender gets the bytes */
+    bool mends; /* The bytes are records for the repair of a damaged slab. */
 };
 
 /* ---- the sender ---- */
@@ -90,9 +91,9 @@ static bool has_damage_after(const struct kv *kv, int64_t revision)
     return false;
 }
 
-/* Chooses what to send to a peer: a slab's records, a delta or an image. A delta or an ordinary
- * image fails at a damaged value. So a damaged store does not even begin such an image, which might
- * fail only after a long time. */
+/* Chooses what to send to a peer: the records of one slab, the changes since the peer's state (a
+ * delta), or the whole store (an image). A delta or an ordinary image fails at a damaged value. So
+ * a damaged store does not even begin such an image, which might fail only after a long time. */
 static void *give_begin(void *context, const struct exchange_hint *hint)
 {
     const struct kv *kv = ((struct kv_backend *)context)->stores.kv;
@@ -232,8 +233,8 @@ static bool lacks_state(void *context)
     return ((struct kv_backend *)context)->mending.state_asks > 0;
 }
 
-/* Passes a peer's records to the mender. That may be gone, because a whole checkpoint may have
- * replaced the store meanwhile. */
+/* Passes a peer's records to the repair of a slab. That repair may be over, because a whole
+ * checkpoint may have replaced the store meanwhile. */
 static int take_records(struct kv_mending *mending, const uint8_t *data, size_t size,
                         size_t *ret_taken)
 {
@@ -304,7 +305,7 @@ static int take_finish(void *context, void *take)
     return EXCHANGE_DONE;
 }
 
-/* Switches to the received state. After a delta too, the services treat the store as a new one,
+/* Switches to the received state. Even after a delta, the services treat the store as a new one,
  * because they have not seen the commands that changed it. */
 static int take_switch(void *context, void *take, decree_slot slot)
 {

@@ -15,8 +15,8 @@
 
 #include "kv_backend.h"
 
-/* Returns the port, whose context is the backend. From now on, the backend holds back a command
- * that needs damaged records until they are repaired. */
+/* Returns the functions that transfer the store, with the backend as their context. From now on,
+ * the backend holds back a command that needs damaged records until they are repaired. */
 struct machine_exchange kv_exchange_port(struct kv_backend *backend);
 
 #endif

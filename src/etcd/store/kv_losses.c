@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_losses.c -- see kv_losses.h. */
+/* kv_losses.c -- discards damaged records for --accept-damaged-values, and logs the lost writes;
+ * see kv_losses.h. */
 #include "kv_losses.h"
 
 #include <inttypes.h>

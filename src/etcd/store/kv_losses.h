@@ -17,9 +17,9 @@ struct kv_losses { /* all zero: the member accepts no damage */
     struct kv_doubts doubts;
 };
 
-/* Call this when the store has loaded its checkpoint, while commands that need damaged records
- * still wait. stores is borrowed. Returns true if records were discarded. If a read error leaves
- * the store incomplete, no damage is accepted. */
+/* Discards the damaged records, and returns true if there were any. Call this when the store has
+ * loaded its checkpoint, while commands that need damaged records still wait. `stores` is borrowed.
+ * If a read error leaves the store incomplete, no damage is accepted. */
 bool kv_losses_begin(struct kv_losses *losses, struct kv_stores *stores, decree_slot last_slot);
 
 /* The trial run of a recovery calls this instead of kv_losses_begin(), when commands are missing
@@ -36,7 +36,8 @@ static inline bool kv_losses_cover(const struct kv_losses *losses, decree_slot s
 void kv_losses_apply(struct kv_losses *losses, const uint8_t *data, uint32_t size,
                      struct kv_result *ret_result);
 
-/* Applies a command that has returned KV_DAMAGED for a value. */
+/* Applies a command although it needs a damaged value. Call this after it has returned
+ * KV_DAMAGED. */
 void kv_losses_accept(struct kv_losses *losses, const uint8_t *data, uint32_t size,
                       struct kv_result *ret_result);
 

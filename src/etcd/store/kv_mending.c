@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_mending.c -- see kv_mending.h. */
+/* kv_mending.c -- decides which damaged slab a member asks its peers for; see kv_mending.h. */
 #include "kv_mending.h"
 
 #include <inttypes.h>
 
-#define DOUBLINGS_MAX 7u /* the backoff doubles at most this often */
+#define DOUBLINGS_MAX 7u /* The pause after a failed repair doubles at most this often. */
 
 static void mending_drop(struct kv_mending *mending)
 {

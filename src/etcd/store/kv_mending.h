@@ -16,13 +16,15 @@
 
 struct kv_mending {           /* all zero: nothing has been tried */
     struct kv_mender *mender; /* NULL while no slab is being repaired */
-    /* The mender's slab. Without a mender, the search for the next damaged slab starts here. */
+    /* The slab that is being repaired. If none is, the search for the next damaged slab starts
+     * here. */
     struct kv_damage damage;
     uint32_t attempts;
     /* `failures` counts the slabs in a row that could not be repaired. `rest` is the number of
      * heartbeats until the next attempt. */
     uint32_t failures, rest;
-    bool is_waiting;     /* the mender may have all records, but readers pin the store */
+    /* All records of the slab may have arrived, but readers still pin the store. */
+    bool is_waiting;
     bool is_held;        /* the last command waits because of the damage */
     uint32_t state_asks; /* this many more peers will be asked for their state */
     /* Counts how often the member has asked for a state while its store was at state_revision. */
@@ -30,15 +32,16 @@ struct kv_mending {           /* all zero: nothing has been tried */
     int64_t state_revision;
 };
 
-/* Call this once in each heartbeat, or after a success. Returns true if the next peer should be
- * asked for damage.range. */
+/* Returns true if the next peer should now be asked for the records in damage.range. Call this once
+ * in each heartbeat, or after a slab was repaired. */
 bool kv_mending_begin(struct kv_mending *mending, struct kv *kv, uint32_t peer_count,
                       const struct logger *logger);
 
-/* Call this when the peer has sent all that it has. Returns true if the slab is whole. */
+/* Tries to complete the repair of the slab, when a peer has sent all that it has. Returns true if
+ * the slab is whole. */
 bool kv_mending_finish(struct kv_mending *mending, struct kv *kv);
 
-/* Call this before the member asks a peer for its state. Returns true if a state with damaged
+/* Notes that the member is about to ask a peer for its state. Returns true if a state with damaged
  * values is acceptable. */
 bool kv_mending_begin_state(struct kv_mending *mending, const struct kv *kv, uint32_t peer_count);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_stores.c -- see kv_stores.h. */
+/* kv_stores.c -- holds a member's current store, and loads and frees the others; see
+ * kv_stores.h. */
 #include "kv_stores.h"
 
 #include <inttypes.h>
@@ -17,7 +18,9 @@ struct kv_old_store {
 
 struct kv_loading {
     struct image_loader *loader;
-    struct kv_old_store *old; /* allocated early, so that retiring a store cannot fail */
+    /* The list entry for the store that this load replaces. It is allocated early, so that the
+     * switch cannot fail. */
+    struct kv_old_store *old;
 };
 
 static struct kv *new_store(const struct kv_stores *stores)
@@ -116,7 +119,7 @@ struct kv_loading *kv_stores_load_begin(struct kv_stores *stores)
     return loading;
 }
 
-/* Logs what is wrong with the image. */
+/* Logs why a saved store cannot be loaded. */
 static int report_fault(const struct kv_stores *stores, const struct kv_loading *loading,
                         enum snapshot_error error)
 {
@@ -139,8 +142,8 @@ int kv_stores_load_next(struct kv_stores *stores, struct kv_loading *loading, co
 }
 
 /* Refuses a loaded store that is older than the present one, because watches and other readers hold
- * revisions of that. A store of a later era (kv_custody) may be older, because all readers have
- * ended before such a copy begins. */
+ * revisions of that. A store with a later kv_custody.era may be older, because all readers have
+ * ended before a copy from another master begins. */
 static int check_revision(const struct kv_stores *stores, const struct kv *kv)
 {
     if (kv_revision(kv) >= kv_revision(stores->kv) ||

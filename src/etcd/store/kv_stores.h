@@ -41,12 +41,13 @@ void kv_stores_release(struct kv_stores *stores);
 /* Frees a slice of old stores. Returns true if there is more to free now. */
 bool kv_stores_free_some(struct kv_stores *stores);
 
-/* Replaces the store by a new one, as loading does. Call this when the store's custody needs a new
- * store. Errors: NOMEM. */
+/* Replaces the store by an empty one. Call this when a change of the data's master (kv_custody())
+ * needs a new store. Errors: NOMEM. */
 int kv_stores_renew(struct kv_stores *stores);
 
-/* See struct decree_machine. After kv_stores_load_end() has returned 0 with accept, stores->kv is
- * the new store, and only readers that pin the old store may still use pointers into it. */
+/* These load a saved store, like the load functions of struct decree_machine. After
+ * kv_stores_load_end() has returned 0 with accept, stores->kv is the new store. Only readers that
+ * pin the old store may still use pointers into it. */
 struct kv_loading;
 struct kv_loading *kv_stores_load_begin(struct kv_stores *stores);
 int kv_stores_load_next(struct kv_stores *stores, struct kv_loading *loading, const uint8_t *data,

@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: MIT */
-/* write_pace.c -- see write_pace.h. */
+/* write_pace.c -- limits the rate of writes while the disk fills up; see write_pace.h. */
 #include "write_pace.h"
 
 #include "arithmetic.h"
 
 #define SECOND_NS UINT64_C(1000000000)
-/* A write that comes up to this much late does not lower the rate. */
+/* A write may come this much later than the rate would allow, without losing that time for the
+ * following writes. */
 #define LATE_NS (SECOND_NS / 50)
-/* A write up to this size may go ahead of the rate (write_pace.h). */
+/* A write up to this size may exceed the rate for a while, so that clients can still renew leases
+ * and locks (write_pace.h). */
 #define SMALL_BYTES 1024u
 
 bool write_pace_admits(struct write_pace *pace, uint64_t bytes_per_second, uint32_t size,

@@ -11,7 +11,7 @@
 #include <stdint.h>
 
 struct write_pace {  /* begins as all zero */
-    uint64_t due_ns; /* the time from which the next write may go */
+    uint64_t due_ns; /* the earliest time for the next write */
 };
 
 /* Returns true if a write of this size may go now, and counts it. */

@@ -21,7 +21,7 @@ struct watch_event {
     size_t begin[2], end[2];
 };
 
-/* An event that a watcher gets, and the index of that watcher's next hit. */
+/* Links one event to one watcher that gets it. `next` is the index of that watcher's next hit. */
 struct watch_hit {
     uint32_t event, next;
 };
@@ -33,22 +33,22 @@ struct watch_batch {
     struct watcher **touched_end;
     struct watch_event *events;
     size_t event_count, event_capacity;
-    struct watch_hit *hits; /* indexed from 1; 0 means no hit */
+    struct watch_hit *hits; /* These are indexed from 1, because 0 means no hit. */
     size_t hit_count, hit_capacity;
     size_t seen_count; /* the changes that were examined */
-    size_t seen_bytes; /* the size of those that some watcher gets */
+    size_t seen_bytes; /* the size of the changes that any watcher gets */
     size_t hit_bytes;  /* like seen_bytes, but counted once for each watcher */
-    /* The owner sets this limit for seen_bytes. A few times as much of `bytes` is kept between
-     * batches. */
+    /* The owner sets this limit for seen_bytes. Between batches, the buffer `bytes` keeps a few
+     * times as much memory. */
     size_t bytes_max;
     struct byte_buffer bytes;
     const struct watch_set *set; /* valid only while the batch is collected */
     uint32_t event; /* the number of the present change's event, while the batch is collected */
 };
 
-/* Fills the batch with the changes from first to last, as far as it has room. At least one such
- * change must exist. If memory runs out for a watcher's hits, that watcher is marked as missed,
- * unless it is the first. */
+/* Fills the batch with the changes of the revisions `first` to `last`, as far as it has room. At
+ * least one such change must exist. If memory runs out for a watcher's events, that watcher is
+ * marked as missed, unless it is the first. */
 void watch_batch_collect(struct watch_batch *batch, const struct kv *kv,
                          const struct watch_set *set, int64_t first, int64_t last);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* watch_hub.c -- see watch_hub.h. */
+/* watch_hub.c -- creates and cancels watches, and sends them their events; see watch_hub.h. */
 #include "watch_hub.h"
 
 #include <assert.h>
@@ -12,7 +12,8 @@
 
 /* ---- the requests of a stream, and their answers ---- */
 
-/* This id answers a watch that could not be made, and marks the progress of a whole stream. */
+/* A response has this watch id if the watch could not be created, or if it reports the progress of
+ * a whole stream. */
 #define INVALID_ID (-1)
 
 /* Sends a response without events. Errors: as watch_sink.send. */
@@ -66,7 +67,7 @@ static int64_t choose_id(struct watch_stream *stream)
 }
 
 /* Returns the first revision that a new watch gets. It comes from the store, which may be ahead of
- * the watches while it writes a large deletion. So a watch that begins now gets none of that
+ * the other watches while it writes a large deletion. So a watch that begins now gets none of that
  * deletion's changes. */
 static int64_t first_revision(const struct watch_stream *stream,
                               const struct watch_request *request)
@@ -129,8 +130,8 @@ static int cancel(struct watch_stream *stream, int64_t id)
     return error;
 }
 
-/* A request for progress is answered only if every watch is current. Otherwise the client has to
- * ask again. */
+/* Handles a request for progress. It is answered only if every watch of the stream is up to date.
+ * Otherwise the client has to ask again. */
 static int report_progress(struct watch_stream *stream)
 {
     struct watch_hub *hub = stream->hub;
@@ -203,7 +204,8 @@ void watch_stream_close(struct watch_stream *stream)
     list_remove(&stream->hub_link);
 }
 
-/* As in etcd, this is the limit of a request plus half a MiB. */
+/* The default size at which a response is split into fragments. As in etcd, it is the limit of a
+ * request plus half a MiB. */
 #define FRAGMENT_BYTES (2u * 1024 * 1024)
 /* The response buffer keeps this much memory between two responses. */
 #define KEPT_BYTES (2u * 1024 * 1024)
@@ -215,8 +217,8 @@ static const struct kv *hub_kv(struct watch_hub *hub)
 
 /* ---- events to one watcher ---- */
 
-/* Appends the watcher's events from a hit on. Returns the hit that begins the next fragment, or 0
- * if all are appended. */
+/* Appends the watcher's events to the response, beginning with batch.hits[hit]. Returns the index
+ * of the hit that begins the next fragment, or 0 if all are appended. */
 static uint32_t append_events(struct watch_hub *hub, const struct watcher *watcher, uint32_t hit,
                               struct spool *spool)
 {
@@ -304,9 +306,9 @@ static void send_batch(struct watch_hub *hub, struct watcher *watcher)
         hub_fail_stream(watcher->stream, error);
 }
 
-/* Sends the batch to a watcher, unless the batch had no memory for all its events. Other watchers
- * may have taken the memory, so it then tries again later. But the first watcher of a batch took
- * its memory before all others, so its stream fails. */
+/* Sends a watcher its events of the batch. If memory ran out for them, it gets them later, because
+ * other watchers may have taken the memory. The first watcher of a batch had all memory to itself,
+ * so its stream fails instead. */
 static void serve_watcher(struct watch_hub *hub, struct watcher *watcher)
 {
     bool is_first = watcher == hub->batch.touched;
@@ -367,8 +369,8 @@ static void hub_follow_rights(struct watch_hub *hub)
     }
 }
 
-/* Handles a replacement of the store. The synced watches may now lack many revisions, or compacted
- * ones, so they read from history like all others that are behind. */
+/* Handles a replacement of the store. Watches that were up to date may now lack many revisions, or
+ * compacted ones, so they read from history like all others that are behind. */
 static void hub_change_store(struct watch_hub *hub)
 {
     int64_t next = hub->synced.next;
@@ -397,7 +399,8 @@ void watch_hub_turn(struct watch_hub *hub)
     hub_follow_rights(hub);
     if (hub->store_changes != hub->backend->store_changes)
         hub_change_store(hub);
-    /* A group stays at a large revision until its search ends, which sets it to the next one. */
+    /* A group without watchers skips ahead. It must not while a revision with very many changes is
+     * being searched for it, because the end of that search sets its next revision. */
     if (hub->synced.set.watch_count == 0 && hub->synced.next <= revision &&
         hub->large.group != &hub->synced)
         hub->synced.next = revision + 1;
@@ -446,9 +449,9 @@ static void skip_compacted(struct watch_hub *hub)
     group->next = compacted;
 }
 
-/* Sends a batch of history to the watchers that are behind. Watchers that are behind never pass the
- * synced watchers, which may wait at a large revision. The search through such a revision may have
- * brought them level already. */
+/* Sends a batch of history to the watchers that are behind. They never pass those that are up to
+ * date, which may wait at a revision with very many changes. The search through such a revision may
+ * have brought them level already. */
 static void read_history(struct watch_hub *hub)
 {
     if (hub->large.group == &hub->behind)
@@ -478,8 +481,8 @@ static void continue_history(struct task *task)
 
 /* ---- progress ---- */
 
-/* Sends a progress notification if the watcher is current and has had no events. Returns false if
- * the stream has no room. */
+/* Sends a progress notification if the watcher is up to date and has had no events. Returns false
+ * if the stream has no room. */
 static bool send_progress(struct watch_hub *hub, struct watcher *watcher)
 {
     struct watch_response response = {.header = hub_header(hub, hub_revision(hub)),

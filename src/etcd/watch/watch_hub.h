@@ -27,7 +27,8 @@
 
 struct watch_hub;
 
-/* Where a stream's responses go. */
+/* A struct watch_sink has the functions through which the responses of a watch stream reach its
+ * client. */
 struct spool;
 
 struct watch_sink {
@@ -36,7 +37,7 @@ struct watch_sink {
     int (*send)(struct watch_stream *stream, const uint8_t *response, size_t size);
     /* Ends the stream, as an error; watch_stream_close() is called some time later. */
     void (*fail)(struct watch_stream *stream, enum etcd_error error);
-    /* Works like send() for a large response, and may take over the buffer. It begins after
+    /* Sends a large response like send(), and may take over the buffer. The response begins after
      * GRPC_ROOM_BYTES bytes. May be NULL. */
     int (*send_whole)(struct watch_stream *stream, struct byte_buffer *buffer);
     /* Is called when users or roles have changed, before any later event is sent. It may end the
@@ -58,30 +59,31 @@ struct watch_stream { /* the owner provides this memory */
     bool request_waits; /* The last request has returned FULL. */
 };
 
-/* Makes a hub. seed is for the hub's hash tables. progress_ms is how often a watch without events
- * gets a progress notification, if it has asked for these. Returns NULL when out of memory. */
+/* Makes a hub, which holds all watches of a member. `seed` is for its hash tables. progress_ms is
+ * how often a watch without events gets a progress notification, if it has asked for these. Returns
+ * NULL when out of memory. */
 struct watch_hub *watch_hub_new(struct backend *backend, struct tasks *tasks, uint64_t seed,
                                 uint32_t progress_ms);
 
-/* A response is split at about this size, if its watch allows fragments. The default is etcd's. */
+/* Sets the size at about which a response is split, if its watch allows fragments. The default is
+ * etcd's. */
 void watch_hub_set_fragment_bytes(struct watch_hub *hub, size_t bytes);
 
-/* Sends new changes to the synced watches. To be called after a turn in which commands were
- * applied, and before the store is tidied, while the store still has what a compaction of that turn
- * covers. */
+/* Sends new changes to the watches that are up to date. Call it after a turn in which commands were
+ * applied, and before kv_tidy() frees what a compaction of that turn covers. */
 void watch_hub_turn(struct watch_hub *hub);
 
-/* Ends the work on a large revision, which pins the store. Call this at shutdown, when the tasks
- * have stopped. */
+/* Ends the sending of a revision with very many changes, which pins the store. Call this at
+ * shutdown, when the tasks have stopped. */
 void watch_hub_stop(struct watch_hub *hub);
 
-/* All streams must be closed. NULL is fine. */
+/* Frees the hub, which may be NULL. All streams must be closed. */
 void watch_hub_free(struct watch_hub *hub);
 
 struct watch_stats {
     uint64_t streams, watchers;
-    uint64_t behind; /* watchers that are not synced */
-    uint64_t events; /* sent so far, counted once for each watcher */
+    uint64_t behind; /* watchers that have not got all changes yet */
+    uint64_t events; /* the events sent so far, counted once for each watcher */
 };
 
 /* Counts streams, watchers and events. It walks over all streams. */
@@ -90,11 +92,11 @@ void watch_hub_stats(const struct watch_hub *hub, struct watch_stats *ret_stats)
 void watch_stream_open(struct watch_stream *stream, struct watch_hub *hub,
                        const struct watch_sink *sink);
 
-/* Performs the request and responds. Returns FULL if there is no room for the response; then
- * nothing was done. */
+/* Handles a request of a watch stream, and responds. Returns FULL if there is no room for the
+ * response; then nothing was done. */
 int watch_stream_request(struct watch_stream *stream, const struct watch_request *request);
 
-/* To be called when there is room again, after send() returned FULL. */
+/* Resumes a stream. Call it when there is room again, after send() has returned FULL. */
 void watch_stream_writable(struct watch_stream *stream);
 
 /* Removes the stream and its watches. */

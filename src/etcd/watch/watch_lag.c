@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* watch_lag.c -- see watch_lag.h. */
+/* watch_lag.c -- finds the watchers that lag most; see watch_lag.h. */
 #include "watch_lag.h"
 
 #include "watch_hub_inside.h"

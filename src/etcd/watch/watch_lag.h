@@ -14,9 +14,9 @@ struct watch_lag { /* its pointers are valid until the next call of the hub */
     bool is_blocked; /* its client does not read */
 };
 
-/* The streams of the hub must be those of gRPC calls. The search covers only the first few watchers
- * of each stream and list, which have waited longest. Writes the watchers with the largest lag
- * first, and returns their number. */
+/* Writes the watchers that lag most to ret_lags, the largest lag first, and returns their number.
+ * It looks only at the first few watchers of each stream and list, which have waited longest. The
+ * streams of the hub must be those of gRPC calls. */
 size_t watch_hub_lags(const struct watch_hub *hub, struct watch_lag ret_lags[WATCH_LAGS_MAX]);
 
 #endif

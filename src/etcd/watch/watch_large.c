@@ -64,7 +64,7 @@ static void take_concerned(void *context, struct watch *watch)
         return;
     hub_enter_large(search->hub, watcher);
     watcher->large_place =
-        search->hub->large.slice_place; /* no change before it concerns the watcher */
+        search->hub->large.slice_place; /* No change before this slice concerns the watcher. */
 }
 
 static bool search_by_change(void *context, const struct kv_change *change)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* watch_service.c -- etcdserverpb.Watch: connects a gRPC stream to a stream of the watch hub.
+/* watch_service.c -- handles etcdserverpb.Watch, by connecting each gRPC stream to a stream of the watch
+ * hub.
  *
  * A stream continues when its client has closed its side, because its watches still get events.
  *
@@ -42,7 +43,7 @@ static struct grpc_call *watch_call_of(struct watch_stream *stream)
     return list_owner(stream, struct grpc_call, state);
 }
 
-/* Sends the spooled response. Returns 0 once all of it is sent. */
+/* Sends more of the response that waits in the spool. Returns 0 once all of it is sent. */
 static int send_waiting(struct watch_stream *stream)
 {
     struct spool *spool = watch_spool_of(stream);
