@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* base_annex.c -- see base_annex.h. */
+/* base_annex.c -- reads the ordered log and the registers of a restored data directory; see
+ * base_annex.h. */
 #include "base_annex.h"
 
 #include <errno.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* base_annex.h -- the files in which a restored data directory keeps the snapshot's ordered log and
+/* base_annex.h -- reads the files in which a restored data directory keeps the snapshot's ordered log and
  * registers. These two are called the annex of the snapshot.
  *
  *     base.log         the bytes of machines/log/log_state.h
@@ -21,20 +21,21 @@
 
 extern const char *const base_annex_names[ANNEX_STREAMS];
 
-/* ---- loading and checking an annex, from any source ---- */
+/* ---- loading and checking a snapshot's ordered log and registers, from any source ---- */
 
 struct annex_load { /* all zero at first */
     struct log_load *log_load;
     struct register_seeding *seeding;
     /* annex_load_end() sets the following fields. */
-    /* NULL if the snapshot has no log. The owner may take it. */
+    /* The loaded ordered log, or NULL if the snapshot has none. The owner may take it over. */
     struct ordered_log *log;
     struct register_totals registers;
     enum annex_stream stream; /* after an error, the stream that caused it */
 };
 
-/* annex_load_add() serves as `take` of struct annex_reader, with the load as context. Errors of
- * both: CORRUPT, VERSION, NOMEM. */
+/* annex_load_add() loads the next bytes of the ordered log or the registers. It serves as `take` of
+ * struct annex_reader, with the struct annex_load as context. annex_load_end() checks that both are
+ * complete. Errors: CORRUPT, VERSION, NOMEM. */
 int annex_load_add(void *context, enum annex_stream stream, struct kv_bytes bytes);
 int annex_load_end(struct annex_load *load);
 void annex_load_release(struct annex_load *load);
@@ -45,13 +46,16 @@ int annex_load_explain(const struct annex_load *load, int error, const char *pat
 
 /* ---- the files; errors come with a sentence of SENTENCE_BYTES ---- */
 
-/* Combines the files' checksums with that of base.snapshot. Errors: IO. */
+/* Mixes the checksums of base.log and base.registers into `sum`, which is that of base.snapshot.
+ * Errors: IO. */
 int base_annex_mix(const char *data_dir, uint8_t sum[SHA256_BYTES], char *sentence);
 
-/* Checks both files, and replaces *log if base.log exists. Errors: IO, CORRUPT, VERSION, NOMEM. */
+/* Checks base.log and base.registers. If base.log exists, its contents replace *log. Errors: IO,
+ * CORRUPT, VERSION, NOMEM. */
 int base_annex_load(const char *data_dir, struct ordered_log **log, char *sentence);
 
-/* Shrinks both files to their checksums. A file that cannot be shrunk stays as it is. */
+/* Shrinks base.log and base.registers to their checksums. A file that cannot be shrunk stays as it
+ * is. */
 void base_annex_shrink(const char *data_dir);
 
 #endif

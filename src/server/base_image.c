@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* base_image.c -- see base_image.h. */
+/* base_image.c -- reads the file base.snapshot of a restored data directory; see base_image.h. */
 #include "base_image.h"
 
 #include <errno.h>
@@ -21,7 +21,7 @@
 #define PATH_BYTES 4096u
 #define REMEDY "; restore again, or replace this member"
 
-/* Appends the file to the buffer, but stops once that has enough bytes. Returns 0 or an errno. */
+/* Appends the file to the buffer, but stops once that has `enough` bytes. Returns 0 or an errno. */
 static int read_base(const char *path, size_t enough, struct byte_buffer *bytes)
 {
     FILE *file = fopen(path, "rb");
@@ -136,8 +136,8 @@ static int load_image(const char *path, const char *data_dir, struct kv_bytes im
     return error;
 }
 
-/* Copies the SHA-256 from the end of the file, and returns the image that precedes it and its
- * checksum. */
+/* Splits the contents of base.snapshot. It copies the SHA-256 at the end to ret_sum, and returns
+ * the saved store at the beginning. */
 static struct kv_bytes take_tail(const struct byte_buffer *file,
                                  uint8_t ret_sum[static SHA256_BYTES])
 {

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* base_image.h -- the format of the file base.snapshot in a folder that was restored from a
- * snapshot. The store's records are in slab files beside it, so the first start writes no value
- * again.
+/* base_image.h -- reads the file base.snapshot in a data directory that was restored from a snapshot. The store's records are
+ * in slab files beside it, so the first start writes no value again.
  *
  *     an image (image.h): a list of the slab files, or the records themselves if they are few
  *     8 bytes    checksum of the next 32 bytes: XXH3, seed 0, little-endian
@@ -24,21 +23,23 @@
 
 enum base_form { BASE_IS_OTHER = 1, BASE_IS_IMAGE, BASE_IS_LIST };
 
-/* Returns the form of base.snapshot, judging by its first bytes. A file that is missing,
- * unreadable, shrunk or a snapshot is BASE_IS_OTHER. */
+/* Returns the form of base.snapshot, judging by its first bytes. The result is BASE_IS_OTHER if the
+ * file is missing or unreadable, was shrunk to its checksum, or is a plain snapshot. */
 enum base_form base_image_form(const char *data_dir);
 
-/* Returns true if the file begins as an image, whatever its name is. */
+/* Returns true if the file at `path` begins like a saved store (image.h), whatever its name is. */
 bool base_image_is_at(const char *path);
 
 void base_image_write_tail(const uint8_t sum[static SHA256_BYTES],
                            uint8_t ret_tail[static BASE_IMAGE_TAIL_BYTES]);
 
-/* Returns true if these bytes of a whole file end with a sum and its checksum. */
+/* Returns true if the contents of a file end like base.snapshot, with a SHA-256 that matches the
+ * checksum before it. */
 bool base_image_has_tail(const uint8_t *data, size_t size);
 
-/* Loads the image at path. The options have the slab files of data_dir as their folder. Errors, with a sentence of SENTENCE_BYTES: IO, NOMEM, VERSION, and
- * CORRUPT, also if a slab file is missing or has a damaged table. */
+/* Loads the store from the file at `path`. `options` must name the slab files of data_dir. Errors,
+ * with a sentence of SENTENCE_BYTES: IO, NOMEM, VERSION, and CORRUPT, also if a slab file is
+ * missing or has a damaged table. */
 int base_image_load(const char *path, const char *data_dir, const struct kv_options *options,
                     struct kv **ret_kv, uint8_t ret_sum[static SHA256_BYTES], char *sentence);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* disk_watch.c -- see disk_watch.h. */
+/* disk_watch.c -- measures a member's free disk space, and acts on it; see disk_watch.h. */
 #include "disk_watch.h"
 
 #include <inttypes.h>
@@ -21,20 +21,21 @@
 /* While writes wait for room, the disks are measured more often. */
 #define WAITING_LOOK_MS 10u
 
-/* The meters do not wake the loop, so the watch polls for their answer at this interval. */
+/* The measuring threads do not wake the loop, so it polls for their result at this interval. */
 #define ANSWER_MS 2u
 
-/* While the disk is tight, the store looks for files to rewrite at this interval. */
+/* While disk space is short, the store looks at this interval for slab files to rewrite. */
 #define RETRY_NS (1000 * MS_NS)
 
-/* A disk that has this much room beyond twice the largest possible tombstones is far from tight, so no keys are sampled. */
+/* Deleting all keys needs room for their tombstones, which is estimated from a sample of keys. That
+ * is skipped if the disk has this much room beyond twice the largest possible need. */
 #define AMPLE_BYTES (UINT64_C(1) << 30)
 
-/* The keys are sampled again when 1/32 of the store may have changed. */
+/* The average size of a tombstone is estimated again when 1/32 of the store may have changed. */
 #define SAMPLE_PART 32u
 
-/* The advice is conditional, because deleting keys does not help if other files have filled the
- * disk. */
+/* This advice is part of the warning about a low disk. It is conditional, because deleting keys
+ * does not help if other files have filled the disk. */
 #define OWN_DATA_HINT "; if decree's own data fill it, you can instead delete keys "
 
 int disk_watch_init(struct disk_watch *watch, const char *data_dir, const char *journal_dir)
@@ -92,8 +93,9 @@ static bool look_is_due(const struct disk_watch *watch, uint64_t intake, uint64_
             grown != watch->look.facts.grown);
 }
 
-/* Makes the spare file, or removes it if it exists. The first call only checks whether an earlier
- * run has left one. The thread of the data meter runs this. */
+/* Creates the file `spare` (spare_file.h), or removes it if it exists. The first call only checks
+ * whether an earlier start has left one. This runs on the thread that measures the data
+ * directory. */
 static void tend_spare_file(void *context)
 {
     struct disk_watch *watch = context;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* disk_watch.h -- measures the disks of a real member for its guard (disk_guard.h), and carries out the guard's orders.
+/* disk_watch.h -- measures a member's free disk space for disk_guard.h, and carries out what that decides.
  *
  * A measurement, called a look here, has two steps, because other threads do the measuring (space_meter.h). The first
  * notes what the member still has to write, and asks the meters. The second runs the guard when they have answered. Bytes
@@ -19,12 +19,13 @@ struct disk_watch {
     struct space_meter *data_meter, *journal_meter;
     struct disk_guard guard;
     struct disk_orders orders; /* the result of the last finished measurement */
-    /* The member had received this many bytes when the last finished measurement began. */
+    /* The number of bytes that the member had received when the last finished measurement began. */
     uint64_t judged_bytes;
-    uint64_t retried_ns;             /* when the store last looked for files to rewrite */
-    struct {                         /* the last sample of the store's keys */
-        uint64_t tombstone_bytes;    /* the bytes for each key, or 0 without a sample */
-        uint64_t keys, intake_bytes; /* their values at the time of the sample */
+    uint64_t retried_ns;          /* when the store last looked for files to rewrite */
+    struct {                      /* the last estimate of what deleting all keys would write */
+        uint64_t tombstone_bytes; /* the bytes for each key, or 0 without a sample */
+        /* The number of keys, and the bytes received, at the time of the sample. */
+        uint64_t keys, intake_bytes;
     } sample;
     struct { /* the last measurement that has begun */
         bool is_open;
@@ -32,8 +33,8 @@ struct disk_watch {
         uint64_t intake_bytes, admitted_bytes;
         struct disk_facts facts;
     } look;
-    /* The state of the spare file (spare_file.h). While a measurement is open, only the thread of
-     * the data meter may use this. */
+    /* The state of the file `spare`, which reserves room for a full disk (spare_file.h). While a
+     * measurement is under way, only the thread that measures the data directory may use this. */
     struct {
         bool is_known, exists;
         int error; /* the error of the last attempt to make or remove it */
@@ -42,14 +43,15 @@ struct disk_watch {
     struct engine_shortage shortage; /* as of the last turn */
 };
 
-/* Borrows the folders until disk_watch_release(), which is needed after an error too. Errors: NOMEM. */
+/* Starts to watch the disks of these directories, which are borrowed until disk_watch_release().
+ * That call is needed after an error too. Errors: NOMEM. */
 int disk_watch_init(struct disk_watch *watch, const char *data_dir, const char *journal_dir);
 
-/* The watch may also be all zero. */
+/* Frees the watch, which may also be all zero. */
 void disk_watch_release(struct disk_watch *watch);
 
-/* Call this after each turn. Returns the milliseconds until the next call is needed, or
- * TASKS_NEVER. */
+/* Begins or finishes a measurement of the disks, if that is due. Call this after each turn. Returns
+ * the milliseconds until the next call is needed, or TASKS_NEVER. */
 uint64_t disk_watch_turn(struct disk_watch *watch, struct kv_backend *backend, struct host *host,
                          const struct kv_stats *stats, uint64_t now_ns);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_front.c -- see etcd_front.h. */
+/* etcd_front.c -- opens, runs and closes a member's client port; see etcd_front.h. */
 #include "etcd_front.h"
 
 #include <fcntl.h>
@@ -15,11 +15,11 @@
 #include "task_loop.h"
 #include "web.h"
 
-/* The table of descriptors is grown to this size in advance. That is more than CONNECTIONS_MAX, and
- * costs 8 bytes for each. */
+/* The kernel's table of file descriptors is grown to this size in advance. That is more than
+ * CONNECTIONS_MAX, and costs 8 bytes for each. */
 #define DESCRIPTORS_AHEAD 32768u
 #define CONNECTIONS_MAX 20000u
-/* Clients cannot use these descriptors, which are kept for the node's files and its peers. */
+/* This many file descriptors are kept from clients, for the node's files and its peers. */
 #define RESERVED_DESCRIPTORS 256u
 
 struct etcd_front {
@@ -87,7 +87,7 @@ static void free_services(struct etcd_front *front)
     front_features_release(&front->features);
 }
 
-/* Frees a front that has failed to open. */
+/* Frees a client port that has failed to open. */
 static void on_web_closed(void *context)
 {
     struct etcd_front *front = context;
@@ -127,8 +127,9 @@ int etcd_front_open(struct etcd_front **ret_front, uv_loop_t *loop,
         http1_close(front->web.http1, 0, on_web_closed, front);
         return sentence_explain(error_text, error);
     }
-    /* The loop part that started last has its turn first. So the node, which the owner opens later,
-     * begins each turn, and the ports write last, when the services have answered. */
+    /* The order matters, because the loop part that starts last runs first in each turn. So the
+     * node, which the owner opens later, begins each turn, and the ports write last, when the
+     * services have answered. */
     task_loop_start(&front->task_loop, etcd_tasks(front->etcd), turn_services, front->etcd);
     system_ports_start(&front->system, loop, &front->task_loop.part);
     front_features_start(&front->features);

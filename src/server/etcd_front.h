@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_front.h -- the client port of a member: it serves the services of etcd.h over gRPC and HTTP,
- * on a libuv loop.
+/* etcd_front.h -- implements a member's client port, called the front. It serves the services of
+ * etcd.h over gRPC and HTTP, on a libuv loop.
  *
  *     etcd_front_open(&front, loop, &options);
  *     etcd_front_listen(front, "127.0.0.1", 2379, NULL, &port);
@@ -21,7 +21,8 @@
 
 struct etcd_front;
 
-/* Errors, with a sentence in error_text: NOMEM; INVALID, IO: cors or auth is unusable. */
+/* Creates the client port and its services. Errors, with a sentence in error_text: NOMEM; INVALID
+ * or IO if the settings for CORS or for authentication are unusable. */
 int etcd_front_open(struct etcd_front **ret_front, uv_loop_t *loop,
                     const struct etcd_front_options *options, char *error_text);
 
@@ -35,8 +36,8 @@ int etcd_front_listen(struct etcd_front *front, const char *host, uint16_t port,
 int etcd_front_listen_metrics(struct etcd_front *front, const char *host, uint16_t port,
                               const struct tls_policy *tls, uint16_t *ret_port);
 
-/* Returns the services, which are valid until etcd_front_free(). The front gives them their turns,
- * and stops them. */
+/* Returns the services, which are valid until etcd_front_free(). The client port runs and stops
+ * them itself. */
 struct etcd *etcd_front_services(struct etcd_front *front);
 
 /* Opens the audit file anew, after a rotation. */
@@ -48,8 +49,8 @@ void etcd_front_flush(struct etcd_front *front);
 void etcd_front_close(struct etcd_front *front, uint32_t grace_ms, void (*closed)(void *context),
                       void *context);
 
-/* Stops giving the services their turns. Call this after closed() was called. Until then, the
- * owner's tasks that outlast the stop still get theirs. */
+/* Stops running the services' tasks. Call this after etcd_front_close() has called closed(). Until
+ * then, the owner's tasks that have outlasts_stop still run. */
 void etcd_front_end_turns(struct etcd_front *front, void (*ended)(void *context), void *context);
 
 void etcd_front_free(struct etcd_front *front);

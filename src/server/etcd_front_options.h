@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_front_options.h -- the options for opening a member's client port (etcd_front.h). */
+/* etcd_front_options.h -- defines the options for opening a member's client port (etcd_front.h). */
 #ifndef DECREE_SERVER_ETCD_FRONT_OPTIONS_H
 #define DECREE_SERVER_ETCD_FRONT_OPTIONS_H
 
@@ -10,9 +10,11 @@ struct page;
 struct process_features;
 
 struct etcd_front_options {
-    struct etcd_options etcd; /* the front sets its ports, root_hash and stream_unsent_bytes_max */
+    /* etcd_front_open() sets the fields ports, root_hash and stream_unsent_bytes_max of these
+     * options. */
+    struct etcd_options etcd;
     const struct http2_limits *limits; /* copied; NULL: the defaults */
-    /* The most descriptors that clients of this process's other ports can use. */
+    /* Clients of this process's other ports can use up to this many file descriptors. */
     uint32_t descriptors_taken;
     const struct page *console; /* borrowed; NULL: the console is off */
     const char *data_dir;       /* for the metrics and the features; borrowed, may be NULL */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* failed_journal.c -- see failed_journal.h. */
+/* failed_journal.c -- ends the process when its journal fails; see failed_journal.h. */
 #include "failed_journal.h"
 
 #include <sysexits.h>

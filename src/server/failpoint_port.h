@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* failpoint_port.h -- a TCP port with a line protocol, through which a person or a program arms
- * failpoints.
+/* failpoint_port.h -- serves a TCP port with a line protocol, through which a person or a program
+ * arms failpoints.
  *
  *     arm POINT before|after [IDS]    the node stops at this point; only IDS get its messages
  *     disarm [POINT]                  disarms this point, or all

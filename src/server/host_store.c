@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* host_store.c -- see host_store.h. */
+/* host_store.c -- connects a real member's store to its node, its slab files and its memory; see
+ * host_store.h. */
 #include "host_store.h"
 
 #include <errno.h>
@@ -22,8 +23,8 @@
 #include "start.h"
 
 #define MIB (UINT64_C(1) << 20)
-/* Slabs up to this size are held in memory. That is more than a restart usually replays, so the
- * restart writes nothing. */
+/* Up to this many bytes of slabs stay in memory before they are written to files. That is more than
+ * a restart usually replays, so the restart writes nothing. */
 #define HELD_BYTES_MAX (96 * MIB)
 /* These four limits go into struct slab_limits; slab_folder.h explains them. */
 #define SLAB_BYTES_MAX (512 * MIB)
@@ -90,9 +91,9 @@ static uint64_t file_bytes_for(const char *folder)
     return disk_guard_file_bytes(data_files_space(existing).bytes);
 }
 
-/* Returns true if punching a hole frees no space on the folder's file system. btrfs frees an
+/* Returns true if punching a hole frees no space on the directory's file system. btrfs frees an
  * extent, which may be a whole file, only when no part of it is used. The test for copy-on-write
- * needs a new file, so the name is checked first, which also works on a full disk. */
+ * needs a new file, so the file system's name is checked first, which also works on a full disk. */
 static bool holes_free_nothing(const char *folder)
 {
     char existing[SLAB_FILES_PATH_BYTES], kind[KIND_BYTES];
@@ -102,8 +103,8 @@ static bool holes_free_nothing(const char *folder)
     return strcmp(kind, "btrfs") == 0 || slab_files_are_copied_on_write(existing);
 }
 
-/* Derives the limits for slabs from the memory budget. A scratch store may use all of it, so its
- * slabs move to files late. */
+/* Derives the limits for slabs from the memory budget. A temporary store may use all of that
+ * budget, so its slabs move to files late. */
 static struct slab_limits store_limits(const struct memory_budget *budget, const char *data_dir,
                                        enum host_store_use use)
 {
@@ -169,9 +170,9 @@ static void apply_with_harm(struct kv_backend *backend, const uint8_t *data, uin
         kv_changes(backend->stores.kv, next, next, flip_value, NULL);
 }
 
-/* Applies a command while the journal is replayed. No turns run then, so it tidies the store itself
- * if memory is short. That is safe because no watch is open yet, which would need the changes that
- * a compaction removes. */
+/* Applies a command while the journal is replayed. The loop does not run then, so this frees
+ * compacted history itself if memory is short. That is safe because no watch is open yet that would
+ * need this history. */
 static void apply_in_replay(struct kv_backend *backend, const uint8_t *data, uint32_t size)
 {
     const struct member_memory *memory = backend->base.memory;
@@ -214,7 +215,7 @@ static void node_not_taken(void *context)
     host_not_taken(host_of(context));
 }
 
-/* Fills in the node's part of the status, with the texts that explain a trouble or a missing
+/* Fills in the node's part of the status, with the texts that explain a problem or a missing
  * leader. */
 static void node_describe(void *context, struct backend_status *status)
 {
@@ -310,8 +311,8 @@ int host_store_init(struct host_store *store, const char *data_dir, struct membe
     return error;
 }
 
-/* Slab files are deleted only under the folder's lock. The journal has released that by now, so
- * another process may be using them. */
+/* Slab files are deleted only under the data directory's lock. The journal has released that lock
+ * by now, so another process may be using them. */
 void host_store_release(struct host_store *store)
 {
     int lock = -1;
@@ -329,8 +330,8 @@ void host_store_release(struct host_store *store)
     store->files = NULL;
 }
 
-/* This takes the folder's lock itself. The journal does so only later, but the first new slab file
- * already deletes those of earlier runs. */
+/* This locks the data directory itself. The journal does so only later, but the first new slab file
+ * already deletes those of earlier starts. */
 int host_store_load_base(struct host_store *store, char *error_text)
 {
     struct kv_stores *stores = &store->backend.stores;
@@ -429,8 +430,8 @@ static bool votes_may_need_damage(const struct kv *kv, const struct engine *engi
     return false;
 }
 
-/* A sole member will decide every command that it has voted for. One of them may replace the
- * damaged value before another needs it, so only applying them gives certainty. */
+/* A sole member will decide every command that it has voted for. One of them may overwrite the
+ * damaged value before another needs it, so only applying them shows whether the member can run. */
 int host_store_try_votes(struct host_store *store, const struct engine *engine)
 {
     struct kv_backend *backend = &store->backend;

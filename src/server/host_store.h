@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* host_store.h -- the backend of a real member, as opposed to a simulated one. It implements the
- * two interfaces that kv_backend.h needs, and uses a host, slab files and the member's memory for
- * that. */
+/* host_store.h -- connects the store of a real member to its node, its slab files and its memory
+ * budget. It implements the two interfaces that kv_backend.h needs; the simulator has its own
+ * versions. */
 #ifndef DECREE_SERVER_HOST_STORE_H
 #define DECREE_SERVER_HOST_STORE_H
 
@@ -21,25 +21,31 @@ struct host_store {
     struct failpoints *failpoints; /* NULL: none */
     const char *data_dir;
     struct burst burst;
-    /* The counters applied_bytes and taken_bytes of the stores, as of the last call of
+    /* The values of applied_bytes and taken_bytes in backend.stores at the last call of
      * host_store_upkeep(). */
     uint64_t noted_bytes, noted_taken_bytes;
     struct disk_watch watch;
     struct slab_files *files; /* NULL: the folder is not open */
     struct slab_folder folder;
-    bool gives_up;     /* host_store_release() deletes the slab files; see shortage.h */
-    bool sweeps_later; /* The files of earlier runs stay until the start has succeeded. */
-    bool is_used_up;   /* host_store_try_votes() has applied commands that are not decided. */
+    /* host_store_release() is to delete the slab files, to make room for a peer's state; see
+     * shortage.h. */
+    bool gives_up;
+    /* The slab files of earlier starts are kept until this start has succeeded. */
+    bool sweeps_later;
+    bool is_used_up; /* host_store_try_votes() has applied commands that are not decided. */
     /* The store has refused its checkpoint, because that refers to damaged records. */
     bool has_refused;
-    /* These two texts are formatted when the status is requested. */
+    /* These hold the texts of struct backend_status, which are formatted when the status is
+     * requested. */
     char leaderless_reason[HOST_STORE_REASON_BYTES];
     char catching_up[HOST_STORE_REASON_BYTES];
 };
 
 enum host_store_use {
-    HOST_STORE_SERVES = 1, /* the store is a member's, and data_dir is its own */
-    HOST_STORE_IS_SCRATCH  /* data_dir only provides a disk for unnamed files */
+    /* The store is a member's, and data_dir is that member's data directory. */
+    HOST_STORE_SERVES = 1,
+    /* The store is temporary, and uses data_dir only for unnamed files. */
+    HOST_STORE_IS_SCRATCH
 };
 
 /* Makes an empty store, which keeps its older slabs in files of data_dir. data_dir and memory are
@@ -48,36 +54,37 @@ int host_store_init(struct host_store *store, const char *data_dir, struct membe
                     enum host_store_use use);
 void host_store_release(struct host_store *store); /* all zero is fine */
 
-/* Returns the options for another store in the same folder. */
+/* Returns the options for another store that shares this one's slab files. */
 struct kv_options host_store_options(struct host_store *store);
 
-/* Call this before the start. It tests the file system, and begins to watch the disks. journal_dir
- * is borrowed, and is NULL if the journal is in the data directory. Errors, with an explanation in
- * error_text: IO, if the file system cannot hold slab files; NOMEM. */
+/* Tests the file system, and begins to watch the free disk space. Call this before the node starts.
+ * journal_dir is borrowed, and is NULL if the journal is in the data directory. Errors, with an
+ * explanation in error_text: IO, if the file system cannot hold slab files; NOMEM. */
 int host_store_use_disks(struct host_store *store, const char *journal_dir, char *error_text);
 
-/* Returns the largest segment size that suits the journal's disk. Call it after
+/* Returns the largest size for a file of the journal that suits its disk. Call it after
  * host_store_use_disks(). */
 uint64_t host_store_segment_bytes_max(const struct host_store *store);
 
-/* Works like kv_backend_machine(). Without accepts_damage, a sole member refuses to start from a
- * checkpoint that leaves the store incomplete. */
+/* Returns the state machine to open the engine with. Without accepts_damage, a sole member refuses
+ * to start from a checkpoint that leaves the store incomplete. */
 struct decree_machine host_store_machine(struct host_store *store, bool accepts_damage);
 
-/* Call this after a start that has failed with this error. If a slab file was the cause, explains
- * that in error_text, and returns its error instead. */
+/* Explains a start that has failed with `error`. If a slab file was the cause, it says so in
+ * error_text, and returns that file's error instead. */
 int host_store_explain(const struct host_store *store, int error, char *error_text);
 
 /* Checks the store after the start. Errors, with an explanation in error_text: CORRUPT, if the
  * store is incomplete (kv_mend.h), and the member has no peer. */
 int host_store_check(const struct host_store *store, char *error_text);
 
-/* Fills the store from the base that the data directory was restored with, see snapshot_file.h.
+/* Fills the store from the snapshot that the data directory was restored from; see snapshot_file.h.
  * Errors, with an explanation in error_text, of SENTENCE_BYTES: NOMEM, IO, INVALID, VERSION,
  * CORRUPT. */
 int host_store_load_base(struct host_store *store, char *error_text);
 
-/* Works like kv_backend_attach(). Call it when the host is open. */
+/* Connects the store to its node and services, with kv_backend_attach(). Call it when the host is
+ * open. */
 void host_store_attach(struct host_store *store, struct host *host, struct etcd *etcd,
                        struct kv_backend_rules rules);
 
@@ -85,9 +92,9 @@ void host_store_attach(struct host_store *store, struct host *host, struct etcd 
  * commands. */
 uint64_t host_store_upkeep(struct host_store *store, uint64_t now_ns);
 
-/* Call this in a start that accepts no damage, once the journal is read. It stops a sole member if
- * a write in the journal needs a damaged value. To find that out it may have to apply the undecided
- * writes. If these pass, it sets is_used_up and returns CLOSED, and the member must start again
+/* Stops a sole member if an undecided write in its journal needs a damaged value. Call this once
+ * the journal is read, in a start that accepts no damage. To find out, it may have to apply those
+ * writes. If they succeed, it sets is_used_up and returns CLOSED, and the member must start again
  * without this check. */
 int host_store_try_votes(struct host_store *store, const struct engine *engine);
 

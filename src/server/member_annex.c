@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* member_annex.c -- see member_annex.h. The log is captured at the same moment as the store, and the registers
- * afterwards.
- */
+/* member_annex.c -- supplies a member's ordered log and registers for a snapshot; see
+ * member_annex.h. The log is captured at the same moment as the store, and the registers
+ * afterwards. */
 #include "member_annex.h"
 
 #include <stdlib.h>
@@ -9,17 +9,19 @@
 #include "engine_cores.h"
 #include "register_backup.h"
 
-/* A snapshot waits this long for the peers to confirm the registers. The shorter time applies if
- * they probably cannot. */
+/* A snapshot waits this long for the peers to confirm that this member has all versions of the
+ * registers. The shorter time applies if they probably cannot. */
 #define CONFIRM_NS UINT64_C(5000000000)
 #define CONFIRM_IN_VAIN_NS UINT64_C(500000000)
 
 struct opened_annex {
     struct log_backend *backend;
-    /* Their `save` is NULL if the log never had an item. */
+    /* A snapshot reads the log twice, so it has two saves. Their `save` is NULL if the log never
+     * had an item. */
     struct log_reading passes[2];
     size_t pass;
-    struct register_backup *registers; /* NULL: the member had no node */
+    /* This is NULL if the member had no node when the snapshot began. */
+    struct register_backup *registers;
     uint64_t opened_ns;
     bool has_waited, has_copied;
 };

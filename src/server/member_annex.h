@@ -7,8 +7,8 @@
 #include "annex.h"
 #include "log_backend.h"
 
-/* Returns the source from which a snapshot reads. The backend, which also leads to the member's
- * node, is borrowed for as long as the source is used. */
+/* Returns the source from which a snapshot reads the ordered log and the registers. The backend,
+ * which also leads to the member's node, is borrowed for as long as the source is used. */
 struct annex_source member_annex_source(struct log_backend *backend);
 
 #endif

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* member_exchange.c -- see member_exchange.h. */
+/* member_exchange.c -- transfers the state of all machines of a server; see member_exchange.h. */
 #include "member_exchange.h"
 
 #include "kv_exchange.h"
 
-/* A member that has skipped the commands of an unknown machine saves no state. */
+/* Begins to save these machines. That fails if the member has skipped the commands of a machine
+ * that it does not know. */
 static void *begin_to_save(const struct member_exchange *exchange, struct machines *machines)
 {
     machines->unknown = exchange->all->unknown;

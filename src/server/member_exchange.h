@@ -16,7 +16,8 @@ struct member_exchange {
     struct joint_exchange joint;
 };
 
-/* Call this after all machines are added. All three arguments are borrowed. */
+/* Returns the functions that transfer the state of all machines. Call this after all machines are
+ * added. The three arguments are borrowed. */
 struct machine_exchange member_exchange_init(struct member_exchange *exchange,
                                              const struct machines *machines,
                                              struct kv_backend *store);

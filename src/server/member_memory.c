@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* member_memory.c -- see member_memory.h. */
+/* member_memory.c -- derives a member's memory budget, and tunes the process for it; see
+ * member_memory.h. */
 #include "member_memory.h"
 
 #include <assert.h>
@@ -23,7 +24,9 @@
 #define OWN_STACK_BYTES (MIB / 2)
 #define POOL_THREADS 4u
 #define POOL_STACK_BYTES (2 * MIB)
-#define POOL_STACK_BYTES_FIXED (8 * MIB) /* from libuv 1.45 on, whatever RLIMIT_STACK says */
+/* From libuv 1.45 on, the threads of its pool have stacks of this size, whatever RLIMIT_STACK
+ * says. */
+#define POOL_STACK_BYTES_FIXED (8 * MIB)
 #define LIBUV_1_45 0x012d00u
 #define LOW_LIMIT_BYTES (1024 * MIB)
 /* A 32-bit process has about 3 GiB of addresses, and the kernel has the rest. */
@@ -63,9 +66,9 @@ static void memory_shrink_stacks(void)
 }
 
 /* Sets when malloc() returns memory to the kernel. A batch of large values takes some MiB for a few
- * milliseconds. By default glibc would return them to the kernel after each batch, and the next one
- * would pay for new pages. Under a low limit that price is right, because a hole in the heap counts
- * as used. Each further arena reserves 64 MiB of addresses. */
+ * milliseconds. By default glibc would return them after each batch, and the next one would pay for
+ * new pages. Under a low limit that cost is accepted, because a hole in the heap counts as used.
+ * Each further malloc arena reserves 64 MiB of addresses. */
 static void memory_tune_malloc(const struct memory_limit *limit)
 {
 #ifdef M_TRIM_THRESHOLD
@@ -196,9 +199,9 @@ static void memory_log_change(const struct member_memory *memory, uint64_t mappe
     member_event_tell(memory->logger, &(struct member_event){MEMBER_MEMORY_FULL, .text = effect});
 }
 
-/* Slabs beyond their share count as state, because their files could not be written. A full member
- * accepts writes again only when some room is free, so that it does not switch back and forth with
- * each command. */
+/* Slabs in memory beyond their share of the budget count as state, because their files could not be
+ * written. A member whose memory was full accepts writes again only when some room is free, so that
+ * it does not switch back and forth with each command. */
 void member_memory_follow(struct member_memory *memory, const struct kv_stats *stats)
 {
     const struct memory_budget *budget = &memory->budget;

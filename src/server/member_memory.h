@@ -23,13 +23,13 @@
  * is opened. */
 void member_memory_prepare_process(const struct memory_limit *limit);
 
-/* request_bytes_max limits a client's request, and 0 selects the default. logger is borrowed until
- * release. Errors: NOMEM. */
+/* Computes the member's memory budget. request_bytes_max limits a client's request, and 0 selects
+ * the default. `logger` is borrowed until member_memory_release(). Errors: NOMEM. */
 int member_memory_init(struct member_memory *memory, const struct memory_limit *limit,
                        size_t request_bytes_max, const char *data_dir, const struct logger *logger);
 void member_memory_release(struct member_memory *memory); /* all zero is fine */
 
-/* Logs the limit, its source and the main parts. */
+/* Logs the memory limit, where it comes from, and the main parts of the budget. */
 void member_memory_log(const struct member_memory *memory);
 
 /* Adopts and logs a new limit. Returns false, and changes nothing, if the buffers or the stores are

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* request_inflate.c -- see request_inflate.h. */
+/* request_inflate.c -- decompresses clients' requests with zlib; see request_inflate.h. */
 #include "request_inflate.h"
 
 #define ZLIB_CONST

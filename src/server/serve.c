@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* serve.c -- opens all parts of a member, and runs its loop until serve_stop.c has closed them.
  *
- * Node and front share one loop. The node's turn applies commands and so completes calls; their
- * responses are written right after it, before the loop waits for events. One log has the commands
- * of two machines, the store and the ordered log. Every member keeps both, also if it serves only
- * one.
+ * The node and the client port share one loop. The node's turn applies commands and so completes
+ * calls; their responses are written right after it, before the loop waits for events. One log has
+ * the commands of two machines, the store and the ordered log. Every member keeps both, also if it
+ * serves only one.
  */
 #include "serve.h"
 
@@ -44,7 +44,8 @@
 
 /* A long start reports its progress to systemd at this interval (start_report.h). */
 #define START_REPORT_MS 5000u
-/* A start waits at most this long until accepted damage is saved. */
+/* A start with --accept-damaged-values waits at most this long for the checkpoint that records the
+ * losses. */
 #define ACCEPTING_NS_MAX UINT64_C(60000000000)
 /* As in etcd, a request times out after 5 s plus two election timeouts. */
 #define REQUEST_TIMEOUT_BASE_MS 5000u
@@ -118,7 +119,7 @@ static void member_notice_auth(struct member *member)
     serve_warn_of_plain_auth(member->options);
 }
 
-/* Stops the member and deletes its slab files, if a peer's state fits the disk only in their place
+/* Stops the member and deletes its slab files, if a peer's state only fits on the disk without them
  * (shortage.h). The next start finds them missing, and fetches that state. */
 static void member_give_up_store(struct member *member)
 {
@@ -332,7 +333,8 @@ static int member_listen(struct member *member, char *error_text)
     return sentence_explain(error_text, error);
 }
 
-/* Listens once the first comparison with the peers is done. The member may be stopped meanwhile. */
+/* Opens the client ports once this member has compared its state with its peers for the first time.
+ * The member may be stopped meanwhile. */
 static int member_listen_when_checked(struct member *member, char *error_text)
 {
     while (!member->front_is_closing && !host_comparison(member->host).is_checked)
@@ -345,9 +347,9 @@ static int member_listen_when_checked(struct member *member, char *error_text)
     return member_listen(member, error_text);
 }
 
-/* Waits until the accepted damage is saved. The operator gives --accept-damaged-values only once,
- * so the member is ready only when its next start can do without it. The wait is limited, because
- * it would take too long on a full disk. */
+/* After --accept-damaged-values, waits until a checkpoint records the losses. The operator gives
+ * that flag only once, so the member is ready only when its next start can do without it. The wait
+ * is limited, because it would take too long on a full disk. */
 static void member_await_accepted_damage(struct member *member)
 {
     uint64_t end_ns = uv_hrtime() + ACCEPTING_NS_MAX;
@@ -449,7 +451,7 @@ static void member_log_console(const struct member *member)
 
 static int open_all(struct member *member, char *error_text)
 {
-    /* The front opens first. If its port is taken, the member fails before the node sends
+    /* The client port opens first. If its address is taken, the member fails before the node sends
      * anything. */
     int error = open_front(member, error_text);
 
@@ -475,8 +477,9 @@ static int open_all(struct member *member, char *error_text)
     return sentence_explain(error_text, error);
 }
 
-/* Returns true if the base must not be loaded, because a checkpoint has replaced it. A base that is
- * a list of slab files stays useless even if a repair has set that checkpoint aside. */
+/* Returns true if the restored state (base.snapshot) must not be loaded, because a checkpoint has
+ * replaced it. If it is a list of slab files, it stays useless even if a repair has set that
+ * checkpoint aside. */
 static bool base_is_obsolete(const struct member *member)
 {
     const char *data_dir = member->options->data_dir;
@@ -514,8 +517,8 @@ static int member_run(struct member *member, char *error_text)
     return error;
 }
 
-/* Returns true if a checkpoint has replaced the base. The checkpoint may be absent now, because an
- * unfinished repair has set it aside with the slab files. */
+/* Returns true if a checkpoint has replaced the restored state (base.snapshot). The checkpoint may
+ * be absent now, because an unfinished repair has set it aside with the slab files. */
 static bool base_is_replaced(const char *data_dir)
 {
     struct store_error ignored;
@@ -527,9 +530,9 @@ static bool base_is_replaced(const char *data_dir)
             standing.doubt != 0);
 }
 
-/* Loads the base into the store. Its first new slab file would delete those of earlier runs. That
- * is postponed if the journal will be refused, because those files may have the last copy of later
- * writes. */
+/* Loads the restored state (base.snapshot) into the store. Its first new slab file would delete
+ * those of earlier starts. That is postponed if the journal will be refused, because those files
+ * may have the last copy of later writes. */
 static int member_load_base(struct member *member, char *error_text)
 {
     const struct serve_options *options = member->options;
@@ -678,8 +681,8 @@ static int serve_and_repair(const struct serve_options *options, struct process_
             return error;
         if (error != 0 && !repair_limit_allows(&limit))
             return sentence_fail(error_text, error, REPAIR_LIMIT_TEXT);
-        present.settings.force_new_cluster =
-            false; /* the new cluster may have other members by now */
+        /* Do not recover again, because the new cluster may have other members by now. */
+        present.settings.force_new_cluster = false;
         present.founding = NULL;
         renew_memory_limit(&present);
         log_info(options->logger, "restarting", "node=%s reason=\"%s\"",

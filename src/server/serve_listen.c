@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* serve_listen.c -- see serve_listen.h. */
+/* serve_listen.c -- opens a member's client ports, and formats their addresses; see
+ * serve_listen.h. */
 #include "serve_listen.h"
 
 #include <assert.h>
@@ -122,8 +123,8 @@ uint32_t serve_more_peers(const struct serve_options *options,
     return (uint32_t)options->more_peers.count;
 }
 
-/* By default these are the addresses that the member listens on. A wildcard address is replaced by
- * the one that the other members use. */
+/* By default a member publishes the addresses that it listens on. A wildcard address is replaced by
+ * the one at which the other members reach it. */
 void serve_client_urls(const struct serve_options *options, const uint16_t *ports, char *urls)
 {
     const struct cluster_member *self = &options->cluster.members[options->self - 1];

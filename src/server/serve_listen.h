@@ -15,14 +15,17 @@ int serve_listen(struct etcd_front *front, const struct serve_options *options,
                  struct tls_context *tls, uint16_t ret_ports[SERVE_ADDRESSES_MAX],
                  char *error_text);
 
-/* Converts options->more_peers for the host, and returns their number. */
+/* Converts the further peer addresses in options->more_peers to the form that the host takes, and
+ * returns their number. */
 uint32_t serve_more_peers(const struct serve_options *options,
                           struct peer_address ret_addresses[SERVE_ADDRESSES_MAX]);
 
-/* Writes the addresses for clients as "http://host:port,...". urls holds SERVE_URLS_BYTES. */
+/* Writes the addresses for clients as "http://host:port,...". `urls` needs room for
+ * SERVE_URLS_BYTES. */
 void serve_client_urls(const struct serve_options *options, const uint16_t *ports, char *urls);
 
-/* Writes a URL for each scheme of each address, with commas. urls holds SERVE_URLS_BYTES. */
+/* Writes a URL for each scheme of each address, separated by commas. `urls` needs room for
+ * SERVE_URLS_BYTES. */
 void serve_urls_print(const struct serve_addresses *addresses, char *urls);
 
 #endif

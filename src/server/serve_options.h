@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* serve_options.h -- the options of serve_run(): a member's settings, and the values derived from
- * them. */
+/* serve_options.h -- defines the options of serve_run(), which are a member's settings and the
+ * values derived from them. */
 #ifndef DECREE_SERVER_SERVE_OPTIONS_H
 #define DECREE_SERVER_SERVE_OPTIONS_H
 
@@ -16,10 +16,11 @@
 struct fs;
 struct page;
 
-/* The ids for a cluster that continues another one. Its founders keep the ids that clients know. */
+/* The ids for a new cluster that takes over from another one. Its founders keep the ids that
+ * clients know. */
 struct serve_founding {
     uint64_t cluster_id, member_ids[DECREE_MEMBERS_MAX];
-    /* Is called after each turn of the node, in the founder's first run. */
+    /* Is called after each turn of the node, until the founder is first restarted. */
     void (*after_turn)(void *context, struct host *host);
     void *context;
 };
@@ -45,12 +46,15 @@ struct serve_options { /* borrowed until serve_run() returns */
     const char *public_name;
     const char *cluster_token;
     const char *data_dir;
-    bool has_tried_votes;    /* serve_run() sets it; see host_store_try_votes() */
+    /* serve_run() sets this when host_store_try_votes() has applied undecided writes, so that the
+     * next attempt skips that check. */
+    bool has_tried_votes;
     bool join, join_exactly; /* see host_member_options in host_members.h */
-    /* The roster that the peers have answered with; see host_members.h. */
+    /* The roster that the peers have sent to this joining member; see host_members.h. */
     const struct roster *admission;
-    struct replicas replicas;       /* the replicas that this member admits */
-    struct serve_addresses clients; /* at least one */
+    struct replicas replicas; /* the replicas of --auto-join that this member admits */
+    /* The addresses on which the member serves clients. There is at least one. */
+    struct serve_addresses clients;
     /* The URLs that are published to clients, "http://host:port,...". If NULL, they are derived
      * from `clients`. */
     const char *client_urls;
@@ -73,7 +77,8 @@ struct serve_options { /* borrowed until serve_run() returns */
     const char *given_dir;
     struct fs *fs;           /* the journal's file system; NULL: the real one */
     const char *journal_dir; /* NULL: the journal is in data_dir */
-    /* This is only for a first start. If it is NULL, the ids are derived from the token. */
+    /* The ids that the new cluster is to have. This applies only to a first start. If it is NULL,
+     * the ids are derived from the token. */
     const struct serve_founding *founding;
     const char *shared_flags; /* see etcd.h */
     const struct logger *logger;

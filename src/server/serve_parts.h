@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* serve_parts.h -- the struct of a running member, which the files that implement serve.h share.
+/* serve_parts.h -- defines the struct of a running member, which the files that implement serve.h
+ * share.
  *
  *     serve.c          opens the parts in their order, and runs the loop
  *     serve_stop.c     closes them
@@ -55,8 +56,8 @@ struct member {
     enum engine_fate fate;
     char fate_text[SENTENCE_BYTES];
     bool begins_with_base; /* the data directory was restored from a snapshot */
-    bool lacks_base;       /* a checkpoint has replaced that base */
-    /* The cluster's token depends on the base that the cluster began with. */
+    bool lacks_base;       /* A checkpoint has replaced the restored state. */
+    /* The cluster's token. For a restored cluster it also depends on the snapshot. */
     char token[SNAPSHOT_TOKEN_BYTES];
 };
 
@@ -65,12 +66,12 @@ struct member {
 /* Begins to close all parts that are open. The loop ends when they are closed. */
 void serve_stop(struct member *member);
 
-/* The front is the part that serves clients. It closes first. */
+/* The "front" is the part that serves clients (etcd_front.h). A stopping member closes it first. */
 bool serve_has_front(const struct member *member);
 void serve_close_front(struct member *member);
 
-/* Both stop the member: one on a signal, the other when its node has ended. A second signal ends
- * the process at once. */
+/* Both stop the member: serve_on_signal() on a signal, and serve_on_fate() when its node has ended.
+ * A second signal ends the process at once. */
 void serve_on_signal(uv_signal_t *handle, int number);
 void serve_on_fate(void *context, enum engine_fate fate, const char *text);
 

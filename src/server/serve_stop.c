@@ -4,8 +4,8 @@
  *     SIGTERM --> front: no more connections, open calls may end --> node: journal synced, open proposals
  *             LOST --> handles closed --> the loop is empty, serve_run() returns
  *
- * A member that is removed closes its front at once, so that clients move while their open calls can
- * still end. Its node keeps running until the others do not need it.
+ * A member that is removed closes its client port at once, so that clients move while their open calls
+ * can still end. Its node keeps running until the others do not need it.
  */
 #include <assert.h>
 #include <signal.h>
@@ -20,8 +20,8 @@
 /* A stopping member gives open calls this long to end. */
 #define GRACE_MS 2000u
 
-/* This callback serves parts that no other part waits for. The loop ends, and serve_run() returns,
- * when all are closed. */
+/* This callback has nothing to do, because no other part waits for these. The loop ends, and
+ * serve_run() returns, when all parts are closed. */
 static void on_member_part_closed(void *context)
 {
     assert(context != NULL);
@@ -35,11 +35,12 @@ static void close_handles(struct member *member)
     for (size_t i = 0; i < 2; i++)
         uv_close((uv_handle_t *)&member->signals[i], NULL);
     uv_close((uv_handle_t *)&member->hangup, NULL);
-    signal(SIGHUP, SIG_IGN); /* libuv has restored the default, which kills */
+    /* libuv has restored the default action, which would end the process. */
+    signal(SIGHUP, SIG_IGN);
 }
 
-/* Closes the next part, which calls this again. The node comes first, because it completes the
- * requests that the log's service waits for. */
+/* Closes the next part of the member, whose callback calls this again. The node comes first,
+ * because it completes the requests that the ordered log's service waits for. */
 static void member_close_next(void *context)
 {
     struct member *member = context;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* serve_tls.h -- the two TLS contexts of a member, for clients and for other members.
+/* serve_tls.h -- sets up and reloads the two TLS contexts of a member, for clients and for other
+ * members.
  *
  *     serve_tls_open() -> serve_tls_watch() -> serve_tls_reload() ... -> serve_tls_unwatch()
  *                      -> the loop has ended -> serve_tls_release()
@@ -12,7 +13,8 @@
 struct serve_tls_options {
     struct tls_settings clients, peers; /* their loggers are not used */
     bool clients_allow_plain, peers_allow_plain;
-    /* No URL asks for TLS on that side, so unusable files only cause a warning. */
+    /* No URL for clients, or for peers, asks for TLS. Unusable files for that side then only cause
+     * a warning. */
     bool clients_are_spare, peers_are_spare;
 };
 
@@ -26,14 +28,17 @@ static inline bool serve_tls_is_on(const struct tls_settings *settings)
     return settings->cert_file != NULL || settings->auto_folder != NULL;
 }
 
-/* Reads the files, and warns of settings that leave a port open. Errors: INVALID, IO, NOMEM. */
+/* Reads the certificates and keys, and warns of settings that leave a port unprotected. Errors:
+ * INVALID, IO, NOMEM. */
 int serve_tls_open(struct serve_tls *tls, const struct serve_tls_options *options,
                    const struct logger *logger, char *error_text);
 
-/* Starts to watch the files for changes. Errors: NOMEM; serve_tls_unwatch() is needed then too. */
+/* Starts to watch the certificates and keys for changes. Errors: NOMEM; serve_tls_unwatch() is
+ * needed then too. */
 int serve_tls_watch(struct serve_tls *tls, uv_loop_t *loop);
 
-/* These three do nothing for a zeroed struct. */
+/* These read the files again, stop watching them, and free the contexts. They do nothing for a
+ * zeroed struct. */
 void serve_tls_reload(struct serve_tls *tls);
 void serve_tls_unwatch(struct serve_tls *tls);
 void serve_tls_release(struct serve_tls *tls);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* serve_warnings.c -- see serve_warnings.h. */
+/* serve_warnings.c -- warns if a member's TLS does not fit its addresses or its users; see
+ * serve_warnings.h. */
 #include "serve_warnings.h"
 
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* server_feature.c -- see server_feature.h. */
+/* server_feature.c -- calls the hooks of all features of the server; see server_feature.h. */
 #include "server_feature.h"
 
 #include <stdlib.h>

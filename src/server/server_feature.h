@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* server_feature.h -- the hooks through which the server gives a feature its threads, files and
+/* server_feature.h -- defines the hooks through which the server gives a feature its threads, files and
  * connections.
  *
  * src/features/feature_list.h names the features. A feature may have two states. The first lasts as long as the process serves,
@@ -20,14 +20,14 @@ struct web;
 struct front_parts {
     uv_loop_t *loop;
     const char *data_dir; /* may be NULL */
-    struct web *web;      /* It is open before the first turn. */
+    struct web *web;      /* The HTTP routes of the port. They are open before the first turn. */
 };
 
 struct server_feature { /* Each function may be NULL. */
-    /* Returns the state for the process, or NULL when out of memory. It may replace *logger with
-     * its own, which passes the lines on. */
+    /* Creates the feature's state for the whole process, or returns NULL when out of memory. It may
+     * replace *logger with its own, which passes the lines on. */
     void *(*open)(const char *data_dir, const struct logger **logger);
-    /* Is called when the member has locked its folder, and again after each repair. */
+    /* Is called when the member has locked its data directory, and again after each repair. */
     void (*on_folder_locked)(void *process);
     /* Reports that the process is about to end without close(). Any thread may call this. */
     void (*on_sudden_end)(void *process, const char *reason);
@@ -44,7 +44,7 @@ struct server_feature { /* Each function may be NULL. */
     /* Is called after the services have stopped, while the backend still exists. It calls closed()
      * when it is done. */
     void (*front_close)(void *front, void (*closed)(void *context), void *context);
-    /* Is called after the loop has ended. */
+    /* Frees the feature's state for a client port. It is called after the loop has ended. */
     void (*front_release)(void *front);
 };
 
@@ -56,7 +56,7 @@ struct process_features { /* all zero at first */
     void *states[SERVER_FEATURES_MAX];
 };
 
-/* The caller closes the features after an error too. Errors: NOMEM. */
+/* Calls open() of all features. The caller closes them after an error too. Errors: NOMEM. */
 int process_features_open(struct process_features *features, const char *data_dir,
                           const struct logger **logger);
 void process_features_on_folder_locked(const struct process_features *features);
@@ -70,7 +70,8 @@ struct front_features { /* all zero at first */
     void *closed_context;
 };
 
-/* process may be NULL. The caller releases the features after an error too. Errors: NOMEM. */
+/* Calls front_init() of all features. `process` may be NULL. The caller releases the features after
+ * an error too. Errors: NOMEM. */
 int front_features_init(struct front_features *features, const struct process_features *process,
                         const struct front_parts *parts, struct etcd_options *etcd);
 void front_features_start(const struct front_features *features);

@@ -35,9 +35,9 @@ int snapshot_file_check(const char *path, struct snapshot_summary *ret_summary, 
 int snapshot_file_load(const char *path, const struct kv_options *options, struct kv **ret_kv,
                        struct snapshot_summary *ret_summary, char *sentence);
 
-/* Writes the token of a cluster that began with the snapshot that has this sum. If `sum` is NULL,
- * the cluster began empty, and `token` is only copied. ret_token has SNAPSHOT_TOKEN_BYTES. Errors:
- * INVALID, if the result is too long. */
+/* Derives the token of a restored cluster from the user's token and the snapshot's SHA-256, `sum`.
+ * If `sum` is NULL, the cluster began empty, and `token` is only copied. ret_token has
+ * SNAPSHOT_TOKEN_BYTES. Errors: INVALID, if the result is too long. */
 int snapshot_base_token(const char *token, const uint8_t *sum, char *ret_token, char *sentence);
 
 /* Sets *ret_found if the data directory was restored from a snapshot, and derives the cluster's
@@ -45,15 +45,16 @@ int snapshot_base_token(const char *token, const uint8_t *sum, char *ret_token, 
 int snapshot_base_find(const char *data_dir, const char *token, char *ret_token, bool *ret_found,
                        char *sentence);
 
-/* Returns true if the data directory has a base that ends with this sum. */
+/* Returns true if the data directory has a base.snapshot that ends with this SHA-256. */
 bool snapshot_base_has_sum(const char *data_dir, const uint8_t *sum);
 
-/* Keeps only the sum of a base that was replaced, because the cluster's token still needs it. Errors:
- * IO; then the base stays. */
+/* Shrinks base.snapshot to its SHA-256, after a checkpoint has replaced it. The cluster's token
+ * still needs that sum. Errors: IO; then the file stays as it is. */
 int snapshot_base_shrink(const char *data_dir);
 bool snapshot_base_is_shrunk(const char *data_dir);
 
-/* Loads the store that the data directory begins with. Errors: as snapshot_file_load(). */
+/* Loads base.snapshot, the store that a restored data directory begins with. Errors: as
+ * snapshot_file_load(). */
 int snapshot_base_load(const char *data_dir, const struct kv_options *options,
                        const struct logger *logger, struct kv **ret_kv, char *sentence);
 

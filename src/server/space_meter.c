@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* space_meter.c -- see space_meter.h. */
+/* space_meter.c -- measures a file system's free space on a thread of its own; see
+ * space_meter.h. */
 #include "space_meter.h"
 
 #include <stdlib.h>
@@ -10,7 +11,8 @@
 
 #define INTERVAL_NS UINT64_C(2000000000)
 
-/* A first start makes the directory later, so a failed measurement is repeated soon. */
+/* A failed measurement is repeated after this short time, because at a first start the directory is
+ * created only later. */
 #define RETRY_NS UINT64_C(200000000)
 
 struct space_meter {

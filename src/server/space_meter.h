@@ -17,8 +17,9 @@ enum space_meter_pace {
 
 struct space_meter;
 
-/* Borrows the path. Returns NULL without a path, memory or a thread. The other functions treat NULL
- * as a meter whose measurements all fail. */
+/* Starts a thread that measures the file system of `directory`, which is borrowed. Returns NULL
+ * without a path, memory or a thread. The other functions treat NULL as a meter whose measurements
+ * all fail. */
 struct space_meter *space_meter_start(const char *directory, enum space_meter_pace pace);
 
 /* Requests a measurement. The meter is busy until a measurement that began after this call has

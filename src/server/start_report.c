@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* start_report.c -- see start_report.h. */
+/* start_report.c -- keeps systemd from ending a member whose start takes long; see
+ * start_report.h. */
 #include "start_report.h"
 
 #include <assert.h>

@@ -25,13 +25,15 @@ struct start_report {
     char detail[80];
 };
 
-/* Only the starting thread may call these three functions. */
+/* These begin, update and end the reports to systemd. Only the thread that starts the member may
+ * call them. */
 void start_report_begin(struct start_report *report, uint32_t interval_ms);
 
 /* Reports the progress of the start at once. */
 void start_report_detail(struct start_report *report, const char *text);
 
-/* Returns true if a status was reported, which the caller should replace. */
+/* Ends the reports. Returns true if systemd has got a status text, which the caller should
+ * replace. */
 bool start_report_end(struct start_report *report);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* store_checks.c -- see store_checks.h. */
+/* store_checks.c -- supplies the checksums and the scrub of a member's store and ordered log; see
+ * store_checks.h. */
 #include "store_checks.h"
 
 #include <assert.h>
@@ -18,8 +19,8 @@ static uint64_t checks_digest(void *context)
     return digest == 0 ? 0 : (digest + ordered_log_digest(checks->log->items)) | 1;
 }
 
-/* Scrubs a slice of the store, and then of the ordered log. The store is asked in every slice,
- * because it may have found corrupt memory outside of its scrub. */
+/* Checks the next slice of the store for damage, or of the ordered log once the store is done. The
+ * store is asked in every slice, because it may have found corrupt memory outside of its scrub. */
 static struct scrub_slice checks_scrub(void *context, uint64_t work)
 {
     struct store_checks *checks = context;

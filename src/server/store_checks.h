@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* store_checks.h -- connects the store and the ordered log of a member with the comparison of members
- * (engine_compare.h), and raises the alarm CORRUPT in a dispute. */
+/* store_checks.h -- supplies the checksums of a member's store and ordered log, which members
+ * compare (engine_compare.h). It raises the alarm CORRUPT if they differ and no side has a
+ * majority. */
 #ifndef DECREE_SERVER_STORE_CHECKS_H
 #define DECREE_SERVER_STORE_CHECKS_H
 
@@ -18,11 +19,12 @@ struct store_checks {
     bool is_raising;
 };
 
-/* Backends and settings are borrowed. Returns the checks for the host's options. */
+/* Returns the digest and scrub functions for the host's options. All arguments are borrowed. */
 struct engine_checks store_checks_init(struct store_checks *checks, struct host_store *store,
                                        struct log_backend *log, const struct settings *settings);
 
-/* Call this after each turn of the node. */
+/* Reacts to compactions and to differences between the members. Call this after each turn of the
+ * node. */
 void store_checks_turn(struct store_checks *checks);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* system_ports.c -- see system_ports.h. */
+/* system_ports.c -- gives etcd's services the system's time, randomness, cryptography and threads;
+ * see system_ports.h. */
 #include "system_ports.h"
 
 #include <crypt.h>
@@ -59,8 +60,8 @@ static const char *password_crypt(const char *password, const char *setting,
 #endif
 }
 
-/* Hashes a password, with the known salt or a new one. That takes about 60 ms at cost 10, and twice
- * as long for each further step. */
+/* Hashes a password, with the salt of its known hash or a new one. That takes about 60 ms at bcrypt
+ * cost 10, and twice as long for each further step of the cost. */
 static void password_work_run(void *argument)
 {
     struct password_work *work = argument;
@@ -144,7 +145,8 @@ static int hash_root_password(struct kv_bytes password, uint32_t cost, char *ret
     return ret_hash[0] != '\0' ? 0 : DECREE_NOMEM;
 }
 
-/* Hashes the file's first line on this thread, before the loop runs. */
+/* Reads root's password from the first line of a file, and hashes it. It does so on this thread,
+ * because the loop does not run yet. */
 static int read_root_password(const char *path, uint32_t cost, char *ret_hash, char *error_text)
 {
     struct secret_file file;
@@ -171,8 +173,8 @@ int system_ports_check(const struct settings *settings, bool is_founding, char *
     char hash[PASSWORD_HASH_BYTES + 1];
     int error = read_token_option(&keys, settings->auth_token, NULL, error_text);
 
-    /* Only a new cluster is refused. One that has a short secret already must still start, and take
-     * new members. */
+    /* A short secret is refused only for a new cluster. One that has such a secret already must
+     * still start, and take new members. */
     if (error == 0 && keys.has_short_secret && is_founding)
         error = sentence_fail(
             error_text, DECREE_INVALID,

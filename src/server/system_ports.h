@@ -10,7 +10,7 @@
 #include "jwt_keys.h"
 
 struct system_ports {
-    /* These are separate pools, so that wrong passwords delay no signature. */
+    /* Hashing and signing have separate threads, so that wrong passwords delay no signature. */
     struct auth_workers hashers, signers;
     struct audit_log audit;
     struct jwt_keys jwt; /* all zero for simple tokens */
@@ -19,22 +19,24 @@ struct system_ports {
 
 extern const struct etcd_crypto system_crypto;
 
-/* Checks the token option, its keys and the password file, and changes nothing. Errors, with a sentence:
- * INVALID, IO, NOMEM. */
+/* Checks --auth-token, its keys and the file with root's password, and changes nothing. Errors,
+ * with a sentence: INVALID, IO, NOMEM. */
 int system_ports_check(const struct settings *settings, bool is_founding, char *error_text);
 
-/* Reads the files that the settings name. Sets root_hash and all ports but the clock. `system` must
- * be all zero, and must be released after an error too. Errors: as system_ports_check(). */
+/* Reads the files that the settings name, and fills in options->root_hash and all functions of
+ * struct etcd_ports but the clock. `system` must be all zero, and must be released after an error
+ * too. Errors: as system_ports_check(). */
 int system_ports_init(struct system_ports *system, uv_loop_t *loop, struct etcd_options *options,
                       char *error_text);
 
-/* Starts the workers. They keep `owner` open until they are closed. */
+/* Starts the workers that hash passwords and sign tokens. They keep `owner` open until they are
+ * closed. */
 void system_ports_start(struct system_ports *system, uv_loop_t *loop, struct loop_part *owner);
 
-/* Ends all jobs. Call it after the services have stopped. */
+/* Ends all jobs of the workers. Call it after the services have stopped. */
 void system_ports_close(struct system_ports *system);
 
-/* Call this after the loop has ended. */
+/* Frees everything. Call this after the loop has ended. */
 void system_ports_release(struct system_ports *system);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* audit_log.c -- see audit_log.h. */
+/* audit_log.c -- records refused logins and changes of users; see audit_log.h. */
 #include "audit_log.h"
 
 #include <errno.h>
@@ -12,7 +12,8 @@
 #include "sentence.h"
 #include "utf8.h"
 
-/* This limits the lines that wait for the file. Refusals may fill only half of it. */
+/* At most this many bytes of lines wait to be written to the file. Refusals may fill only half of
+ * that. */
 #define WAITING_BYTES_MAX ((size_t)1 << 20)
 #define FIELD_BYTES_MAX AUTH_NAME_BYTES_MAX
 /* Without a file, the ordinary log gets at most PERIOD_LINES_MAX lines in each period. Refusals are
@@ -25,7 +26,7 @@
 
 struct audit_line {
     struct byte_buffer text;
-    bool is_json; /* otherwise it has the form key="value" */
+    bool is_json; /* Without this flag, fields have the form key="value". */
 };
 
 static void audit_put(struct audit_line *line, const char *text)
@@ -125,7 +126,8 @@ static void audit_put_entry(struct audit_line *line, const struct audit_entry *e
 
 /* ---- the file ---- */
 
-/* With O_NONBLOCK, a pipe whose reader stalls loses lines instead of blocking a thread. */
+/* Opens the audit file. With O_NONBLOCK, a pipe whose reader stalls loses lines instead of blocking
+ * a thread. */
 static int audit_open_file(const char *path)
 {
     return open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY | O_NONBLOCK, 0600);

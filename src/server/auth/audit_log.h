@@ -27,14 +27,16 @@ struct audit_log {
     uint64_t dropped;
     uint64_t period_ends_ms; /* the end of the current period of the rate limit */
     uint32_t period_lines;
-    struct audit_batch { /* belongs to the pool while is_writing */
+    /* The lines that are being written. A thread of libuv's pool owns them while is_writing is
+     * set. */
+    struct audit_batch {
         uv_work_t work;
         struct byte_buffer lines;
         size_t written;
         int descriptor;
         int error; /* an errno */
         bool reopens;
-        bool is_torn; /* the file ends inside a line */
+        bool is_torn; /* The file ends in the middle of a line. */
     } batch;
 };
 
@@ -43,13 +45,14 @@ struct audit_log {
 int audit_log_init(struct audit_log *log, uv_loop_t *loop, const char *path,
                    const struct logger *logger, char *error_text);
 
-/* Call this after the loop has ended; the loop runs until all lines are written. The log may be all
- * zero. */
+/* Frees the audit log, which may be all zero. Call this after the loop has ended; the loop runs
+ * until all lines are written. */
 void audit_log_release(struct audit_log *log);
 
 void audit_log_add(struct audit_log *log, const struct audit_entry *entry);
 
-/* Opens the path anew, for a rotation. After a failure the old file stays in use. */
+/* Opens the file again by its path, after a log rotation. After a failure the old file stays in
+ * use. */
 void audit_log_reopen(struct audit_log *log);
 
 #endif

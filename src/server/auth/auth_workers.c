@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* auth_workers.c -- see auth_workers.h. The loop owns the queue, and gives each thread one job at a time. */
+/* auth_workers.c -- runs the threads that hash passwords or sign tokens; see auth_workers.h. The
+ * loop owns the queue, and gives each thread one job at a time. */
 #include "auth_workers.h"
 
 #include <pthread.h>
@@ -12,18 +13,20 @@
 /* This nice value gives a worker a third of the loop's scheduling weight. With much less, logins
  * time out on a busy machine. */
 #define NICE_STEPS 5
-/* With more jobs than this, the queue prefers a lane's newest job (auth_workers.h). */
+/* With more jobs than this in the queue, the newest job of a client host runs before its older ones
+ * (auth_workers.h). */
 #define LONG_QUEUE_JOBS 32u
 
 struct auth_thread {
     pthread_t id;
-    struct auth_job *job; /* only the loop uses it; NULL if the thread is free */
+    /* The thread's job, or NULL if it is free. Only the loop uses this field. */
+    struct auth_job *job;
     uv_async_t *finished;
     pthread_cond_t changed;
     pthread_mutex_t mutex;   /* guards the next three fields */
-    void (*run)(void *data); /* while not NULL, `data` belongs to the thread */
+    void (*run)(void *data); /* While this is not NULL, `data` belongs to the thread. */
     bool stops;
-    bool is_abandoned; /* the thread frees this struct */
+    bool is_abandoned; /* Nobody waits for the thread, so it frees this struct itself. */
     _Alignas(16) uint8_t data[AUTH_JOB_DATA_BYTES];
 };
 
@@ -154,7 +157,7 @@ static struct auth_job *auth_workers_take(struct auth_workers *workers, struct l
     return auth_job_at(link);
 }
 
-/* Swaps the first job of the queue with the newest job of the same lane. */
+/* Swaps the first job of the queue with the newest job of the same client host. */
 static void auth_workers_prefer_newest(struct auth_workers *workers)
 {
     struct auth_job *first = auth_job_at(workers->queue.next);
@@ -242,7 +245,7 @@ void auth_workers_start(struct auth_workers *workers, uv_loop_t *loop, struct lo
     *workers = (struct auth_workers){.thread_count = thread_count};
     list_init(&workers->queue);
     error = uv_async_init(loop, &workers->finished, auth_workers_on_finished);
-    assert(error == 0); /* it needs no new descriptor */
+    assert(error == 0); /* It cannot fail, because it needs no new descriptor. */
     workers->finished.data = owner;
     loop_part_hold(owner);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* auth_workers.h -- threads of low priority that hash passwords or sign tokens, with a fair queue
+/* auth_workers.h -- runs threads of low priority that hash passwords or sign tokens, with a fair queue
  * for their jobs.
  *
  * The jobs of one client host form a lane. The queue is served in rounds, and a round has one job

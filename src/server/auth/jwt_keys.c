@@ -133,8 +133,8 @@ static int jwt_read_pem(struct secret_file *file, const char *path, char *error_
     return error;
 }
 
-/* Decodes a key from PEM. A public key may also be in a certificate. The empty passphrase keeps
- * OpenSSL from asking for one. */
+/* Decodes a key from PEM. A public key may also be in a certificate. An empty passphrase is passed,
+ * so that OpenSSL does not ask for one. */
 static EVP_PKEY *jwt_key_from_pem(const struct secret_file *file, bool is_private)
 {
     BIO *pem = BIO_new_mem_buf(file->bytes, (int)file->size);
@@ -177,7 +177,7 @@ static int jwt_key_check(const struct jwt_method *method, const EVP_PKEY *key, c
     return 0;
 }
 
-/* The caller frees *key after an error too. */
+/* Reads a key from a PEM file. The caller frees *key after an error too. */
 static int jwt_key_load(const struct jwt_method *method, const char *path, bool is_private,
                         EVP_PKEY **key, char *error_text)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* jwt_keys.h -- the method and key that sign and verify JSON Web Tokens (RFC 7518), from --auth-token. */
+/* jwt_keys.h -- reads the method and the key that sign and verify JSON Web Tokens (RFC 7518), as
+ * --auth-token names them. */
 #ifndef DECREE_SERVER_JWT_KEYS_H
 #define DECREE_SERVER_JWT_KEYS_H
 
@@ -9,14 +10,15 @@
 #include "logger.h"
 
 #define JWT_AUDIENCE_BYTES 256u
-#define JWT_SECRET_BYTES_MIN 14u      /* 112 bits, as for all other keys */
-#define JWT_SIGNATURE_BYTES_MAX 1024u /* RSA with 8192 bits */
+/* An HMAC secret needs at least 112 bits, like all other keys. */
+#define JWT_SECRET_BYTES_MIN 14u
+#define JWT_SIGNATURE_BYTES_MAX 1024u /* The largest signature is that of RSA with 8192 bits. */
 
 enum jwt_family { JWT_HMAC = 1, JWT_RSA, JWT_RSA_PSS, JWT_ECDSA, JWT_EDDSA };
 
 struct jwt_method {
     const char *name;
-    const char *digest; /* OpenSSL's name; NULL if the algorithm has its own */
+    const char *digest; /* OpenSSL's name of the hash, or NULL if the algorithm has its own. */
     const char *key_type;
     enum jwt_family family;
     int curve; /* OpenSSL's number of the curve, for ECDSA */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* jwt_token.c -- see jwt_token.h. */
+/* jwt_token.c -- signs and verifies JSON Web Tokens; see jwt_token.h. */
 #include "jwt_token.h"
 
 #include <assert.h>
@@ -26,8 +26,8 @@ static int ecdsa_number_bytes(const struct jwt_keys *keys)
     return (EVP_PKEY_get_bits(keys->key) + 7) / 8;
 }
 
-/* Converts a signature from DER to the form of a JWT, in place. This and the next function return
- * the new size, or 0. */
+/* Converts an ECDSA signature from DER to the form that a JWT has, in place. This and the next
+ * function return the new size, or 0. */
 static size_t ecdsa_from_der(const struct jwt_keys *keys, uint8_t *signature, size_t size)
 {
     const uint8_t *der = signature;
@@ -123,7 +123,8 @@ static bool jwt_signature_is_valid(const struct jwt_keys *keys, struct kv_bytes 
            CRYPTO_memcmp(made, signature.data, signature.size) == 0;
 }
 
-/* A number up to this is exact in a double, and as milliseconds it fits into 64 bits. */
+/* The limit for a number in a claim. Such a number is exact in a double, and fits into 64 bits when
+ * it is converted to milliseconds. */
 #define CLAIM_NUMBER_MAX 9e15
 
 struct jwt_parts {
@@ -210,7 +211,8 @@ bool jwt_token_has_form(struct kv_bytes text)
 }
 
 /* Decodes one part of a token into ret_data, which has JWT_TOKEN_BYTES bytes. Returns the size, or
- * 0. The signature does not cover its own encoding, so only one base64 encoding is accepted. */
+ * 0. Only the canonical base64 form is accepted, because the signature does not cover its own
+ * encoding. */
 static size_t jwt_decode(struct kv_bytes part, uint8_t *ret_data)
 {
     size_t size;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* jwt_token.h -- JSON Web Tokens (RFC 7519) with etcd's claims.
+/* jwt_token.h -- signs and verifies JSON Web Tokens (RFC 7519) with etcd's claims.
  *
  *     {"alg":"ES256","typ":"JWT"} . {"exp":1700000000,"revision":7,"username":"alice"} . signature
  *
@@ -13,13 +13,13 @@
 
 #define JWT_TOKEN_BYTES 4096u
 
-/* Returns the token, which the caller wipes and frees; NULL if out of memory. */
+/* Makes a signed token, which the caller wipes and frees. Returns NULL if out of memory. */
 char *jwt_token_make(const struct jwt_keys *keys, const struct jwt_claims *claims);
 
 bool jwt_token_has_form(struct kv_bytes text);
 
-/* Returns true if the token has all three claims, is valid now, is signed by the method and key, and names
- * no audience or ours. */
+/* Returns true if the token is acceptable. It must have the claims exp, revision and username, be
+ * valid now, be signed with this method and key, and name no audience or ours. */
 bool jwt_token_verify(const struct jwt_keys *keys, struct kv_bytes text, uint64_t now_seconds,
                       struct jwt_claims *ret_claims);
 

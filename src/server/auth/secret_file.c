@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* secret_file.c -- see secret_file.h. */
+/* secret_file.c -- reads a small file with a key or a password; see secret_file.h. */
 #include "secret_file.h"
 
 #include <errno.h>

@@ -8,12 +8,13 @@
 
 #define SECRET_FILE_BYTES 16384u
 
-struct secret_file { /* the owner wipes it */
+struct secret_file { /* the file's contents, which the owner wipes */
     size_t size;
     uint8_t bytes[SECRET_FILE_BYTES];
 };
 
-/* Errors, with a sentence that begins with flag: IO; INVALID: the file is empty or too large. */
+/* Reads the file. `flag` is the option that has named it, and begins the text of an error. Errors:
+ * IO; INVALID: the file is empty or too large. */
 int secret_file_read(struct secret_file *file, const char *path, const char *flag,
                      char *error_text);
 

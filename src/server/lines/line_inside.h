@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* line_inside.h -- the structs of the line server, which only it and its tests use. */
+/* line_inside.h -- defines the structs behind line_server.h, which only the line server and its
+ * tests use. */
 #ifndef DECREE_SERVER_LINE_INSIDE_H
 #define DECREE_SERVER_LINE_INSIDE_H
 
@@ -12,9 +13,9 @@
 #define LINE_READ_BYTES (64u * 1024)
 
 struct line_server {
-    /* The part keeps the loop awake while a connection is dirty. Its timer runs while a connection
-     * is finishing, or its client has stopped sending. The listener and each connection keep the
-     * part open. */
+    /* This keeps the loop awake while a connection has something to do. Its timer runs while a
+     * connection is finishing, or its client has stopped sending. The listener and each connection
+     * keep it open. */
     struct loop_part part;
     uv_loop_t *loop;
     struct line_handler handler;
@@ -25,7 +26,8 @@ struct line_server {
     uint32_t connection_count;
     uint64_t refused_count;
     struct list_link connections;
-    struct list_link silent; /* with TLS: connections that have sent no request yet, oldest first */
+    /* With TLS, these are the connections that have sent no request yet, oldest first. */
+    struct list_link silent;
     struct list_link dirty;  /* connections with something to do at the end of the turn */
     unsigned accepted_count; /* the connections accepted in this turn */
     /* A connection is waiting, and libuv reports no other until it is accepted. */
@@ -33,7 +35,8 @@ struct line_server {
     bool is_listening;
     void (*closed)(void *context);
     void *closed_context;
-    uint8_t read_buffer[LINE_READ_BYTES]; /* shared by all connections: nothing is kept in it */
+    /* All connections read into this buffer, so nothing stays in it between reads. */
+    uint8_t read_buffer[LINE_READ_BYTES];
 };
 
 struct line_connection {
@@ -44,12 +47,13 @@ struct line_connection {
     struct list_link silent_link; /* in server->silent, or in no list */
     void *data;
 
-    struct byte_buffer in; /* input that could not be handed over at once */
+    struct byte_buffer in; /* input that the handler could not take at once */
     size_t in_used;        /* bytes of `in` that the handler has got */
-    size_t scanned;        /* further bytes that are known to have no newline */
-    size_t counted_size;   /* if counting: how many bytes the handler asked for */
-    bool counting;         /* raw bytes are next, not a line */
-    bool skipping;         /* inside a line that is too long */
+    size_t scanned;        /* The bytes after in_used that were already searched for a newline. */
+    /* While `counting` is set, this is how many raw bytes the handler has asked for. */
+    size_t counted_size;
+    bool counting; /* The next input is raw bytes, and not a line. */
+    bool skipping; /* The input is inside a line that is too long. */
     /* Set while hand_over_lines() or line_connection_turn() is running, respectively. */
     bool handing, turning;
     uint32_t pauses;
@@ -60,7 +64,7 @@ struct line_connection {
     uv_write_t write;
     uv_shutdown_t shutdown;
     bool writing;   /* the request `write` is in use */
-    bool congested; /* unread output went above the bound */
+    bool congested; /* The client has left more than unread_bytes_max of output unread. */
 
     bool reading; /* libuv is reading from the socket */
     bool ended;   /* the client's end of file came */

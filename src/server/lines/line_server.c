@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* line_server.c -- see line_server.h.
+/* line_server.c -- implements a server for line protocols; see line_server.h.
  *
  *     the loop has read --> dirty connections --> line_server_flush(): each gets a turn --> the loop waits
  *
@@ -262,7 +262,8 @@ static size_t keep_incomplete(struct line_connection *connection, size_t size)
     return size;
 }
 
-/* Hands over the first line or piece. Returns its size, or 0 if it is not complete. */
+/* Passes the first line in `data` to the handler, or the raw bytes that it has asked for. Returns
+ * their size, or 0 if they are not complete. */
 static size_t hand_over_one(struct line_connection *connection, const uint8_t *data, size_t size,
                             bool *ret_more)
 {
@@ -291,7 +292,8 @@ static size_t hand_over_one(struct line_connection *connection, const uint8_t *d
     return line_size + 1;
 }
 
-/* Gives the handler the complete lines and pieces in `data`. Returns the number of bytes used. */
+/* Passes all complete lines and requested raw bytes in `data` to the handler. Returns the number of
+ * bytes used. */
 static size_t hand_over_lines(struct line_connection *connection, const uint8_t *data, size_t size)
 {
     size_t used = 0;
@@ -454,7 +456,8 @@ static void shut_when_finished(struct line_connection *connection)
     }
 }
 
-/* Does what is due: hands over lines, writes, pauses and resumes reading. */
+/* Does a connection's due work: it passes lines to the handler, writes output, and pauses or
+ * resumes reading. */
 static void line_connection_turn(struct line_connection *connection)
 {
     bool again = true;
@@ -517,8 +520,8 @@ void line_resume(struct line_connection *connection)
 
 /* ---- opening a connection ---- */
 
-/* Makes room for a new connection by dropping the oldest silent one. Connections that never finish
- * a handshake must not keep clients out. */
+/* Makes room for a new connection, by dropping the oldest one that has sent no request. Connections
+ * that never finish a handshake must not keep clients out. */
 static bool line_server_make_room(struct line_server *server)
 {
     if (server->connection_count < server->limits.connections_max)
@@ -580,7 +583,8 @@ static const struct line_limits DEFAULTS = {
     .finish_ms = 10000,
 };
 
-/* Clients get half of the descriptors: the process needs some for files and other connections. */
+/* By default, clients get half of the file descriptors. The process needs the others for files and
+ * other connections. */
 uint32_t line_server_connections_default(void)
 {
     struct rlimit descriptors;
@@ -651,8 +655,8 @@ static void check_waiting(void *context)
         loop_part_stop_timer(&server->part);
 }
 
-/* Checks from time to time whether connections that are finishing, or whose clients send no more,
- * are to be closed. */
+/* Starts the timer that checks whether to close connections that are finishing, or whose clients
+ * send no more. */
 static void line_server_note_waiting(struct line_server *server)
 {
     if (!loop_part_has_timer(&server->part))
@@ -667,8 +671,8 @@ static void line_server_accept(struct line_server *server, int status)
 
     if (error == 0)
         return;
-    /* Logs the first, the second, the fourth and so on, so that a flood of connections does not
-     * flood the log. */
+    /* Log only the first refusal, the second, the fourth and so on, so that a flood of connections
+     * does not flood the log. */
     server->refused_count++;
     if ((server->refused_count & (server->refused_count - 1)) == 0)
         log_warn(server->logger, "line_client_refused", "connections=%" PRIu32 " refused=%" PRIu64,
@@ -758,7 +762,7 @@ static void on_line_server_closed(void *context)
     closed(closed_context);
 }
 
-/* To be called when a connection has closed; may free the server. */
+/* Notes that a connection has closed. This may free the server. */
 static void line_server_connection_gone(struct line_server *server)
 {
     assert(server->connection_count > 0);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* line_server.h -- a server for line protocols over TCP, with or without TLS.
+/* line_server.h -- implements a server for line protocols over TCP, with or without TLS.
  *
  *     bytes --> line(), counted()  -->  the handler  -->  line_write() --> bytes
  *
@@ -32,7 +32,9 @@
 struct line_server;
 struct line_connection;
 
-struct line_handler { /* line and closed are required; bytes are borrowed for the call */
+/* The callbacks of a line server. `line` and `closed` are required. Bytes are borrowed for the
+ * call. */
+struct line_handler {
     void *context;
     void (*opened)(void *context, struct line_connection *connection);
     void (*line)(void *context, struct line_connection *connection, const uint8_t *bytes,
@@ -52,9 +54,10 @@ struct line_handler { /* line and closed are required; bytes are borrowed for th
     void (*closed)(void *context, struct line_connection *connection);
 };
 
-struct line_limits {          /* 0 takes the default */
-    uint32_t connections_max; /* more are refused; default 10000, or half of RLIMIT_NOFILE */
-    uint32_t line_bytes_max;  /* without the newline; default 64 KiB */
+struct line_limits { /* 0 takes the default */
+    /* Further connections are refused. The default is 10000, or half of RLIMIT_NOFILE. */
+    uint32_t connections_max;
+    uint32_t line_bytes_max; /* without the newline; default 64 KiB */
     /* While more output than this is unread, no input is read. The default is 1 MiB. */
     uint32_t unread_bytes_max;
     uint32_t finish_ms; /* how long the client may take to read the last output; default 10 s */
@@ -77,8 +80,8 @@ int line_server_listen(struct line_server *server, const char *host, uint16_t po
 /* Writes all output now. */
 void line_server_flush(struct line_server *server);
 
-/* Writes the output once more, and closes all connections. closed(context) is called later, when
- * the server is freed. */
+/* Tries once more to write the output, and closes all connections. closed(context) is called later,
+ * when the server is freed. */
 void line_server_close(struct line_server *server, void (*closed)(void *context), void *context);
 
 /* ---- a connection ---- */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* log_backend.c -- see log_backend.h. Proposals go straight to the engine, because server and node
- * share the loop's thread. */
+/* log_backend.c -- connects the ordered log with a node; see log_backend.h. Proposals go straight
+ * to the engine, because server and node share the loop's thread. */
 #include "log_backend.h"
 
 #include "arithmetic.h"
@@ -64,8 +64,8 @@ static uint64_t lowest_needed(const struct log_backend *backend)
     return lowest;
 }
 
-/* Applies a command if its user has the right. The store and the log are applied in one order, so
- * all members reach the same decision about that. */
+/* Applies a command if its user has the right. Commands of the store and of the ordered log are
+ * applied in one common order, so all members agree on that. */
 static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
 {
     struct log_backend *backend = context;
@@ -89,7 +89,8 @@ static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_
 
 /* ---- the state ---- */
 
-/* A checkpoint and the streams to several peers may all save at the same time. */
+/* Begins to save the log. Each save has its own state, because a checkpoint and transfers to
+ * several peers may all run at the same time. */
 static void *save_begin(void *context)
 {
     struct log_reading *reading = malloc(sizeof(*reading));

@@ -18,14 +18,15 @@ struct log_backend {
     struct host *host;     /* NULL while the node is not open */
     struct backend *store; /* the store with the users; NULL if the member has none */
     struct ordered_log *items;
-    struct list_link readings; /* the running saves for checkpoints, streams and snapshots */
-    /* The limits for the log's size that this member wants. With 0 it accepts those of the
-     * others. */
+    /* The saves of the log that are under way, for checkpoints, state transfers and snapshots. */
+    struct list_link readings;
+    /* The limits for the log's size that this member wants. With 0 it accepts those of the other
+     * members. */
     struct log_limits limits;
     bool limits_due;                  /* `limits` must still be proposed */
     struct ordered_log_result result; /* the result of the last applied command */
     const struct machines *machines;  /* all machines of the member, for the status */
-    struct roster roster;             /* used while there is no host */
+    struct roster roster;             /* The members to report while `host` is NULL. */
     decree_node_id self;
     bool takes_changes;      /* clients may change the members */
     uint32_t item_bytes_max; /* the limit for a whole command */
@@ -37,16 +38,17 @@ int log_backend_init(struct log_backend *backend, const struct cluster_spec *clu
                      decree_node_id self, struct machines *machines);
 void log_backend_release(struct log_backend *backend);
 
-/* Call these when the host has opened, and before it closes. */
+/* These connect the log to its node, and disconnect it. Call them when the host has opened, and
+ * before it closes. */
 void log_backend_attach(struct log_backend *backend, struct host *host);
 void log_backend_detach(struct log_backend *backend);
 
-/* One running save of the log; there may be any number. Dropped items stay in memory until the save
- * has passed them. */
+/* A save of the ordered log that is under way. Several may run at once. Dropped items stay in
+ * memory until each save has passed them. */
 struct log_reading {
     struct list_link link;
     struct log_save *save; /* NULL: it has not begun, or has ended */
-    bool is_lost;          /* another state was loaded, so the save must not be used */
+    bool is_lost;          /* Another state was loaded meanwhile, so this save must not be used. */
 };
 
 /* Begins a save. Returns false when out of memory. */
@@ -58,11 +60,11 @@ void log_reading_end(struct log_reading *reading);
 const char *log_backend_name(const struct log_backend *backend, decree_node_id id,
                              char text[static LOG_NAME_BYTES]);
 
-/* Forgets all items: they are about to be replayed. Errors: NOMEM. */
+/* Forgets all items, before the journal is replayed again. Errors: NOMEM. */
 int log_backend_restart(struct log_backend *backend);
 
-/* Proposes the limits that this member wants, if they are due. To be called after each turn, since a node
- * that was just opened has no room for a proposal yet. */
+/* Proposes this member's limits for the log's size, if that is due. Call it after each turn,
+ * because a node that was just opened has no room for a proposal yet. */
 void log_backend_limit(struct log_backend *backend);
 
 /* Returns the current store with the users, or NULL. */
@@ -71,11 +73,12 @@ const struct kv *log_backend_users(const struct log_backend *backend);
 enum kv_error log_backend_permits(const struct log_backend *backend,
                                   const struct command_caller *caller, enum auth_access access);
 
-/* Returns true if the state has used up its share of the member's memory. No item is accepted
+/* Returns true if the member's state has used up its share of the memory. No item is accepted
  * then. */
 bool log_backend_is_full(const struct log_backend *backend);
 
-/* Makes a command of these values. The caller gets one reference. Errors: TOO_LARGE, NOMEM. */
+/* Encodes a command that appends these values as one item. The caller gets one reference. Errors:
+ * TOO_LARGE, NOMEM. */
 int log_backend_make(const struct log_backend *backend, const struct command_caller *caller,
                      uint64_t request_id, const struct decree_log_value *values,
                      uint32_t value_count, struct decree_value **ret_command);

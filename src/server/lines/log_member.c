@@ -30,7 +30,7 @@
 
 struct log_member {
     uv_loop_t loop;
-    struct loop_part part; /* its timer closes the node, or opens it again */
+    struct loop_part part; /* The timer of this part closes the node, or opens it again. */
     uv_signal_t signals[SIGNAL_COUNT];
     struct serve_tls tls;
     struct log_backend backend;
@@ -148,7 +148,8 @@ static void reopen_node(struct log_member *member)
 
 /* ---- stopping ---- */
 
-/* The loop ends, and log_member_run() returns, when no handle is left. */
+/* This callback has nothing to do. The loop ends, and log_member_run() returns, when no handle is
+ * left. */
 static void on_log_member_closed(void *context)
 {
     assert(context != NULL);
@@ -216,7 +217,8 @@ static void on_log_member_timer(void *context)
         reopen_node(member);
 }
 
-/* May be called in the middle of the node's turn, so the node is closed after it. */
+/* Is called when the service has answered its last request. That may be in the middle of the node's
+ * turn, so the node is only closed after the turn. */
 static void on_service_drained(void *context)
 {
     struct log_member *member = context;

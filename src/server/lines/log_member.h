@@ -10,13 +10,14 @@
 
 struct fs;
 
-/* This cluster token makes the members refuse those of another kind of cluster. */
+/* The members of `decree log` use this cluster token, so they refuse members of another kind of
+ * cluster. */
 #define LOG_MEMBER_TOKEN "decree-log"
 
 struct log_member_options { /* borrowed until log_member_run() returns; 0 takes the default */
     struct cluster_spec cluster;
     decree_node_id self;
-    bool join; /* a new data directory joins a running cluster */
+    bool join; /* If the data directory is new, the member joins a running cluster. */
     const char *cluster_token;
     const char *data_dir;
     const char *listen_host; /* a name or an address */

@@ -14,7 +14,8 @@
 
 #define LOG_SENTENCE_BYTES 256u
 #define LOG_TOKEN_BYTES_MAX 8192u
-/* A larger size after "$" is taken for a mistake, so its bytes are not skipped. */
+/* The limit for the size after "$". A larger one is taken for a mistake, so that many bytes are not
+ * skipped. */
 #define LOG_COUNTED_BYTES_MAX (UINT32_C(1) << 30)
 
 /* Each row is X(name, word, arguments, help). HELP lists them in this order. */
@@ -71,7 +72,7 @@ struct log_form { /* how a value is sent */
     /* If this is set, `size` bytes follow the line. A size above LOG_COUNTED_BYTES_MAX means that
      * their number is unknown. */
     bool counted;
-    /* Otherwise the value is in the line, and this points to it. */
+    /* If `counted` is not set, the value is in the line, and this points to it. */
     const uint8_t *data;
     size_t size;
 };
@@ -87,11 +88,12 @@ struct log_line {
 };
 
 /* Parses a request. If it is invalid, ret_complaint has the error. The line's verb and value are
- * then set as far as they were understood, so that bytes that follow can be skipped. */
+ * then set as far as they were understood, so that the caller can skip the raw bytes that
+ * follow. */
 void log_line_parse(const uint8_t *bytes, size_t size, struct log_line *ret_line,
                     struct log_complaint *ret_complaint);
 
-/* Reads a value on a line of its own. */
+/* Parses a line that has only a value, or the size of one. */
 void log_form_parse(const uint8_t *bytes, size_t size, struct log_form *ret_form,
                     struct log_complaint *ret_complaint);
 

@@ -3,8 +3,9 @@
  * request needs.
  *
  * A proposal is checked when it arrives, and again when it is applied (log_backend.c). All other
- * requests are checked whenever a part of their answer is written. Users and items change in one order,
- * so even a member that lags writes no item that was decided after a right was lost.
+ * requests are checked whenever a part of their answer is written. Changes of users and new items are
+ * in one common order, so even a member that lags writes no item that was decided after a right was
+ * lost.
  */
 #include "auth_state.h"
 #include "log_service_inside.h"
@@ -50,7 +51,7 @@ enum kv_error log_rights_judge(struct log_session *session, enum log_verb verb)
     case LOG_MEMBERS:
         return kv_permits_user(log_backend_users(backend), &caller);
     case LOG_CHANGE:
-        assert(!backend->takes_changes); /* else the change would have begun by now */
+        assert(!backend->takes_changes); /* Otherwise the change would have begun by now. */
         return kv_permits_root(log_backend_users(backend), &caller);
     case LOG_AUTH:
     case LOG_HELP:

@@ -32,7 +32,7 @@ void log_roster_write(const struct log_backend *backend, struct line_connection 
     line_printf(connection, "MEMBERS %u %s\n", list.count, list.changing ? "changing" : "stable");
     for (uint32_t i = 0; i < list.count; i++) {
         const struct decree_member *member = &list.members[i];
-        /* The name comes from the roster, because the list truncates long names. */
+        /* Take the name from the roster, because the list of members truncates long names. */
         const char *name = host_roster(backend->host)->members[i].contact.name;
 
         line_printf(connection, "MEMBER #%u %s %s %s %s\n", member->id,

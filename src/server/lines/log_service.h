@@ -20,25 +20,25 @@
 struct auth_state;
 struct log_service;
 
-/* All arguments are borrowed. auth is NULL if the backend has no store; logger may be NULL. Errors:
- * NOMEM. */
+/* Creates the service. All arguments are borrowed. `auth` is NULL if the backend has no store;
+ * `logger` may be NULL. Errors: NOMEM. */
 int log_service_open(struct log_service **ret_service, uv_loop_t *loop, struct log_backend *backend,
                      struct auth_state *auth, const struct logger *logger);
 
-/* Works like line_server_listen(). */
+/* Starts to listen for clients. See line_server_listen() for the arguments and errors. */
 int log_service_listen(struct log_service *service, const char *host, uint16_t port,
                        const struct tls_policy *tls, uint16_t *ret_port);
 
-/* To be called after each turn of the node: answers requests that are decided, and offers requests
- * again for which there was no room. */
+/* Answers the requests that are decided, and retries those for which the engine had no room. Call
+ * it after each turn of the node. */
 void log_service_flush(struct log_service *service);
 
-/* Takes no more requests. drained(context) is called once, when all requests under way have been
- * answered: by log_service_flush(), or by this call. */
+/* Stops taking requests. drained(context) is called once, when all requests under way have been
+ * answered. That happens in log_service_flush(), or in this call. */
 void log_service_drain(struct log_service *service, void (*drained)(void *context), void *context);
 
-/* Closes all connections; closed(context) is called later, when the service is freed. To be called
- * when the node has completed all requests: it is closed, or was never opened. */
+/* Closes all connections. closed(context) is called later, when the service is freed. Call this
+ * only when the node has completed all requests, because it is closed or was never opened. */
 void log_service_close(struct log_service *service, void (*closed)(void *context), void *context);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* log_service_inside.h -- what the files of the log service share. Only they include it. */
+/* log_service_inside.h -- declares what the files behind log_service.h share. Only they include
+ * it. */
 #ifndef DECREE_SERVER_LOG_SERVICE_INSIDE_H
 #define DECREE_SERVER_LOG_SERVICE_INSIDE_H
 
@@ -12,26 +13,30 @@
 
 #define LOG_UNREAD_BYTES_MAX (1024u * 1024)
 #define LOG_LINE_BYTES_MAX (64u * 1024)
-/* The limit for the values of all sessions' incomplete requests. */
+/* Requests that have not arrived completely may hold this many bytes of values, in all sessions
+ * together. */
 #define LOG_GATHERED_BYTES_MAX ((size_t)256 << 20)
 /* The limit for a session's unanswered requests. */
 #define LOG_REQUESTS_MAX 8192u
 
 struct log_service {
-    struct loop_part part; /* its timer runs while a session is stalled */
+    /* The timer of this part runs while a session waits for room in the engine. */
+    struct loop_part part;
     struct log_backend *backend;
     struct auth_state *auth;
-    uint64_t auth_revision_seen; /* 0: authentication was off */
+    /* The auth revision at the last check, or 0 if authentication was off. */
+    uint64_t auth_revision_seen;
     struct line_server *server;
     const struct logger *logger;
     struct list_link sessions;
     struct list_link touched; /* sessions with something that may be answered now */
     struct list_link parked;  /* sessions whose next answer waits for an item */
     struct list_link stalled; /* sessions whose newest request found no room, oldest first */
-    uint64_t last_seen;       /* the log's last item when the parked sessions were checked last */
-    uint32_t under_way;       /* proposals and reads in the engine */
-    size_t gathered_bytes;    /* the size of the values of incomplete requests */
-    bool room;                /* the engine has completed an operation since it was full */
+    /* The index of the log's last item when the sessions in `parked` were last checked. */
+    uint64_t last_seen;
+    uint32_t under_way;    /* proposals and reads in the engine */
+    size_t gathered_bytes; /* the size of the values of incomplete requests */
+    bool room;             /* The engine has completed an operation since it was full. */
     bool draining;
     void (*drained)(void *context);
     void *drained_context;
@@ -42,20 +47,21 @@ struct log_service {
 struct log_request {
     struct log_request *next;
     struct log_service *service;
-    /* It is NULL if the session has ended. The completion then frees this request. */
+    /* The request's session, or NULL if that has ended. The completion then frees this request. */
     struct log_session *session;
-    enum log_verb verb; /* NONE: an invalid request, with its error text */
+    enum log_verb verb; /* NONE marks an invalid request, whose error text is in `sentence`. */
     bool asks_engine;
     bool ready;               /* the engine has answered */
     bool begun;               /* GET: the first line of the answer is written */
     int error;                /* the error from the engine or the log */
     enum log_error_code code; /* why the request is invalid */
     uint64_t request_id;
-    uint64_t index;               /* the item's index; for GET, the next one to write */
-    uint64_t count;               /* GET: the number of items still to write */
-    bool broken;                  /* GET: the answer has ended early */
-    struct decree_value *command; /* PROP, MPROP: its values are a part of the answer */
-    char sentence[];              /* an error text, or the token of AUTH */
+    uint64_t index; /* the item's index; for GET, the next one to write */
+    uint64_t count; /* GET: the number of items still to write */
+    bool broken;    /* GET: the answer has ended early */
+    /* The command of a PROP or MPROP. It is kept because the answer repeats its values. */
+    struct decree_value *command;
+    char sentence[]; /* an error text, or the token of AUTH */
 };
 
 enum gather_state {
@@ -88,10 +94,12 @@ struct log_session {
     struct list_link parked_link;  /* in service->parked, or in no list */
     struct list_link stalled_link; /* in service->stalled, or in no list */
     struct log_request *first, **last;
-    struct log_request *newest; /* while stalled, the request that found no room */
+    /* The request for which the engine had no room, while the session waits for that. */
+    struct log_request *newest;
     uint32_t request_count;
-    bool crowded; /* the connection is paused at LOG_REQUESTS_MAX */
-    bool ended;   /* the client sends no more */
+    /* The connection is paused, because it has LOG_REQUESTS_MAX unanswered requests. */
+    bool crowded;
+    bool ended; /* the client sends no more */
     struct log_gather gather;
     struct caller caller;
     /* The client has sent AUTH. Its certificate then names no user, even if the token was bad. */
@@ -103,17 +111,18 @@ struct log_session {
 struct log_session *log_session_new(struct log_service *service,
                                     struct line_connection *connection);
 
-/* Called when the connection has closed. */
+/* Frees a session. Call this when its connection has closed. */
 void log_session_free(struct log_session *session);
 
-/* Begins a valid request. */
+/* Begins to work on a request that was parsed without an error. */
 void log_session_ask(struct log_session *session, const struct log_line *line);
 
 /* Begins a request that appends an item to the log. */
 void log_session_enter(struct log_session *session, uint64_t request_id,
                        const struct decree_log_value *values, uint32_t value_count);
 
-/* Answers an invalid request, after those before it. */
+/* Queues an error as the answer to an invalid request. It is written after the answers to earlier
+ * requests. */
 void log_session_refuse(struct log_session *session, const struct log_complaint *complaint);
 
 /* Works like log_session_refuse(), and then ends the session, because it is unclear where the next
@@ -123,11 +132,12 @@ void log_session_give_up(struct log_session *session, const struct log_complaint
 /* Writes the answers that are due. */
 void log_session_advance(struct log_session *session);
 
-/* Offers the newest request to the engine again. Returns false if there is still no room. */
+/* Passes the session's newest request to the engine again. Returns false if there is still no
+ * room. */
 bool log_session_retry(struct log_session *session);
 
-/* Arranges that stalled sessions are tried again when the engine has completed an operation, or
- * after RETRY_MS. */
+/* Arranges that sessions which found no room in the engine are retried, when it has completed an
+ * operation or after RETRY_MS. */
 void log_service_note_stalled(struct log_service *service);
 
 /* ---- log_rights.c ---- */
@@ -146,7 +156,8 @@ bool log_rights_need_read(const struct log_service *service);
 /* Returns true once after each change that may take a right away. */
 bool log_rights_have_changed(struct log_service *service);
 
-/* Gives the session the user of the token, or none, and writes the answer to AUTH. */
+/* Handles AUTH, and writes its answer. The session gets the token's user, or none if the token is
+ * bad. */
 void log_rights_log_in(struct log_session *session, const char *token);
 
 /* ---- log_roster.c ---- */

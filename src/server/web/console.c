@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* console.c -- see console.h. */
+/* console.c -- serves the console's page on the client port; see console.h. */
 #include "console.h"
 
 #include <assert.h>
@@ -32,7 +32,7 @@ void console_log_url(const struct page *page, const char *client_urls, const str
 {
     const char *url = client_urls;
 
-    /* Browsers cannot use unix sockets. */
+    /* Skip the URLs of unix sockets, which browsers cannot use. */
     while (url[0] != '\0' && strncmp(url, "http", 4) != 0) {
         url += strcspn(url, ",");
         url += strspn(url, ",");

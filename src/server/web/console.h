@@ -15,7 +15,7 @@
 /* Answers a request for CONSOLE_PATH or below. A NULL page means that the console is off. */
 void console_answer(const struct page *page, struct http_call *call);
 
-/* Logs the console's URL, if the member has a console. client_urls has commas between its items. */
+/* Logs the console's URL, if the member has a console. client_urls is a list with commas. */
 void console_log_url(const struct page *page, const char *client_urls, const struct logger *logger);
 
 #endif

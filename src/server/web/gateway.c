@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* gateway.c -- see gateway.h. */
+/* gateway.c -- serves etcd's API as JSON over HTTP; see gateway.h. */
 #include "gateway_inside.h"
 
 #include <assert.h>
@@ -15,7 +15,8 @@
 #include "protobuf_json.h"
 
 #define JSON_TYPE "application/json"
-/* A txn within a txn takes three levels: the list, the operation and the txn. */
+/* The limit for the nesting of a JSON request. Each txn within a txn takes three levels: the list,
+ * the operation and the txn. */
 #define JSON_DEPTH_MAX (3 * COMMAND_DEPTH_MAX + 1)
 
 /* The state of an HTTP request while its gRPC method runs. */
@@ -26,7 +27,8 @@ struct gateway_question {
     struct byte_buffer answer;  /* holds the response when the method is done */
     char hint[GRPC_HINT_BYTES]; /* the hint of an error; may be empty */
     struct gateway_pieces pieces;
-    /* This is set if the answer comes in pieces. `call` is then NULL once its client is gone. */
+    /* The gRPC call, if it sends its answer in pieces. `call` then becomes NULL when the HTTP
+     * client has gone. */
     struct grpc_call *sender;
 };
 
@@ -135,7 +137,7 @@ static void on_pieces_gone(struct http_call *call, void *context)
 {
     struct gateway_question *question = context;
 
-    /* This wakes the method, which finds the client gone when it sends its next piece. */
+    /* Wake the gRPC method, which notices that the client has gone when it sends its next piece. */
     on_pieces_writable(call, context);
     question->call = NULL;
 }

@@ -23,10 +23,11 @@
 
 struct gateway {
     uv_loop_t *loop;
-    struct grpc_server *grpc;       /* borrowed */
-    struct backend *backend;        /* borrowed */
-    struct arena arena;             /* memory for the messages that are converted */
-    struct list_link large_waiting; /* large answers before their conversion, oldest first */
+    struct grpc_server *grpc; /* borrowed */
+    struct backend *backend;  /* borrowed */
+    struct arena arena;       /* memory for the messages that are converted */
+    /* Large answers that wait to be converted to JSON, oldest first. */
+    struct list_link large_waiting;
     uint32_t large_converting;
 };
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* gateway_inside.h -- declarations that only the files of the gateway share.
+/* gateway_inside.h -- declares what only the files of the gateway share.
  *
  *     gateway.c         paths; methods that answer once
  *     gateway_large.c   large answers of such methods
@@ -15,8 +15,9 @@
 /* etcd's gateway sends this header with its answers. */
 #define GATEWAY_HEADER ((struct http_field){"Grpc-Metadata-Content-Type", "application/grpc"})
 
-/* Calls the method and begins the answer. It sets the request's callbacks itself. After an error
- * the caller must still answer the call. Errors: NOMEM; INVALID: the method is not a stream. */
+/* Calls a streaming method for an HTTP request, and begins the answer. It sets the request's
+ * callbacks itself. After an error the caller must still answer the call. Errors: NOMEM; INVALID:
+ * the method is not a stream. */
 int gateway_stream(struct gateway *gateway, struct http_call *call,
                    const struct grpc_local_request *request,
                    const ProtobufCMethodDescriptor *descriptor);
@@ -27,7 +28,9 @@ int gateway_wait(struct gateway *gateway, struct http_call *call,
                  const struct grpc_local_request *request,
                  const ProtobufCMethodDescriptor *descriptor);
 
-struct gateway_pieces { /* the owner sets the first two fields, and zeroes the rest */
+/* Converts a message that comes in pieces to JSON. The owner sets the first two fields, and zeroes
+ * the rest. */
+struct gateway_pieces {
     const ProtobufCMessageDescriptor *output;
     bool is_line;       /* the message is one line of a stream */
     bool is_unfinished; /* a message has begun, and not all of it is written */
@@ -35,7 +38,8 @@ struct gateway_pieces { /* the owner sets the first two fields, and zeroes the r
     struct byte_buffer text;
 };
 
-/* Writes a piece to a call whose stream has begun. Errors: FULL, CLOSED, NOMEM. */
+/* Converts the next piece of a message to JSON, and writes it to an HTTP response that has begun.
+ * Errors: FULL, CLOSED, NOMEM. */
 int gateway_pieces_write(struct gateway_pieces *pieces, struct gateway *gateway,
                          struct http_call *call, const struct grpc_piece *piece);
 void gateway_pieces_release(struct gateway_pieces *pieces);
@@ -44,9 +48,9 @@ void gateway_pieces_release(struct gateway_pieces *pieces);
 #define GATEWAY_MESSAGE_BYTES_MAX ((size_t)1024 * 1024 * 1024)
 #define GATEWAY_LARGE_BYTES ((size_t)64 * 1024)
 
-/* Answers a kept call later, with a message that is too large to convert at once. Takes ownership
- * of `answer`, which contains the message. Returns false, and does nothing, if there is no
- * memory. */
+/* Converts a large message to JSON on another thread, and answers the kept call later. Takes
+ * ownership of `answer`, which contains the message. Returns false, and does nothing, if there is
+ * no memory. */
 bool gateway_answer_large(struct gateway *gateway, struct http_call *call,
                           const ProtobufCMessageDescriptor *output, struct byte_buffer *answer,
                           const uint8_t *message, size_t size);

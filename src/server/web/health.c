@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* health.c -- see health.h. A request names the checks that it wants. They run one after another,
- * and each adds a line to the answer.
+/* health.c -- answers /health, /livez and /readyz; see health.h. A request names the checks that it
+ * wants. They run one after another, and each adds a line to the answer.
  *
  *     serializable_read   this member reads its own store
  *     linearizable_read   this member reads what the cluster has decided, and commands are being decided
@@ -28,8 +28,8 @@
 
 #define TEXT "text/plain; charset=utf-8"
 
-/* A member notices most troubles within six seconds. With this timeout, a check that began just
- * before that still fails within ten. */
+/* The read of a health check times out after this time. A member notices most problems within six
+ * seconds, so a check that began just before that still fails within ten. */
 #define READ_TIMEOUT_MS 4000u
 
 enum check { SERIALIZABLE_READ = 1, LINEARIZABLE_READ, DATA_CORRUPTION, NON_LEARNER };
@@ -257,10 +257,10 @@ static bool is_corrupt(const struct examination *examination)
     return false;
 }
 
-/* Returns the reason why a linearizable check must fail, or NULL if it has to read. Without a
- * leader, or while a checkpoint arrives, a read would only wait. A stalled member could read, but
- * not write. /health skips the test for a full disk here, and treats that as an alarm, which a
- * probe can exclude. */
+/* Returns the reason why a linearizable check must fail, or NULL if only a read can tell. Without a
+ * leader, or while a checkpoint arrives, a read would only wait. A member whose commands are not
+ * decided could read, but not write. For /health, a full disk is not tested here but treated as an
+ * alarm, which a probe can exclude. */
 static const char *known_failure(const struct examination *examination)
 {
     struct backend *backend = examination->web->backend;
@@ -289,7 +289,7 @@ static bool read_is_begun(struct examination *examination, bool serializable)
     return false;
 }
 
-/* Makes the checks that are left, until one has to wait. */
+/* Runs the remaining health checks of a request, until one has to wait. */
 static void go_on(struct examination *examination)
 {
     while (examination->checks[examination->at] != 0) {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* health.h -- the HTTP paths that report whether this member can do its work, for load balancers
- * and supervisors.
+/* health.h -- serves the HTTP paths that report whether this member can do its work, for load
+ * balancers and supervisors.
  *
  *     GET /health      {"health":"true","reason":""}, or 503 with "false" and the reason
  *                      ?serializable=true asks this member alone, ?exclude=NOSPACE ignores an alarm
@@ -25,7 +25,7 @@ struct health_tally {
     bool has_passed; /* the result of the latest check */
 };
 
-/* The outcomes of all checks. It is all zero at first. */
+/* The outcomes of all health checks, for the metrics. The struct is all zero at first. */
 struct health_tallies {
     struct health_tally livez[HEALTH_CHECKS], readyz[HEALTH_CHECKS];
 };
@@ -33,7 +33,7 @@ struct health_tallies {
 /* Writes etcd's metrics of the checks that have been made. */
 void health_put_metrics(const struct health_tallies *tallies, struct byte_buffer *out);
 
-/* These are HTTP handlers, whose context is a struct web. */
+/* These handle /health, /livez and /readyz. Their context is a struct web. */
 void health(struct http_call *call);
 void livez(struct http_call *call);
 void readyz(struct http_call *call);

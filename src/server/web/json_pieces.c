@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* json_pieces.c -- see json_pieces.h. A small field is unpacked as a message that has only this field, and
- * its value is cut from the JSON of that. */
+/* json_pieces.c -- converts a message to JSON while it arrives in pieces; see json_pieces.h. A
+ * small field is unpacked as a message that has only this field, and its value is cut from that
+ * message's JSON. */
 #include "json_pieces.h"
 
 #include <assert.h>
@@ -11,14 +12,14 @@
 /* A field up to this size is gathered and converted whole. Larger messages and bytes are converted
  * as they arrive. */
 #define SMALL_FIELD_BYTES ((size_t)4 << 10)
-#define HEAD_BYTES_MAX 20u /* a field's tag, and its length or value */
+#define HEAD_BYTES_MAX 20u /* This is enough for a field's tag, and its length or value. */
 #define WIRE_VARINT 0u
 #define WIRE_LENGTH 2u
 
 struct json_level {
     const ProtobufCMessageDescriptor *descriptor;
     const ProtobufCFieldDescriptor *last; /* the field that was written last */
-    size_t left;                          /* bytes after the field that is being read */
+    size_t left; /* The bytes of this message that follow the field that is being read. */
 };
 
 struct field_head {
@@ -193,8 +194,8 @@ static void pieces_convert_field(struct json_pieces *pieces, const ProtobufCFiel
     pieces_close_levels(pieces, out);
 }
 
-/* Gathers bytes of the next field, and converts or opens it as soon as possible. Returns the number
- * of bytes that it took. */
+/* Collects bytes of the next field. It converts a small field when that is complete, and begins a
+ * large one as soon as possible. Returns the number of bytes that it took. */
 static size_t pieces_add_to_field(struct json_pieces *pieces, const uint8_t *data, size_t size,
                                   struct arena *arena, struct byte_buffer *out)
 {

@@ -18,8 +18,7 @@ struct json_level;
 struct json_pieces {
     struct json_level *levels; /* the open messages, the outermost first */
     size_t depth, level_capacity;
-    /* The bytes that have arrived of the next field, or of the next three bytes to encode as
-     * base64. */
+    /* This collects an incomplete field, or an incomplete group of three bytes for base64. */
     struct byte_buffer field;
     struct byte_buffer text;
     size_t bytes_left; /* the remaining bytes of a large `bytes` field */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* metrics.c -- see metrics.h. One table has most metrics without labels: name, type, help text and
- * value. metrics_inside.h lists the files with the other families.
+/* metrics.c -- writes the page /metrics; see metrics.h. One table has most metrics without labels:
+ * name, type, help text and value. metrics_inside.h lists the files with the other families.
  *
  * A metric that has etcd's name has etcd's type too: some counters are declared as gauges there,
  * because they may decrease when a member restarts.
@@ -224,7 +224,7 @@ static void metrics_tls_put(const struct tls_context *clients, const struct tls_
 #define METRICS_TYPE "text/plain; version=0.0.4; charset=utf-8"
 #define SLOW_READ_MS 1000u
 
-/* The values that are read once for each response. */
+/* The values behind the metrics, which are read once for each response. */
 struct sample {
     struct backend_status status;
     struct kv_stats store;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* metrics_node.c -- the metrics of the node: its roles under the paper's names, its disk, its peers
- * and its loop. A table has the plain numbers; on a backend that counts nothing all are left out.
+/* metrics_node.c -- writes the metrics of the node: its Paxos roles, its disk, its peers and its
+ * loop. A table has the plain numbers. All are left out if the backend has no node.
  *
  * A metric has etcd's name where the meaning is the same. etcd's WAL is the journal here. A commit
  * of etcd's backend corresponds to one batch of the journal, written and synced.
@@ -12,7 +12,8 @@
 #include "host_metrics.h"
 #include "metrics_inside.h"
 
-/* A turn counts as slow from 164 ms on, which is a bucket bound of the histogram of turns. */
+/* A turn of the loop counts as slow from 164 ms on, which is a bucket bound of the histogram of
+ * turns. */
 #define SLOW_TURN_NS (UINT64_C(10000) << 14)
 #define NS_PER_SECOND 1e9
 
@@ -150,7 +151,7 @@ static void put_disk(const struct journal_metrics *journal, struct byte_buffer *
 
 /* ---- peers ---- */
 
-/* Another member, labelled with the id that clients see. */
+/* The metrics of another member. Its labels have the id that clients see. */
 struct peer {
     char to[METRICS_LABELS_BYTES], from[METRICS_LABELS_BYTES], both[METRICS_LABELS_BYTES];
     const struct peer_traffic *traffic;

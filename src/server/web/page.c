@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* page.c -- see page.h. */
+/* page.c -- serves a page for browsers from files that the program embeds; see page.h. */
 #include "page.h"
 
 #include <assert.h>
@@ -25,7 +25,8 @@ static bool client_has_copy(const struct http_call *call, const struct page_file
     return tags != NULL && (strcmp(tags, "*") == 0 || strstr(tags, file->etag + 2) != NULL);
 }
 
-/* "gzip;q=0" refuses gzip, and any other weight accepts it. */
+/* Returns true if Accept-Encoding allows gzip. "gzip;q=0" refuses it, and any other weight accepts
+ * it. */
 static bool client_accepts_gzip(const struct http_call *call)
 {
     const char *codings = http_call_header(call, "accept-encoding");

@@ -22,7 +22,8 @@
 struct page_file {
     const char *name; /* has no slash */
     const char *type;
-    const char *etag; /* a weak tag, W/"...", so that it fits both encodings */
+    /* The ETag is weak, W/"...", so that it is valid with and without gzip. */
+    const char *etag;
     uint32_t size, gzip_size;
     const char *gzip;
 };
@@ -36,7 +37,7 @@ struct page {
 void page_answer(const struct page *page, struct http_call *call, const char *name,
                  const char *policy);
 
-/* Appends the file's contents. Errors: NOMEM. */
+/* Decompresses the file's contents, and appends them to `out`. Errors: NOMEM. */
 int page_file_inflate(const struct page_file *file, struct byte_buffer *out);
 
 #endif

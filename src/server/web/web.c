@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* web.c -- see web.h. */
+/* web.c -- routes the plain HTTP requests of the client port; see web.h. */
 #include "web.h"
 
 #include <stdio.h>
@@ -85,8 +85,8 @@ static const struct http_route METRICS_ROUTES[] = {
 };
 
 /* Returns true if a gateway request must be refused because its certificate names a user. A browser
- * presents its certificate for the requests of any page, so, as in etcd, the gateway takes no user
- * from one. */
+ * presents its certificate for the requests of any page. So the gateway takes no user from a
+ * certificate, as in etcd. */
 static bool web_refuses_common_name(const struct web *web, struct http_call *call)
 {
     const char *path = http_call_request(call)->path;

@@ -51,8 +51,8 @@ struct web {
     struct health_tallies health_checks;
 };
 
-/* Opens the HTTP/1.1 server that grpc_port_options.http1 gets. Errors: NOMEM; INVALID, if a CORS
- * origin is malformed. */
+/* Opens the HTTP/1.1 server, which the caller passes on as grpc_port_options.http1. Errors: NOMEM;
+ * INVALID, if a CORS origin is malformed. */
 int web_open(struct web *web, uv_loop_t *loop, const struct etcd_front_options *options);
 
 /* Listens on a separate port for metrics and health; see http1_listen(). The caller closes
@@ -65,7 +65,7 @@ int web_listen_metrics(struct web *web, const char *host, uint16_t port,
 void web_serve(struct web *web, struct etcd *etcd, struct grpc_port *port,
                const struct system_ports *system);
 
-/* Call this after web->http1 was closed, by itself or with the gRPC server. */
+/* Frees the routes. Call this after web->http1 was closed, by itself or with the gRPC server. */
 void web_release(struct web *web);
 
 #endif

@@ -18,16 +18,17 @@
 #include "http_call.h"
 
 struct web_access {
-    char **hosts;   /* ends with NULL; a NULL list allows all */
+    /* The allowed host names, ending with NULL. If the list itself is NULL, all are allowed. */
+    char **hosts;
     char **origins; /* has the same form as `hosts` */
 };
 
-/* Parses the two lists. Errors: NOMEM; INVALID, if an origin is too long or has invalid
- * characters. */
+/* Parses the lists of allowed origins and hosts. Errors: NOMEM; INVALID, if an origin is too long
+ * or has invalid characters. */
 int web_access_open(struct web_access *access, const char *origins, const char *hosts);
 void web_access_release(struct web_access *access); /* all zero is fine */
 
-/* Checks a request against the lists; see http1_options.admit. */
+/* Checks a request's host and origin against the allowed ones. It serves as http1_options.admit. */
 unsigned web_access_admit(const struct web_access *access, struct http_call *call,
                           const char **ret_text);
 
