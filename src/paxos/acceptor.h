@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* acceptor.h -- the acceptor: the fault-tolerant memory of Paxos (PMMC section 2.2, process
- * Acceptor).
+/* acceptor.h -- implements the acceptor, which is the fault-tolerant memory of Paxos ("Paxos Made
+ * Moderately Complex", or PMMC, section 2.2).
  *
  *     p1a(b):           if b > promised then promised := b
  *                       answer p1b(promised, accepted)
@@ -31,7 +31,8 @@
 
 struct acceptor {
     struct decree_ballot promised;
-    struct decree_ballot durable; /* the latest durable promise; messages name no later one */
+    /* The latest promise that is durable. Messages name no later one. */
+    struct decree_ballot durable;
     struct log *log;
 };
 
@@ -44,7 +45,8 @@ void acceptor_on_p2a(struct acceptor *acceptor, const struct decree_message *mes
 void acceptor_learn(struct acceptor *acceptor, const struct decree_pvalue *pvalue,
                     struct outbox *outbox);
 
-/* Notes that the promise of this answer, which has waited for the journal, is now durable. */
+/* Notes that the promise in a reply is now durable. `held` is that reply, which has waited for the
+ * journal. */
 void acceptor_on_durable(struct acceptor *acceptor, const struct held *held);
 
 /* Builds the answer to a prepare (p1b) or to an accept (p2b), once it no longer has to wait for the
@@ -60,9 +62,9 @@ int acceptor_restore(struct acceptor *acceptor, const struct decree_record *reco
 /* Restores only the ballot of a vote, because a snapshot already contains the vote's slot. */
 int acceptor_restore_promise(struct acceptor *acceptor, struct decree_ballot ballot);
 
-/* Takes over another node's vote, without a reply. The acceptor promises at least the vote's
- * ballot. It accepts the vote if the slot is undecided and has no vote with that ballot or a higher
- * one. */
+/* Takes over another node's vote during a repair, without a reply. The acceptor promises at least
+ * the vote's ballot. It accepts the vote if the slot is undecided and has no vote with that ballot
+ * or a higher one. */
 void acceptor_adopt(struct acceptor *acceptor, const struct decree_pvalue *pvalue,
                     struct outbox *outbox);
 

@@ -4,10 +4,11 @@
 
 #include <assert.h>
 
-/* One answer carries at most this many slots. */
+/* One answer to a peer that catches up carries at most this many slots. */
 #define CATCHUP_SLOTS 4096u
 
-/* The grace period grows to at most this many heartbeat intervals. */
+/* The wait before this node asks for missing decisions grows to at most this many heartbeat
+ * intervals. */
 #define GRACE_HEARTBEATS_MAX 32u
 
 static bool catchup_member_is_ahead(const struct catchup *catchup, uint32_t member)
@@ -79,8 +80,8 @@ static void catchup_ask_and_wait(struct catchup *catchup, struct outbox *outbox)
     outbox_timer(outbox, TIMER_CATCH_UP, asked ? outbox->now_ns + wait_ns : UINT64_MAX);
 }
 
-/* Decisions have arrived by themselves. The grace period becomes twice the time that they took, but
- * shrinks by half at most. */
+/* Adapts the wait before a request, after missing decisions have arrived without one. It becomes
+ * twice the time that they took, but shrinks by half at most. */
 static void catchup_on_unasked(struct catchup *catchup, struct outbox *outbox)
 {
     uint64_t twice_ns = catchup_is_waiting(outbox) ? 2 * (outbox->now_ns - catchup->waited_ns) : 0;
@@ -149,8 +150,9 @@ bool catchup_is_again(const struct catchup *catchup, decree_node_id to, const st
     return member != DECREE_MEMBERS_MAX && catchup->wanted_again[member];
 }
 
-/* The peer asks for slots that only a snapshot has. Sending one is expensive, and another member
- * may still have the slots, so the peer gets it only when it asks for the second time. */
+/* Handles a peer that asks for slots which only a snapshot has. Sending one is expensive, and
+ * another member may still have the slots, so the peer gets it only when it asks for the second
+ * time. */
 static void catchup_give_none(const struct catchup *catchup, uint32_t member, struct outbox *outbox)
 {
     decree_slot first = catchup->wanted[member];
@@ -181,8 +183,9 @@ static void catchup_give(struct catchup *catchup, uint32_t member, struct outbox
     if (first < log->first) {
         if (last >= log->first)
             last = log->first - 1;
+        /* For later slots, the journal may still have a vote that was replaced. */
         if (last > log->settled)
-            last = log->settled; /* above it, the journal may hold a replaced pvalue */
+            last = log->settled;
         if (first > last)
             return;
         outbox->fetches[outbox->fetch_count++] = (struct decree_fetch){

@@ -18,18 +18,22 @@
 #include "outbox.h"
 
 struct catchup {
-    /* the last decided slot that each member has reported */
+    /* The last decided slot that each member has reported. */
     decree_slot decided[DECREE_MEMBERS_MAX];
-    decree_slot wanted[DECREE_MEMBERS_MAX]; /* first slot that a member asks for; 0: none */
+    /* The first slot that each member has asked this node for, or 0. */
+    decree_slot wanted[DECREE_MEMBERS_MAX];
     decree_slot wanted_last[DECREE_MEMBERS_MAX];
     /* The member has asked for the same slots before. */
     bool wanted_again[DECREE_MEMBERS_MAX];
-    decree_slot asked;   /* first slot of this node's open question; 0: none */
+    /* The first slot that this node has asked a peer for and still awaits, or 0. */
+    decree_slot asked;
     uint32_t turn;       /* index of the member asked last */
     decree_slot reached; /* the value of log.decided after its last change */
     uint64_t reached_ns; /* the time of that change */
-    uint64_t waited_ns;  /* when this node began to lack a slot; valid while the timer runs */
-    uint64_t grace_ns;   /* the grace period */
+    /* When this node began to lack a slot. It is valid while TIMER_CATCH_UP runs. */
+    uint64_t waited_ns;
+    /* How long this node waits for missing decisions before it asks for them. */
+    uint64_t grace_ns;
     /* This node asks for nothing, because its host fetches a snapshot or the decisions. */
     bool is_guest;
     struct log *log;
@@ -39,17 +43,17 @@ struct catchup {
 void catchup_note(struct catchup *catchup, const struct decree_message *message,
                   struct outbox *outbox);
 
-/* Updates the catch-up after every message, because log.decided may have advanced. answered means
- * that the message has a run of slots that this node asked for. The node then asks for the next
- * run, if the peer has more. */
+/* Updates the catch-up after every message, because log.decided may have advanced. `answered` means
+ * that the message has slots that this node asked for. The node then asks for the next ones, if the
+ * peer has more. */
 void catchup_on_progress(struct catchup *catchup, bool answered, struct outbox *outbox);
 void catchup_on_timer(struct catchup *catchup, struct outbox *outbox);
 
 void catchup_on_catch_up(struct catchup *catchup, const struct decree_message *message,
                          struct outbox *outbox);
 
-/* Reorders the arrays that are indexed by member, for the next configuration. requests_move()
- * explains `before`. */
+/* Reorders the arrays that are indexed by member, after a change of members. before[i] is the old
+ * index of the member that gets index i, or DECREE_MEMBERS_MAX for a new member. */
 void catchup_move(struct catchup *catchup, const uint32_t before[DECREE_MEMBERS_MAX]);
 
 /* Returns true if the member has asked for the same slots before. */

@@ -8,12 +8,13 @@
 
 /* While nothing is decided, the time between retries of a p2a doubles up to this many times. */
 #define RETRY_DOUBLINGS_MAX 3u
-/* This value of `origins` means that the announcement to all peers is due. */
+/* This value of commander.origins means that all peers must be told which slots are decided. */
 #define ALL_PEERS UINT32_MAX
-/* An announcement waits for the heartbeat interval divided by this, in case a p2a can carry it. */
+/* The leader delays its announcement of a decision by the heartbeat interval divided by this, in
+ * case the next p2a can carry it. */
 #define ANNOUNCE_PARTS 64u
-/* After this many proposals in quick succession, the leader expects another one to carry the
- * announcement. */
+/* After this many proposals in quick succession, the leader expects another one, and lets its p2a
+ * announce the decisions. */
 #define STREAK_MAX 4u
 
 static uint32_t *commander_votes(const struct commander *commander, decree_slot slot)
@@ -114,7 +115,7 @@ static void commander_send_decision(const struct commander *commander, uint32_t 
     }
 }
 
-/* Notes that the messages of this flush have announced the latest decisions to all peers. */
+/* Notes that the messages just sent have announced the latest decisions to all peers. */
 static void commander_mark_announced(struct commander *commander, struct outbox *outbox)
 {
     commander->announced = commander->log->decided;
@@ -160,7 +161,7 @@ static void commander_announce(struct commander *commander, struct outbox *outbo
     commander->origins = 0;
 }
 
-/* Slots that were dropped from the log are decided, and need no p2a. */
+/* Skips the slots that were dropped from the log. They are decided, and need no p2a. */
 static void commander_skip_decided(struct commander *commander)
 {
     if (commander->sent < commander->log->first - 1)

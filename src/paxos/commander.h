@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* commander.h -- the commanders: phase 2 for a window of slots in one ballot (PMMC section 2.3,
- * process Commander).
+/* commander.h -- implements the commander, which runs phase 2 for a window of slots in one ballot
+ * (PMMC section 2.3, process Commander).
  *
  *        decided       sent                next
  *           |           |                   |
@@ -29,22 +29,26 @@
 
 struct commander {
     struct decree_ballot ballot;
-    decree_slot first;     /* the first slot of this ballot; no votes are counted below it */
+    decree_slot first;     /* The first slot of this ballot. No votes are counted below it. */
     decree_slot next;      /* first slot without a proposal */
     decree_slot sent;      /* a p2a was sent for every slot up to it */
     decree_slot announced; /* peers know that slots up to it are decided */
-    uint32_t origins;      /* members whose commands were decided since the last flush */
-    bool is_prompt;        /* see paxos_announce_promptly() */
-    /* The number of successive flushes with proposals that each came soon after the one before. */
+    /* The set of members whose commands were decided since the last commander_flush(). */
+    uint32_t origins;
+    bool is_prompt; /* All members get each decision at once; see paxos_announce_promptly(). */
+    /* Counts how many batches of proposals in a row have each come soon after the one before. */
     uint32_t streak;
-    uint64_t proposed_ns; /* when the last flush with proposals happened */
-    decree_slot overdue;  /* slots up to it have waited since the last retry */
-    /* The next flush repeats the p2a of overdue slots. The log may change until then. */
+    uint64_t proposed_ns; /* when the last batch of proposals was sent */
+    /* The slots up to this one were already waiting for votes at the last retry. */
+    decree_slot overdue;
+    /* The next commander_flush() repeats the p2a of overdue slots. The log may change until
+     * then. */
     bool retry;
     decree_slot reached; /* log.decided at the last retry */
     /* The time between retries has doubled this many times since log.decided advanced. */
     uint32_t doublings;
-    uint32_t *votes; /* members that have voted, by slot; a ring as large as the log */
+    /* For each slot, the set of members that have voted. It is a ring as large as the log. */
+    uint32_t *votes;
     struct log *log;
 };
 
@@ -54,7 +58,7 @@ void commander_start(struct commander *commander, struct decree_ballot ballot, d
  * with a p2b, like the others. */
 void commander_proposed(struct commander *commander);
 
-/* Counts the votes. Returns true if a slot was decided. */
+/* Counts the votes in a p2b. Returns true if a slot was decided. */
 bool commander_on_p2b(struct commander *commander, const struct decree_message *message,
                       struct outbox *outbox);
 
@@ -65,15 +69,16 @@ bool commander_decide(struct commander *commander, const struct outbox *outbox);
 /* Announces the decisions to all other members at once. There must be room for the messages. */
 void commander_announce_all(struct commander *commander, struct outbox *outbox);
 
-/* Makes the next flush announce the latest decisions, because no p2a has done so in time. */
+/* Makes the next commander_flush() announce the latest decisions, because no p2a has carried them
+ * in time. */
 void commander_on_announce_timer(struct commander *commander, struct outbox *outbox);
 
 /* Sends p2a for new slots and for those to be repeated, and announces decisions. Returns false if
  * there was no room for all messages. The caller must then take the effects, and flush again. */
 bool commander_flush(struct commander *commander, struct outbox *outbox);
 
-/* The next flush repeats the p2a of slots that have waited since the last retry, to the members
- * whose votes are missing. */
+/* Makes the next commander_flush() repeat the p2a of slots that have waited since the last retry.
+ * It goes to the members whose votes are missing. */
 void commander_on_timer(struct commander *commander, struct outbox *outbox);
 
 #endif

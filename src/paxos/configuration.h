@@ -19,14 +19,16 @@
 
 #define CONFIGURATION_BYTES_MAX (28u + 4u * DECREE_MEMBERS_MAX + DECREE_NOTES_MAX)
 
-/* These functions measure and write the bytes that decree_members_encode() puts into a value. */
+/* configuration_size() returns the size of an encoded configuration, and configuration_write()
+ * writes it. decree_members_encode() uses the same bytes. */
 size_t configuration_size(const struct decree_members *members);
 void configuration_write(const struct decree_members *members, struct writer *writer);
 
 /* Decodes a configuration. ret_members->notes points into data. Errors: CORRUPT. */
 int configuration_decode(const uint8_t *data, size_t size, struct decree_members *ret_members);
 
-/* Checks the configuration and returns it as node self sees it. Errors: INVALID, QUORUM, TOO_LARGE. */
+/* Checks a configuration, and converts it to the membership of the node `self`. Errors: INVALID,
+ * QUORUM, TOO_LARGE. */
 int configuration_check(const struct decree_members *members, decree_node_id self,
                         struct membership *ret_membership);
 

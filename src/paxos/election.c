@@ -7,7 +7,8 @@
 #include "ballot.h"
 #include "peer_settings.h"
 
-/* At first, a node gives another node's scout this many heartbeat intervals to become leader. */
+/* At first, a node gives another node that runs phase 1 this many heartbeat intervals to become
+ * leader. */
 #define YIELD_HEARTBEATS 3u
 
 static void election_note_round(struct election *election, struct decree_ballot ballot)
@@ -69,8 +70,9 @@ void election_send_heartbeats(struct election *election, struct decree_ballot le
     }
 }
 
-/* Forgets the leader, and schedules this node's scout. If the node is waiting for another node's
- * scout, it continues to wait: that scout may be the reason why the old leader has resigned. */
+/* Forgets the leader, and schedules this node's attempt to lead. If the node is waiting for another
+ * candidate, it continues to wait, because that candidate may be the reason why the old leader has
+ * resigned. */
 static void election_lose_leader(struct election *election, struct outbox *outbox)
 {
     uint64_t yield_ns = election->yield_until_ns > outbox->now_ns
@@ -84,8 +86,8 @@ static void election_lose_leader(struct election *election, struct outbox *outbo
     election_scout_after(yield_ns, outbox);
 }
 
-/* The leader has resigned, or its process is gone. Reports from other members that are older than
- * this do not count. */
+/* Stops following a leader that has resigned, or whose process is gone. Older reports of it from
+ * other members no longer count. */
 static void election_give_up_leader(struct election *election, struct outbox *outbox)
 {
     election->lost = election->leader;
@@ -134,8 +136,8 @@ static void election_take_heartbeat(struct election *election, const struct decr
                   message->age_ns >= outbox->now_ns;
 
     election_note_round(election, message->ballot);
-    /* A heartbeat that a later one has overtaken is ignored, but only for an election timeout:
-     * release 0.2.0 could use higher rounds before a restart than after it. */
+    /* Ignore a heartbeat that a later one has overtaken, but only for an election timeout. Release
+     * 0.2.0 could use higher rounds before a restart than after it. */
     if (message->round < election->heard_round[member] &&
         outbox->now_ns - election->named_ns[member] < outbox->config->suspect_after_ns)
         return;
@@ -260,8 +262,8 @@ void election_wait(struct election *election, struct outbox *outbox)
         election_scout_after(outbox->config->heartbeat_every_ns, outbox);
 }
 
-/* The new time keeps the random part of the old one, so nodes that yield together do not scout
- * together. */
+/* The postponed timer keeps the random part of its old time, so nodes that wait for the same
+ * candidate do not all start phase 1 together. */
 void election_yield(struct election *election, struct outbox *outbox)
 {
     uint64_t heartbeat_ns = outbox->config->heartbeat_every_ns;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* election.h -- which node may scout: election by quorum connection (OmniPaxos, EuroSys 2023,
- * section 5).
+/* election.h -- detects a failed leader, and decides when a node may "scout", that is, run phase 1
+ * to become leader. The method is election by quorum connection (OmniPaxos, EuroSys 2023, section
+ * 5).
  *
  * Every member sends heartbeats to all others and answers theirs, so a node knows which members it
  * reaches in both directions. A heartbeat names the ballot of a leader only if the sender is that
@@ -26,11 +27,12 @@
 struct election {
     /* The highest ballot that is known to lead; all zero if none is known. */
     struct decree_ballot leader;
-    uint64_t followed_ns; /* when this node first heard of that ballot */
-    uint64_t heard_ns;    /* when that leader last spoke to any node, as far as known; 0: never */
-    uint64_t direct_ns;   /* when it last spoke to this node; 0: never */
-    decree_node_id via;   /* the member that reported it last */
-    uint32_t detour;      /* index of the member that election_detour() returned last */
+    uint64_t followed_ns; /* when this node first heard of the ballot `leader` */
+    /* When the leader last sent a heartbeat to any node, as far as is known. 0 means never. */
+    uint64_t heard_ns;
+    uint64_t direct_ns; /* When this node last heard from the leader itself. 0 means never. */
+    decree_node_id via; /* the member that last reported the leader */
+    uint32_t detour;    /* index of the member that election_detour() returned last */
     /* The ballot that each member's latest heartbeat named. It is all zero if the heartbeat named
      * none. */
     struct decree_ballot named[DECREE_MEMBERS_MAX];
@@ -39,18 +41,21 @@ struct election {
     uint64_t heard_round[DECREE_MEMBERS_MAX]; /* the round of each member's latest heartbeat */
     uint64_t acked_round[DECREE_MEMBERS_MAX];
     uint64_t acked_ns[DECREE_MEMBERS_MAX];
-    uint64_t backoff_ns; /* the wait before the next scout; it grows with each lost ballot */
+    /* The wait before this node next tries to become leader. It grows with each lost ballot. */
+    uint64_t backoff_ns;
     /* This is the highest round of the ballots in the heartbeats and their answers that this node
      * has received, and of those that election_back_off() was given. */
     uint64_t highest_round;
-    /* Another node's scout has until this time to become leader. It is 0 if this node yields to no
-     * scout. */
+    /* Another node is running phase 1, and has until this time to become leader. It is 0 if this
+     * node waits for no other. */
     uint64_t yield_until_ns;
-    /* Such a scout gets this much time. The time grows when it has proved too short. */
+    /* Another node that runs phase 1 gets this much time to become leader. The time grows when it
+     * has proved too short. */
     uint64_t yield_ns;
     /* The last leader that has resigned, or whose process the host reported as gone. */
     struct decree_ballot lost;
-    uint64_t lost_ns; /* when that leader was lost; older reports from other members do not count */
+    /* When the leader `lost` was given up. Older reports of it from other members do not count. */
+    uint64_t lost_ns;
 };
 
 void election_start(struct election *election, uint64_t incarnation, struct outbox *outbox);
@@ -67,7 +72,8 @@ void election_on_heartbeat_ack(struct election *election, const struct decree_me
                                struct outbox *outbox);
 void election_on_unreachable(struct election *election, decree_node_id node, struct outbox *outbox);
 
-/* Delays the next scout, because this node has lost its ballot. The delay is longer each time. */
+/* Delays this node's next attempt to become leader, because it has lost its ballot. The delay is
+ * longer each time. */
 void election_back_off(struct election *election, struct decree_ballot higher,
                        struct outbox *outbox);
 
@@ -85,16 +91,16 @@ bool election_can_lead(const struct election *election, const struct outbox *out
 /* Returns true if a leader was heard of within the election timeout. */
 bool election_hears_leader(const struct election *election, const struct outbox *outbox);
 
-/* Sets the scout timer again: to the end of the leader's election timeout, or to the next heartbeat
- * if no leader is heard. */
+/* Sets the timer at which this node tries to become leader. It fires at the end of the leader's
+ * election timeout, or at the next heartbeat if no leader is heard. */
 void election_wait(struct election *election, struct outbox *outbox);
 
-/* Postpones this node's scout, because another node is scouting. That node repeats its p1a at least
- * once per heartbeat. */
+/* Postpones this node's attempt to become leader, because another node is running phase 1. That
+ * node repeats its p1a at least once per heartbeat. */
 void election_yield(struct election *election, struct outbox *outbox);
 
-/* Notes that this node begins to scout. If it had yielded to another scout and heard of no leader,
- * that scout may have won but been slow in its first turn. So this node yields twice as long the
+/* Notes that this node begins phase 1. If it had waited for another candidate and heard of no
+ * leader, that candidate may have won but been slow to say so. So this node waits twice as long the
  * next time, up to the election timeout. The time is reset when one leader has lasted for an
  * election timeout. */
 void election_scout(struct election *election, const struct outbox *outbox);
@@ -102,11 +108,11 @@ void election_scout(struct election *election, const struct outbox *outbox);
 /* Stops following another leader, because this node leads now. */
 void election_lead(struct election *election, struct outbox *outbox);
 
-/* Gives up the leader, because it has no vote in the next configuration. */
+/* Stops following the leader, because that has no vote in the next configuration. */
 void election_end_leader(struct election *election, struct outbox *outbox);
 
-/* Reorders the arrays that are indexed by member, for the next configuration. requests_move()
- * explains `before`. */
+/* Reorders the arrays that are indexed by member, after a change of members. before[i] is the old
+ * index of the member that gets index i, or DECREE_MEMBERS_MAX for a new member. */
 void election_move(struct election *election, const uint32_t before[DECREE_MEMBERS_MAX]);
 
 /* Forgets a leader that has been silent too long. */

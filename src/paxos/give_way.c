@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* give_way.c -- a leader that gets nothing decided asks another member to lead; see give_way.h. */
+/* give_way.c -- lets a leader that gets nothing decided ask another member to lead; see
+ * give_way.h. */
 #include "give_way.h"
 
 #include "arithmetic.h"
@@ -7,28 +8,30 @@
 
 #define SECOND_NS UINT64_C(1000000000)
 
-/* A leader waits for the longer of this time and this many election timeouts before it gives way.
- * The transports replace a dead connection within four seconds, which needs no election. */
+/* A leader that gets nothing decided waits for the longer of this time and this many election
+ * timeouts before it resigns. The transports replace a dead connection within four seconds, which
+ * needs no election. */
 #define PATIENCE_NS (5 * SECOND_NS)
 #define PATIENCE_ELECTIONS 5u
 
-/* This is the rate of a line with 64 kbit/s. A leader on such a line keeps the lead, whatever the
- * size of the commands. */
+/* The slowest network that is allowed for: 64 kbit/s. A leader on such a line keeps the lead,
+ * whatever the size of the commands. */
 #define SLOW_BYTES_PER_SECOND UINT64_C(8000)
 
-/* A command may cross a line this many times: when it is first sent, as a retry, and as the answer
- * to a member that catches up. */
+/* A command may cross the network this many times: when it is first sent, as a retry, and as the
+ * answer to a member that catches up. */
 #define REPETITIONS 3u
 
 /* If the member that was asked has not taken the lead after this many election timeouts, the leader
  * asks again. */
 #define ASK_AGAIN_ELECTIONS 2u
-/* A member that has given way rests for this many election timeouts, in which it lets others lead.
- * The rest doubles with each repetition, up to DOUBLINGS_MAX times. */
+/* A leader that has resigned for lack of progress lets others lead for this many election timeouts.
+ * That time doubles with each repetition, up to DOUBLINGS_MAX times. */
 #define REST_ELECTIONS 60u
 #define DOUBLINGS_MAX 5u
 
-/* After this many times the length of its rest, a member counts as one that has never given way. */
+/* A member's earlier resignations are forgotten after this multiple of the time for which it lets
+ * others lead. */
 #define FORGIVEN_RESTS 10u
 
 /* ---- after giving way ---- */
@@ -76,7 +79,8 @@ static void give_way_begin_rest(struct decree_paxos *paxos)
     give_way->stuck_sequence = replica->first < replica->next ? replica->first : 0;
 }
 
-/* A transport may hold back the heartbeats too when commands do not pass. The election that follows counts as giving way. */
+/* When commands do not get through, a transport may hold back the heartbeats too, so that another
+ * leader is elected. That counts as if the old leader had resigned for lack of progress. */
 void give_way_on_change(struct decree_paxos *paxos)
 {
     struct give_way *give_way = &paxos->give_way;
@@ -118,7 +122,8 @@ static void give_way_trust_links(struct give_way *give_way)
         give_way->peers[i].has_link_failed = false;
 }
 
-/* Returns the set of this node and the members to which commands may still be on their way. */
+/* Returns the set of this node and the members whose connections have not failed, so that commands
+ * may still be on their way to them. */
 static uint32_t give_way_linked(const struct decree_paxos *paxos)
 {
     uint32_t linked = 0;
@@ -128,15 +133,15 @@ static uint32_t give_way_linked(const struct decree_paxos *paxos)
     return linked;
 }
 
-/* Returns how long these bytes may take on a slow line, if the copies for all peers share that
+/* Returns how long these bytes may take on a slow network, if the copies for all peers share one
  * line. */
 static uint64_t give_way_transit_ns(const struct decree_paxos *paxos, uint64_t bytes)
 {
     return bytes * (paxos->outbox.members.count - 1) * (SECOND_NS / SLOW_BYTES_PER_SECOND);
 }
 
-/* Notes commands that this node sends, and returns how long they may take. Even a small one may wait behind the repetition of
- * an earlier, large one. */
+/* Notes that this node sends commands of this size, and returns how long they may take on a slow
+ * network. Even a small one may wait behind the repetition of an earlier, large one. */
 static uint64_t give_way_note_sent(struct decree_paxos *paxos, uint64_t bytes)
 {
     struct give_way *give_way = &paxos->give_way;
@@ -155,14 +160,15 @@ static uint64_t give_way_patience_ns(const struct decree_paxos *paxos, uint64_t 
     return give_way_is_resting(paxos) ? patience_ns << paxos->give_way.times : patience_ns;
 }
 
-/* ---- a follower that relays ---- */
+/* ---- a follower that forwards another member's command ---- */
 
 static uint64_t give_way_start_of(const struct decree_paxos *paxos, uint32_t member)
 {
     return paxos->election.heard_round[member] >> 32;
 }
 
-/* Returns true if the origin still runs, and so repeats the command until it is performed. */
+/* Returns true if the member whose command this node has forwarded still runs, and so repeats the
+ * command until it is applied. */
 static bool give_way_awaits_relayed(const struct decree_paxos *paxos)
 {
     const struct relayed_command *relayed = &paxos->give_way.relayed;
@@ -254,7 +260,7 @@ static uint32_t give_way_able_voters(const struct decree_paxos *paxos)
     return able;
 }
 
-/* Begins a new wait whenever another slot is the first undecided one. */
+/* Restarts the leader's wait for a decision whenever the first undecided slot changes. */
 static void give_way_follow_slot(struct decree_paxos *paxos)
 {
     struct give_way *give_way = &paxos->give_way;
@@ -290,8 +296,8 @@ static bool give_way_is_due(const struct decree_paxos *paxos)
                give_way_patience_ns(paxos, may_arrive ? give_way->transit_ns : 0);
 }
 
-/* Rates a member as the next leader. Each condition outweighs all later ones together. A member
- * with is_witness has shown that it receives commands. */
+/* Returns a score for a member as the next leader. Each condition outweighs all later ones
+ * together. A member with is_witness has shown that it receives commands. */
 static uint32_t give_way_merit(const struct decree_paxos *paxos, uint32_t member)
 {
     const struct give_way_peer *peer = &paxos->give_way.peers[member];
@@ -340,7 +346,8 @@ static decree_node_id give_way_tick_leader(struct decree_paxos *paxos, uint64_t 
     return give_way->asked;
 }
 
-/* A pause of this process counts as two heartbeats, because the answers may wait unread. */
+/* If this process was paused, the pause counts as only two heartbeats, because the peers' answers
+ * may be waiting unread. */
 decree_node_id give_way_tick(struct decree_paxos *paxos)
 {
     struct give_way *give_way = &paxos->give_way;

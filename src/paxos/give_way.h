@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* give_way.h -- a leader that gets nothing decided asks another member to lead. Safety never depends on this.
+/* give_way.h -- lets a leader that gets nothing decided "give way" to another member. Safety never depends on this.
  *
  * Heartbeats are small, so they can pass where commands are lost. A leader then keeps its quorum and serves nobody. It learns
  * of that in one of two ways:
@@ -27,9 +27,9 @@
 #include <decree/paxos.h>
 
 enum ack_flag {
-    ACK_CANNOT_VOTE = 1, /* The node's journal is stalled, or its owner takes no commands. */
-    /* A command that the node has relayed is stuck. The field `decided` then has the last slot that
-     * the node has performed. */
+    ACK_CANNOT_VOTE = 1, /* The node's journal is stalled, or its host takes no commands. */
+    /* A command that the node has forwarded to the leader for another member is stuck. The field
+     * `decided` then has the last slot that the node has applied. */
     ACK_RELAYS_IN_VAIN = 2,
     ACK_HAS_GIVEN_WAY = 4
 };
@@ -37,47 +37,51 @@ enum ack_flag {
 struct give_way_peer {
     uint32_t flags;      /* the flags of the peer's latest HEARTBEAT_ACK */
     decree_slot decided; /* the last decided slot, according to its latest heartbeat */
-    /* While the peer complains that a relayed command is stuck, this is the slot that was the
-     * leader's first unused one when the complaint began. Otherwise it is 0. A command that the
-     * leader had received by then is in an earlier slot. */
+    /* While the peer reports a forwarded command as stuck, this is the slot that was the leader's
+     * first unused one when those reports began. Otherwise it is 0. A command that the leader had
+     * received by then is in an earlier slot. */
     decree_slot horizon;
-    bool is_witness; /* The peer has performed all slots before the horizon, and still complains. */
-    /* The connection to the peer has failed during this node's present wait. */
+    /* The peer has applied all slots before `horizon`, and its forwarded command is still stuck. */
+    bool is_witness;
+    /* The connection to the peer has failed while this node waits for its present command or
+     * slot. */
     bool has_link_failed;
 };
 
-/* A command that this node has relayed to the leader, and has not performed yet. */
+/* Another member's command that this node has forwarded to the leader, and has not applied yet. */
 struct relayed_command {
     /* This identifies the command, without its value. The origin is 0 if there is no such
      * command. */
     struct decree_command name;
-    uint64_t origin_start; /* changes when the origin restarts, and so forgets the command */
-    uint64_t transit_ns;   /* how long its message may take on a slow line */
+    /* This changes when the command's origin restarts, and so forgets the command. */
+    uint64_t origin_start;
+    uint64_t transit_ns; /* how long its message may take on a slow line */
     uint64_t waited_ns;
 };
 
 struct give_way {
     uint64_t ticked_ns;
-    uint64_t busy_until_ns; /* a slow line may carry this node's earlier commands until then */
+    /* Until this time, a slow network may still be carrying this node's earlier commands. */
+    uint64_t busy_until_ns;
     struct give_way_peer peers[DECREE_MEMBERS_MAX];
     struct relayed_command relayed;
 
-    /* These describe the present wait of this node as the leader. */
+    /* While this node leads, these describe its wait for the next decision. */
     decree_slot slot;     /* the first undecided slot; 0 if no slot is proposed */
     uint64_t transit_ns;  /* how long the p2a for that slot may take on a slow line */
-    uint64_t waited_ns;   /* how long that slot has waited */
+    uint64_t waited_ns;   /* how long `slot` has been undecided */
     decree_node_id asked; /* the member that was last asked to lead; 0: none */
     uint64_t asked_ns;
 
-    /* These describe the last time that this node has given way. */
-    uint32_t times; /* how often it has given way; 0 means never, or long ago */
+    /* These describe the last time that this node has resigned for lack of progress. */
+    uint32_t times; /* How often it has done so. 0 means never, or long ago. */
     uint64_t given_ns;
-    /* The sequence of this node's oldest open command at that time, or 0. */
+    /* The sequence of this node's oldest open command when it resigned, or 0. */
     uint64_t stuck_sequence;
 };
 
-/* The core calls this once per heartbeat. Returns the member that should be asked to lead now, or
- * 0. */
+/* Checks whether this leader gets nothing decided. Returns the member that should be asked to lead
+ * now, or 0. The core calls this once per heartbeat. */
 decree_node_id give_way_tick(struct decree_paxos *paxos);
 
 /* Notes the sender's progress, and sets this node's flags in `ack`, its answer to the heartbeat. */
@@ -86,21 +90,22 @@ void give_way_on_heartbeat(struct decree_paxos *paxos, const struct decree_messa
 void give_way_on_ack(struct decree_paxos *paxos, const struct decree_message *ack);
 void give_way_on_relay(struct decree_paxos *paxos, const struct decree_message *propose);
 
-/* Resets the waits and complaints when the leader changes. */
+/* Forgets how long commands have been stuck. Call it when the leader changes. */
 void give_way_on_change(struct decree_paxos *paxos);
 
-/* Reorders the arrays that are indexed by member, for the next configuration. requests_move()
- * explains `before`. */
+/* Reorders the arrays that are indexed by member, after a change of members. before[i] is the old
+ * index of the member that gets index i, or DECREE_MEMBERS_MAX for a new member. */
 void give_way_move(struct give_way *give_way, const uint32_t before[DECREE_MEMBERS_MAX]);
 
-/* The transport has lost its connection for commands to this peer, or could not make one. This is only a hint, and may come
- * while the effects are borrowed. */
+/* Notes that the transport has lost its connection for commands to this peer, or could not make
+ * one. This is only a hint, and may be called while the effects are borrowed. */
 void paxos_on_link_failure(struct decree_paxos *paxos, decree_node_id peer);
 
 /* Returns true if this node leads, and has just asked another member to lead because it gets nothing decided. */
 bool paxos_is_giving_way(const struct decree_paxos *paxos);
 
-/* Returns true if this node or a peer has given way lately, and should lead only if no other member can. */
+/* Returns true if `member`, which may be this node, has lately resigned because it got nothing
+ * decided. It should lead only if no other member can. */
 bool paxos_has_given_way(const struct decree_paxos *paxos, decree_node_id member);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* invariants.h -- checks the invariants of PMMC, by its names, in the state of cores.
+/* invariants.h -- checks that cores keep the invariants of "Paxos Made Moderately Complex" (PMMC),
+ * under that paper's names.
  *
  *   one acceptor   A1  the promise only grows
  *                  A2  a pvalue is accepted only in the promised ballot
@@ -23,21 +24,22 @@
 
 #include "core.h"
 
-/* An earlier state of a core. None of these fields may shrink. */
+/* An earlier state of a core, for comparison. None of these numbers may ever decrease. */
 struct invariants_past {
     struct decree_ballot promised;
     decree_slot decided, delivered;
 };
 
-/* Checks the invariants that concern one core alone: A2, L1, R2 and R5. */
+/* Checks the invariants that concern one core alone. The list at the head of this file calls them
+ * A2, L1, R2 and R5. */
 const char *invariants_core(const struct decree_paxos *paxos);
 
-/* Checks A1 and R4 by comparing a core with its earlier state, and then stores the present state in
- * past. */
+/* Checks that a core's promise and its decided and delivered slots have not gone back (A1 and R4),
+ * and then stores the present state in `past`. */
 const char *invariants_growth(const struct decree_paxos *paxos, struct invariants_past *past);
 
-/* Checks A4, A5 and R1 across the cores of a cluster, and calls invariants_core() for each. A core
- * that is down is NULL. */
+/* Checks that the cores of a cluster agree in their votes and decisions (A4, A5 and R1), and calls
+ * invariants_core() for each. A core that is down is NULL. */
 const char *invariants_cluster(const struct decree_paxos *const *cores, uint32_t count);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* leader.h -- the leader: gives slots to commands, in its own ballot (PMMC section 2.3, process
- * Leader).
+/* leader.h -- implements the leader, which gives slots to commands in its own ballot (PMMC section
+ * 2.3, process Leader).
  *
  *     passive  -- scout adopts the ballot -->  inheriting  -- all inherited proposed -->  open
  *        ^                                          |                                      |
@@ -33,17 +33,17 @@ struct leader {
     struct commander commander;
     struct scout *scout;
     struct acceptor *acceptor;
-    /* commands that were proposed in this ballot, or performed before it */
+    /* The commands that were proposed in this ballot, or applied before it. */
     struct requests proposed;
 };
 
-/* Makes the leader active, because the scout's ballot is adopted. The commands in `performed` need
- * no slot. */
+/* Makes the leader active, because phase 1 has succeeded. The commands in `performed` are applied
+ * already, and need no slot. */
 void leader_adopt(struct leader *leader, const struct requests *performed, struct outbox *outbox);
 void leader_deactivate(struct leader *leader, struct outbox *outbox);
 
-/* Proposes inherited slots as far as there is room. Returns true if none is left: the leader is
- * open. */
+/* Proposes again the slots that phase 1 has found, as far as there is room. Returns true if none is
+ * left, so that new commands can be proposed. */
 bool leader_inherit(struct leader *leader, struct outbox *outbox);
 
 /* Gives the next slot to a command, unless it has one in this ballot. Returns false if there is no

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* leadership.h -- how a node becomes leader and stops leading. It coordinates scout.h (phase 1),
+/* leadership.h -- makes a node leader, and ends its lead. It coordinates scout.h (phase 1),
  * leader.h, election.h and reads.h. "The paper" below is "Paxos Made Moderately Complex".
  *
  *     follows -- timer or campaign: scout --> scouts -- prepare quorum promised: adopt --> leads
@@ -23,24 +23,24 @@ struct decree_ballot leadership_ballot(const struct decree_paxos *paxos);
 /* Sends a round of heartbeats, if there is room for the messages. */
 void leadership_heartbeat(struct decree_paxos *paxos);
 
-/* Returns true if no leader is heard, and this node may start a scout. */
+/* Returns true if no leader is heard, and this node may start phase 1. */
 bool leadership_may_scout(const struct decree_paxos *paxos);
 
-/* Starts a scout, in a ballot above all that this node has heard of. */
+/* Starts phase 1, in a ballot above all that this node has heard of. */
 void leadership_scout(struct decree_paxos *paxos);
 
 /* Makes this node the leader, after a prepare quorum has promised the scout's ballot. This is the
  * paper's message "adopted". */
 void leadership_adopt(struct decree_paxos *paxos);
 
-/* Stops scouting and leading. The next scout waits, and takes a ballot above higher. */
+/* Stops phase 1, and stops leading. The next attempt comes after a delay, in a ballot above
+ * `higher`. */
 void leadership_stop(struct decree_paxos *paxos, struct decree_ballot higher);
 
-/* Makes this node scout at once, because it has led until its configuration ended, and has a vote
- * in the next one. Until that scout ends, its heartbeats go on naming the last ballot: otherwise
- * the followers would scout too, and one could win. That is safe, because such a heartbeat is the
- * same as a delayed one. `last` is the result of leadership_ballot() when the configuration
- * ended. */
+/* Starts phase 1 at once, for a leader whose configuration has ended and that has a vote in the
+ * next one. Meanwhile its heartbeats go on naming its last ballot. Otherwise the followers would
+ * start phase 1 too, and one could win. That is safe, because such a heartbeat is the same as a
+ * delayed one. `last` is the result of leadership_ballot() when the configuration ended. */
 void leadership_succeed(struct decree_paxos *paxos, struct decree_ballot last);
 
 /* Stops scouting and leading if a message or this node's acceptor names a higher ballot. This is
@@ -55,7 +55,7 @@ void leadership_changed(struct decree_paxos *paxos);
  * peer that hears the leader. */
 void leadership_retry_proposals(struct decree_paxos *paxos);
 
-/* Starts a scout on request, even if another node leads. */
+/* Starts phase 1 on request, even if another node leads. */
 void leadership_campaign(struct decree_paxos *paxos);
 
 /* Asks a peer to lead instead, if this node leads and there is room for the message. This node

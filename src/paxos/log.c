@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* log.c -- the ring of slots; see log.h for the picture. */
+/* log.c -- keeps a node's recent slots in memory; log.h has the picture. */
 #include "log.h"
 
 #include <assert.h>
@@ -75,7 +75,8 @@ static void log_forget_first(struct log *log)
     log->kept_bytes -= log_value_size(oldest);
     log_clear(oldest);
     log->first++;
-    /* Old slots and their values have left the processor's cache. */
+    /* Prefetch the slots that are dropped next, because they and their values have left the
+     * processor's cache. */
     __builtin_prefetch(&log->pvalues[(log->first + 2 * AHEAD_SLOTS) & (log->ring - 1)], 1);
     __builtin_prefetch(log->pvalues[(log->first + AHEAD_SLOTS) & (log->ring - 1)].command.value, 1);
 }
@@ -144,8 +145,8 @@ const struct decree_pvalue *log_deliver(struct log *log)
     next = log_at(log, ++log->delivered);
     log->kept_bytes += log_value_size(next);
     log->ahead_bytes -= log_value_size(next);
-    /* The journal's thread has read the values, so they are in the cache of another processor
-     * core. */
+    /* Prefetch a later value. The journal's thread has read it, so it is in the cache of another
+     * processor core. */
     __builtin_prefetch(log->pvalues[(log->delivered + AHEAD_SLOTS) & (log->ring - 1)].command.value,
                        1);
     return next;
@@ -169,7 +170,7 @@ void log_load(struct log *log, decree_slot slot)
     log->loaded = slot;
     if (log->end <= slot)
         log->end = 0;
-    /* kept_bytes counts delivered slots, and none of them is left. */
+    /* kept_bytes counts only delivered slots, and none of them is left. */
     log->kept_bytes = 0;
     log->delivered = slot;
     log->decided = max_u64(log->decided, slot);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* log.h -- the slots that a node keeps in memory: a ring of pvalues.
+/* log.h -- keeps a node's recent slots in memory, as a ring of pvalues, which each have a slot, a ballot and a
+ * command.
  *
  *        first        delivered   decided            last
  *          |              |          |                 |
@@ -41,8 +42,8 @@ struct log {
     struct decree_pvalue *pvalues;
     uint32_t capacity; /* the number of allocated slots, a power of two */
     uint32_t ring;     /* the number of slots that the ring uses now, a power of two */
-    /* The ring doubles when more than ring >> busy_shift slots are not yet settled and
-     * delivered. */
+    /* The ring doubles when more than ring >> busy_shift of its slots are still in use, because
+     * they are not yet durably decided and delivered. */
     uint32_t busy_shift;
     uint32_t window; /* half of the capacity, in slots */
     decree_slot first, loaded, settled, delivered, decided, recorded, last;
@@ -55,8 +56,8 @@ struct log {
 void log_init(struct log *log, struct decree_pvalue *pvalues, uint32_t capacity);
 void log_release(struct log *log);
 
-/* Makes the ring of an empty log small. It grows so that it keeps at least as many old slots as
- * there are slots under way. */
+/* Makes an empty log use only a small part of its ring. That part grows on demand, so that it keeps
+ * at least as many old slots as there are slots under way. */
 void log_shrink(struct log *log);
 
 /* Works like log_shrink(), but the ring keeps 63 times as many old slots as there are slots under
@@ -89,23 +90,24 @@ static inline bool log_may_decide(const struct log *log)
     return log->end == 0 && log_has(log, log->decided + 1);
 }
 
-/* Decides the next slot, for which log_may_decide() is true. epoch is that of the slot's
+/* Marks the next slot as decided. log_may_decide() must be true. `epoch` is that of the slot's
  * configuration. */
 void log_decide(struct log *log, uint64_t epoch);
 
-/* Delivers the next decided slot: returns its pvalue. */
+/* Marks the next decided slot as delivered, and returns its pvalue. */
 const struct decree_pvalue *log_deliver(struct log *log);
 
-/* Drops settled and delivered slots, oldest first, until at most bytes_max of values are left. */
+/* Drops slots that are delivered and durably decided, oldest first, until at most bytes_max of
+ * values are left. */
 void log_trim(struct log *log, uint64_t bytes_max);
 
 /* Drops all slots up to this one, because the state machine was loaded from a snapshot that
  * includes it. The slot must not be delivered yet. */
 void log_load(struct log *log, decree_slot slot);
 
-/* Returns the last slot of a run that fits into one message. The run starts at slot and ends at
- * last, before an empty slot, at the end of the ring, or when its values exceed bytes_max; a single
- * slot may exceed them. Returns slot - 1 if slot is empty. */
+/* Returns the last of the consecutive slots from `slot` on that fit into one message. They end at
+ * `last`, before an empty slot, at the end of the ring, or when their values exceed bytes_max; a
+ * single slot may exceed that. Returns slot - 1 if `slot` is empty. */
 decree_slot log_run(const struct log *log, decree_slot slot, decree_slot last, uint64_t bytes_max);
 
 #endif

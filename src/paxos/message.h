@@ -10,8 +10,8 @@
 
 #include "outbox.h"
 
-/* Slots and rounds count up from one, so larger numbers are never true, and sums of smaller ones
- * never overflow. */
+/* The limit for slots and rounds in messages. They count up from one, so larger numbers cannot be
+ * real, and sums of smaller ones never overflow. */
 #define NUMBER_MAX (UINT64_MAX / 2)
 
 /* Returns true if the message may be given to the roles. `window` is the largest number of slots
@@ -19,7 +19,8 @@
 bool message_is_sane(const struct decree_message *message, uint32_t window,
                      const struct outbox *outbox);
 
-/* Checks only the pvalues, which must be a run of slots that each have a ballot. */
+/* Returns true if the message's pvalues are for consecutive slots, and each has a ballot. It checks
+ * nothing else. */
 bool message_votes_are_sane(const struct decree_message *message, uint32_t window);
 
 #endif

@@ -6,8 +6,8 @@
 
 #include "core.h"
 
-/* The next incarnation is recorded this many rounds before the range ends. They last for a quarter
- * of an hour under full load. */
+/* Each incarnation has 2^32 numbers for heartbeats and reads. The next incarnation is recorded when
+ * this many are left, which last for a quarter of an hour under full load. */
 #define ROUNDS_AHEAD (UINT64_C(1) << 24)
 
 static uint64_t numbers_last_round(const struct decree_paxos *paxos)
@@ -15,7 +15,8 @@ static uint64_t numbers_last_round(const struct decree_paxos *paxos)
     return paxos->election.round > paxos->reads.batch ? paxos->election.round : paxos->reads.batch;
 }
 
-/* Appends a BOOT record. It has an origin, unlike the BOOT record of a start. */
+/* Appends a BOOT record while the node runs. It has an origin, which tells it from the BOOT record
+ * of a start. */
 static bool numbers_append(struct decree_paxos *paxos, uint64_t incarnation,
                            struct decree_value *value)
 {

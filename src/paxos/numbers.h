@@ -18,25 +18,28 @@
 #define NUMBERS_ROUND_BITS 32u
 
 struct numbers {
-    /* the rounds that this start leaves out at the beginning of its range */
+    /* This start skips this many numbers of heartbeat rounds at the beginning of its range. */
     uint64_t skipped_rounds;
-    uint64_t recorded;       /* the highest incarnation that has a record */
-    decree_lsn recorded_lsn; /* the lsn of that record until it is durable, and then 0 */
-    uint64_t round_end;      /* heartbeat rounds and read batches stay below this */
-    uint64_t ballot_leap;    /* the next scout skips so many rounds */
+    uint64_t recorded; /* the highest incarnation that has a record */
+    /* The lsn of the record for `recorded` until that is durable, and then 0. */
+    decree_lsn recorded_lsn;
+    uint64_t round_end;   /* heartbeat rounds and read batches stay below this */
+    uint64_t ballot_leap; /* The node's next ballot skips this many rounds. */
     bool holds_proposals, holds_reads;
 };
 
 /* ---- for the core ---- */
 
-/* Returns the incarnation for START. It is above all incarnations in the journal, and above that of
- * a twin whose commands were restored. */
+/* Returns the incarnation for this start. It is above all incarnations in the journal, and above
+ * any that restored commands show this node to have had (paxos_twin()). */
 uint64_t numbers_next_incarnation(const struct decree_paxos *paxos);
 
-/* Begins the range of rounds of this start, after its BOOT record was appended. */
+/* Sets the range of numbers that this start uses for heartbeats and reads. Call it after the BOOT
+ * record was appended. */
 void numbers_start(struct decree_paxos *paxos);
 
-/* Records the next incarnation if the range of rounds nears its end. Each take calls this. */
+/* Records the next incarnation if the numbers for heartbeats and reads are about to run out. Each
+ * decree_paxos_take() calls this. */
 void numbers_extend(struct decree_paxos *paxos);
 
 /* Returns false while the next heartbeat round or read batch must wait until a new incarnation is
@@ -45,11 +48,11 @@ bool numbers_have_round(const struct decree_paxos *paxos);
 
 /* ---- for the engine ---- */
 
-/* Makes this start leave out this many sequences and rounds. Call it before START. rounds must be
- * less than 2^32. */
+/* Makes this start skip this many numbers for commands (`sequences`), and for heartbeats and reads
+ * (`rounds`). Call it before START. `rounds` must be less than 2^32. */
 void paxos_skip_numbers(struct decree_paxos *paxos, uint64_t sequences, uint64_t rounds);
 
-/* Makes the ballot of the next scout this many rounds higher than it has to be. */
+/* Makes this node's next ballot this many rounds higher than it has to be. */
 void paxos_leap_ballot(struct decree_paxos *paxos, uint64_t rounds);
 
 /* Pauses or resumes this node's commands. During the pause they are neither proposed nor sent to
@@ -62,17 +65,18 @@ void paxos_hold_reads(struct decree_paxos *paxos, bool hold);
 /* Returns the highest incarnation that has a record in the journal. */
 uint64_t paxos_last_incarnation(const struct decree_paxos *paxos);
 
-/* Returns the highest incarnation of a twin in the slots that were delivered or loaded since START,
- * or 0. A twin is a start of this node that its journal does not know. */
+/* Detects an old copy of the journal. A "twin" is a start of this node that its journal does not
+ * know. Returns the highest incarnation of a twin in the slots that were delivered or loaded since
+ * START, or 0. */
 uint64_t paxos_twin(const struct decree_paxos *paxos);
 
 /* Checks the bytes of decree_paxos_save(), before they are loaded, for commands from a start of
  * this node that its journal does not know. It is in save.c. */
 void paxos_look_for_twin(struct decree_paxos *paxos, const uint8_t *data, size_t size);
 
-/* Appends a BOOT record that repeats the last incarnation, and carries the caller's value. A core
- * ignores that value at a restart. Call it like a step. Returns false if there is no room before
- * the next take. */
+/* Stores the caller's value in the journal, in a BOOT record that repeats the last incarnation. A
+ * core ignores that value at a restart. Call it like decree_paxos_step(). Returns false if there is
+ * no room until the effects are taken. */
 bool paxos_append_memo(struct decree_paxos *paxos, struct decree_value *value);
 
 #endif

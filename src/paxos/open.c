@@ -16,7 +16,8 @@
 struct table {
     void *field; /* the address of the core's pointer to the table */
     size_t bytes;
-    /* A queue needs no zeros, because its entries are written before they are read. */
+    /* The table is a queue. It need not be zeroed, because its entries are written before they are
+     * read. */
     bool is_queue;
 };
 
@@ -153,15 +154,15 @@ static void core_give_tables(struct decree_paxos *paxos)
     }
 }
 
-/* ---- the core itself, with the bits of its two sets of requests behind it ---- */
+/* ---- the core's struct, and the bitmaps of its two sets of commands behind it ---- */
 
 static size_t core_bytes(const struct decree_config *config)
 {
     return sizeof(struct decree_paxos) + (size_t)2 * DECREE_MEMBERS_MAX * config->proposals_max / 8;
 }
 
-/* Assigns the bits behind the core to its two sets of requests. The bits of one member are
- * adjacent, so a small cluster touches few pages. */
+/* Divides the memory behind the core's struct among the bitmaps of its two sets of commands
+ * (requests.h). The bits of one member are adjacent, so a small cluster touches few pages. */
 static void core_place_requests(struct decree_paxos *paxos)
 {
     uint32_t words = paxos->config.proposals_max / 64;
@@ -273,7 +274,8 @@ int decree_paxos_open_guest(struct decree_paxos **ret_paxos, const struct decree
 static void core_drop_values(struct decree_paxos *paxos)
 {
     decree_value_unref(paxos->configuration);
-    /* The open has failed, or the tables were freed while idle. So no table holds values. */
+    /* Without tables there are no values to release. Then the open has failed, or the tables were
+     * freed while the core was idle. */
     if (paxos->outbox.held == NULL)
         return;
     outbox_release(&paxos->outbox);
@@ -319,7 +321,8 @@ bool paxos_is_calm(const struct decree_paxos *paxos)
            paxos->reads.first == paxos->reads.end;
 }
 
-/* Votes for undecided slots must stay, because the next promise reports them. */
+/* A core with votes for undecided slots keeps its tables, because its next promise must report
+ * those votes. */
 void paxos_rest(struct decree_paxos *paxos)
 {
     if (paxos->pages == NULL || paxos->outbox.held == NULL || !paxos_is_calm(paxos) ||

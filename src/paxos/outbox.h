@@ -30,7 +30,7 @@
 #define OUTBOX_DECISIONS_MAX 4096u
 
 /* The core refuses messages with values while more than this many times proposal_bytes_max wait for
- * the journal. It still takes all other messages: without heartbeats the node would depose the
+ * the journal. It still takes all other messages. Without heartbeats the node would depose the
  * leader, and the next one would send all values again. */
 #define OUTBOX_WAITING_FACTOR 4u
 
@@ -41,8 +41,8 @@
 #define OUTBOX_STEP_RECORDS 4u
 
 enum timer {
-    TIMER_HEARTBEAT, /* send the next round */
-    TIMER_SCOUT,     /* no leader is heard: scout */
+    TIMER_HEARTBEAT, /* send the next round of heartbeats */
+    TIMER_SCOUT,     /* start phase 1, because no leader is heard */
     TIMER_PREPARE,   /* repeat p1a to members that have not answered */
     TIMER_VOTE,      /* repeat p2a to members that have not voted */
     TIMER_ANNOUNCE,  /* announce which slots are decided, if no p2a has done so */
@@ -57,10 +57,12 @@ struct held {
     enum decree_message_type type; /* P1B or P2B */
     decree_node_id to;
     struct decree_ballot ballot; /* the ballot of the p1a or p2a that is answered */
-    /* This was the acceptor's promise when the reply was held. It is durable once lsn is. */
+    /* The acceptor's promise when the reply began to wait. It is durable once `lsn` is. */
     struct decree_ballot promised;
     decree_slot slot;
-    uint32_t count; /* P1B: the count of the p1a; P2B: slots voted for */
+    /* For P1B, this is the field `count` of the p1a. For P2B, it is the number of slots voted
+     * for. */
+    uint32_t count;
     uint64_t turn;
 };
 
@@ -70,20 +72,21 @@ struct outbox {
     uint64_t epoch; /* the epoch of the configuration in `members` */
     struct prng prng;
     uint64_t now_ns;
-    uint64_t turn; /* counts takes */
+    uint64_t turn; /* counts the calls of decree_paxos_take() */
     bool taken;
 
     struct decree_record *records;
     struct decree_message *messages;
-    struct decree_pvalue *scratch; /* pvalues that messages point to, with references */
+    /* Copies of the pvalues that messages point to. They hold references on their values. */
+    struct decree_pvalue *scratch;
     struct decree_pvalue *decisions;
     uint64_t *reads;
     struct decree_fetch *fetches;
     uint32_t records_max;
     uint32_t record_count, message_count, scratch_count, decision_count, read_count, fetch_count;
 
-    /* This ring has the replies. Those in [held_first, held_released) may be sent, and those in
-     * [held_released, held_end) wait for the journal. */
+    /* A ring of the acceptor's replies. Those in [held_first, held_released) may be sent, and those
+     * in [held_released, held_end) wait for the journal. */
     struct held *held;
     uint64_t held_first, held_released, held_end;
     decree_lsn appended, persisted;
@@ -92,14 +95,16 @@ struct outbox {
     /* When the record marked_lsn is durable, marked_bytes of the values are durable. */
     decree_lsn marked_lsn;
     uint64_t marked_bytes;
-    uint64_t durable_bytes; /* a lower bound for the durable bytes, taken from the last mark */
-    uint64_t moved_at_ns;   /* when the journal last reported progress, or a reply began to wait */
+    /* A lower bound for the durable bytes of values: marked_bytes as of the last marked_lsn that
+     * became durable. */
+    uint64_t durable_bytes;
+    uint64_t moved_at_ns; /* when the journal last reported progress, or a reply began to wait */
 
     uint64_t timers_ns[TIMERS];
     uint64_t dropped_messages;
 };
 
-/* Empties the arrays that the last take has returned. Call it before a step or a take. */
+/* Empties the arrays of effects that the caller has taken. Call it before a step or a take. */
 void outbox_begin(struct outbox *outbox);
 
 /* Returns true if there is room for a step that appends this many pvalues. */
@@ -120,7 +125,7 @@ struct decree_message *outbox_message(struct outbox *outbox, enum decree_message
 const struct decree_pvalue *outbox_keep(struct outbox *outbox, const struct decree_pvalue *pvalues,
                                         uint32_t count);
 
-/* Holds a reply until all records appended so far are durable. */
+/* Holds back a reply of the acceptor until all records appended so far are durable. */
 void outbox_hold(struct outbox *outbox, const struct held *held);
 
 /* Notes that the journal is durable up to lsn. */

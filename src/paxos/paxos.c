@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* paxos.c -- the entry of the core, which passes each event to the role that it concerns.
+/* paxos.c -- receives the core's events, and passes each to the role that it concerns.
  *
  *   step     takes in one event: receive.c, restore.c, timers.c, leadership.c or a role
  *   settle   after each step: gives the durable replies of this node's acceptor to its scout and
@@ -183,10 +183,10 @@ static int core_step_configure(struct decree_paxos *paxos, struct decree_value *
                       : replica_propose(&paxos->replica, value, DECREE_CONFIGURES, &paxos->outbox);
 }
 
-/* Advances log.settled. Once a DECIDE record is durable, its slots can be read back from the
- * journal. Under load the latest such record is never durable yet, so the core also tracks an
- * earlier one. When the latest one does become durable, it must count at once: a further decision
- * may need a peer that waits for these slots. */
+/* Advances log.settled, the last slot that can be read back from the journal because its DECIDE
+ * record is durable. Under load the latest such record is never durable yet, so the core also
+ * tracks an earlier one. When the latest one does become durable, it must count at once, because a
+ * further decision may need a peer that waits for these slots. */
 static void core_settle_decided(struct decree_paxos *paxos)
 {
     if (paxos->recorded_lsn <= paxos->outbox.persisted) {

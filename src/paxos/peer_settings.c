@@ -46,7 +46,8 @@ uint64_t peer_settings_heartbeat_ns(const struct peer_settings *settings,
     return least_ns;
 }
 
-/* Returns a member's packed settings, or 0 if it has those of this node, as far as is known. */
+/* Returns a member's settings as peer_settings_pack() encodes them, or 0 if they are those of this
+ * node, as far as is known. */
 static uint64_t settings_of(const struct peer_settings *settings, decree_node_id id)
 {
     for (uint32_t i = 0; i < settings->count; i++)
@@ -55,8 +56,8 @@ static uint64_t settings_of(const struct peer_settings *settings, decree_node_id
     return 0;
 }
 
-/* Replaces a member's entry, or removes it if packed is 0. It also forgets members that have left,
- * so there is always room. */
+/* Stores a member's encoded settings, or removes its entry if `packed` is 0. It also forgets
+ * members that have left, so there is always room. */
 static void settings_replace(struct peer_settings *settings, decree_node_id id, uint64_t packed,
                              const struct outbox *outbox)
 {

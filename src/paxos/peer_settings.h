@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* peer_settings.h -- the three settings of a core that concern its peers. Each heartbeat reports them.
+/* peer_settings.h -- compares the three settings of a core that concern its peers. Each heartbeat reports
+ * them.
  *
  *     proposals_max       decides which commands count as performed, so members that differ could apply
  *                         different ones. A member ignores a peer with another value, and traces that.
@@ -34,8 +35,8 @@ struct peer_settings {
 /* Returns the settings as the number for the field `slot` of a heartbeat. */
 uint64_t peer_settings_pack(const struct decree_config *config);
 
-/* Notes the settings in a message that has passed message_is_sane(). Returns false if its sender
- * must be ignored. */
+/* Notes the sender's settings from a message that has passed message_is_sane(). Returns false if
+ * they are incompatible, so that the sender must be ignored. */
 bool peer_settings_admit(struct peer_settings *settings, const struct decree_message *message,
                          struct outbox *outbox);
 

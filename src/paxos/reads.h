@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* reads.h -- linearizable reads without a log entry.
+/* reads.h -- serves linearizable reads without a log entry.
  *
  * A read may be answered from the state at slot s if no slot above s was decided when the read
  * arrived. The leader notes s := decided and then checks that it still leads: it starts a round of
@@ -23,19 +23,21 @@
 #include "outbox.h"
 
 #define READS_OPEN UINT64_MAX
-/* A leader has at most this many rounds under way for reads. Further reads wait in the open
- * batch. */
+/* A leader has at most this many heartbeat rounds under way to confirm reads. Further reads wait
+ * for the next round. */
 #define READ_ROUNDS_MAX 64u
 /* The wait before reads are sent again doubles at most this many times. */
 #define READS_DOUBLINGS_MAX 8u
-/* This replaces the id of a peer that gets no answer, because it will ask again. */
+/* This replaces read.node for a peer's read that will not be answered, because that peer will ask
+ * again. */
 #define READS_NOBODY UINT32_MAX
 
 struct read {
-    uint64_t name;       /* the host's name for the read, or the peer's batch number */
+    uint64_t name;       /* The id that the host has given the read, or the peer's batch number. */
     decree_node_id node; /* the peer that asked; 0: this node's host */
-    uint64_t batch;      /* READS_OPEN: not sent out yet */
-    decree_slot slot;    /* 0: not confirmed yet */
+    uint64_t batch;      /* The number of the read's batch, or READS_OPEN if it is not sent yet. */
+    /* The slot from whose state the read may be answered, or 0 until that is confirmed. */
+    decree_slot slot;
 };
 
 struct read_round { /* a heartbeat round that confirms batches */
@@ -44,14 +46,15 @@ struct read_round { /* a heartbeat round that confirms batches */
 };
 
 struct reads {
-    struct read *ring; /* oldest first */
+    struct read *ring; /* The waiting reads, as a ring, oldest first. */
     uint32_t capacity; /* a power of two */
-    /* These are positions in the ring. The reads in [first, open) are sent, and those in [open,
-     * end) form the open batch. */
+    /* These are positions in the ring. The reads in [first, open) are sent. Those in [open, end)
+     * are the "open" batch, which is sent next. */
     uint64_t first, open, end;
     uint64_t batch;     /* number of the last batch sent */
-    uint64_t confirmed; /* every read before this position has its slot */
-    /* The reads before this position should be confirmed when the timer fires. */
+    uint64_t confirmed; /* Every read before this position is confirmed. */
+    /* The reads before this position were sent when the retry timer was set, and should be
+     * confirmed when it fires. */
     uint64_t watched;
     uint32_t doublings; /* how often the timer's interval has doubled since a read was confirmed */
     struct read_round rounds[READ_ROUNDS_MAX];
@@ -61,10 +64,10 @@ struct reads {
 /* Adds a read of the host or of a peer to the open batch. Errors: FULL. */
 int reads_add(struct reads *reads, uint64_t name, decree_node_id node);
 
-/* Returns true if the open batch has a read. */
+/* Returns true if any read waits to be sent. */
 bool reads_wait(const struct reads *reads);
 
-/* Closes the open batch and returns its number. */
+/* Marks all waiting reads as sent, in one batch, and returns its number. */
 uint64_t reads_close_batch(struct reads *reads);
 
 /* Notes that the leader has started this heartbeat round for the batch. */
@@ -77,17 +80,19 @@ void reads_on_round(struct reads *reads, uint64_t round);
 /* Notes that the batches up to this one may be answered from the state at slot. */
 void reads_confirm(struct reads *reads, uint64_t batch, decree_slot slot);
 
-/* Notes which reads have been sent by now, when the timer is set. */
+/* Remembers which reads have been sent so far. Call it when the retry timer is set. */
 void reads_watch(struct reads *reads);
 /* Returns true if the reads that reads_watch() has noted are confirmed. */
 bool reads_have_moved(const struct reads *reads);
 
-/* Moves unconfirmed reads back to the open batch. Peers repeat their reads themselves. */
+/* Marks the unconfirmed reads as unsent, so that they are sent again. Peers repeat their reads
+ * themselves. */
 void reads_again(struct reads *reads);
 
 /* Answers confirmed reads: those of the host when their slot is delivered, and those of peers at
- * once. leading is this node's ballot if it leads, and lets the peer learn what is decided. Returns
- * false if there was no room for all answers; the caller must then take again. */
+ * once. `leading` is this node's ballot if it leads, and lets the peer learn what is decided.
+ * Returns false if there was no room for all answers; the caller must then take the effects, and
+ * call again. */
 bool reads_release(struct reads *reads, decree_slot delivered, struct decree_ballot leading,
                    struct outbox *outbox);
 

@@ -7,8 +7,8 @@
 #include "ballot.h"
 #include "leadership.h"
 
-/* Returns true, and stops the scout, if a later configuration is decided. This node must learn that
- * one before it scouts again. */
+/* Returns true, and stops phase 1, if a later configuration is decided. This node must learn that
+ * configuration before it tries again. */
 static bool receive_later_epoch(struct decree_paxos *paxos, const struct decree_message *p1b)
 {
     if (p1b->round <= paxos->outbox.epoch && paxos->log.end == 0)
@@ -26,8 +26,8 @@ static void receive_p1b(struct decree_paxos *paxos, const struct decree_message 
         leadership_adopt(paxos);
 }
 
-/* Builds the next page of this node's own promise. Returns false if a higher ballot was promised
- * meanwhile. */
+/* Builds the next part of this node's own p1b, which comes in several pages. Returns false if a
+ * higher ballot was promised meanwhile. */
 static bool receive_next_page(const struct decree_paxos *paxos, struct decree_message *page)
 {
     struct held question = {.type = DECREE_P1B,
@@ -38,7 +38,8 @@ static bool receive_next_page(const struct decree_paxos *paxos, struct decree_me
     return acceptor_answer(&paxos->acceptor, &question, &paxos->outbox, page);
 }
 
-/* This node's promise is durable, so its scout reads all pages now, without further messages. */
+/* Passes this node's own p1b to its scout. The promise is durable, so all pages are read now,
+ * without further messages. */
 static void receive_own_p1b(struct decree_paxos *paxos, const struct decree_message *first)
 {
     const struct scout *scout = &paxos->scout;
@@ -60,7 +61,8 @@ static void receive_p2b(struct decree_paxos *paxos, const struct decree_message 
         (void)commander_on_p2b(&paxos->leader.commander, message, &paxos->outbox);
 }
 
-/* Every message of a leader reports which slots are decided in its ballot. */
+/* Learns from a leader's message which slots are decided. Every message of a leader reports that
+ * for its ballot. */
 static void receive_hint(struct decree_paxos *paxos, const struct decree_message *message)
 {
     if (message->from != message->ballot.node || ballot_is_bottom(message->ballot))
@@ -153,8 +155,8 @@ static void receive_heartbeat_ack(struct decree_paxos *paxos, const struct decre
         reads_on_round(&paxos->reads, election_confirmed_round(&paxos->election, outbox));
 }
 
-/* A HAND_OVER counts only if its sender still leads as far as this node knows. A repeated one does
- * not restart a running scout. */
+/* Handles a leader's request to take over. It counts only if its sender still leads as far as this
+ * node knows. A repeated one does not restart a running phase 1. */
 static void receive_hand_over(struct decree_paxos *paxos, const struct decree_message *message)
 {
     if (ballot_equal(message->ballot, paxos->election.leader))

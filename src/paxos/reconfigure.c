@@ -58,8 +58,8 @@ static bool reconfigure_has_same_votes(const struct membership *now, const struc
            now->prepare_quorum == next->prepare_quorum && now->vote_quorum == next->vote_quorum;
 }
 
-/* Returns true if the leader's phase 1 holds for the next configuration too: it has asked the same voters,
- * and found nothing in the slot of the change or above it. */
+/* Returns true if the leader's phase 1 is valid for the next configuration too. That holds if it
+ * has asked the same voters, and found nothing in the slot of the change or above it. */
 static bool reconfigure_keeps_ballot(const struct decree_paxos *paxos,
                                      const struct membership *next)
 {
@@ -71,7 +71,8 @@ static bool reconfigure_keeps_ballot(const struct decree_paxos *paxos,
 }
 
 /* Changes the configuration of a started core. Unless the leader can keep its ballot, the ballot
- * ends with its configuration. The leader then scouts in the next one, if it has a vote there. */
+ * ends with its configuration. The leader then runs phase 1 in the next one, if it has a vote
+ * there. */
 static void reconfigure_live(struct decree_paxos *paxos, const struct membership *next,
                              uint64_t epoch, struct decree_value *value)
 {
@@ -82,7 +83,7 @@ static void reconfigure_live(struct decree_paxos *paxos, const struct membership
 
     if (paxos->leader.active && outbox_has_messages(outbox, DECREE_MEMBERS_MAX))
         commander_announce_all(&paxos->leader.commander,
-                               outbox); /* this includes members that leave */
+                               outbox); /* This also reaches the members that leave. */
     if (reconfigure_keeps_ballot(paxos, next)) {
         reconfigure(paxos, next, epoch, value);
         paxos->leader.closed = false;
@@ -97,7 +98,8 @@ static void reconfigure_live(struct decree_paxos *paxos, const struct membership
                (next->voters & (1u << membership_index(next, leader))) == 0) {
         election_end_leader(&paxos->election, outbox);
     }
-    replica_anew(&paxos->replica, outbox); /* a leader drops proposals while a change is open */
+    /* Send the proposals again, because a leader drops them while a change is open. */
+    replica_anew(&paxos->replica, outbox);
 }
 
 bool reconfigure_if_due(struct decree_paxos *paxos)

@@ -37,7 +37,7 @@
  * if further slots may be decided now. */
 bool reconfigure_if_due(struct decree_paxos *paxos);
 
-/* Takes over the configuration of a snapshot. value is the configuration's command, and the core
+/* Takes over the configuration of a snapshot. `value` is the command that has set it, and the core
  * takes a reference on it. */
 void reconfigure_load(struct decree_paxos *paxos, const struct membership *members, uint64_t epoch,
                       struct decree_value *value);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* repair.c -- the core's part in the repair of a node that has lost records; see repair.h. */
+/* repair.c -- implements the core's part in the repair of a node that has lost records; see
+ * repair.h. */
 #include "repair.h"
 
 #include <assert.h>
@@ -42,8 +43,8 @@ void paxos_set_reluctance(struct decree_paxos *paxos, uint64_t reluctance_ns)
     paxos->reluctance_ns = reluctance_ns;
 }
 
-/* The engine makes the core active again only when all records are durable, so the promise is
- * durable too. */
+/* The engine ends the passive state only when all records are durable, so the promise is durable
+ * then too. */
 void paxos_set_passive(struct decree_paxos *paxos, bool passive)
 {
     if (paxos->passive && !passive)

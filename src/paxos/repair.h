@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* repair.h -- decisions and votes that reach a core outside of the protocol, and what the engine needs to
- * repair a node that has lost records. member/repair/member_repair.h says when that is safe. */
+/* repair.h -- lets the engine repair a node that has lost records, by giving its core decisions and
+ * votes outside of the protocol. member/repair/member_repair.h says when that is safe. */
 #ifndef DECREE_PAXOS_REPAIR_H
 #define DECREE_PAXOS_REPAIR_H
 
@@ -11,20 +11,21 @@
 int core_learn(struct decree_paxos *paxos, const struct decree_pvalue *pvalues, uint32_t count);
 int core_adopt(struct decree_paxos *paxos, const struct decree_pvalue *pvalues, uint32_t count);
 
-/* A passive core starts no scout, not even as the only voter. */
+/* Sets whether the core is passive. A passive core never tries to become leader, not even as the
+ * only voter. */
 void paxos_set_passive(struct decree_paxos *paxos, bool passive);
 
-/* Makes the core wait this much longer for another leader when its turn to scout has come. A
- * campaign does not wait. */
+/* Makes the core wait this much longer for another leader before it tries to become leader itself.
+ * A requested campaign does not wait. */
 void paxos_set_reluctance(struct decree_paxos *paxos, uint64_t reluctance_ns);
 
 /* Makes the next incarnation higher than this one. Call it after the last RESTORE. */
 void paxos_skip_incarnations(struct decree_paxos *paxos, uint64_t incarnation);
 
-/* Returns true if the incarnation of this run is durable. */
+/* Returns true once the record of this start, with its incarnation, is durable. */
 bool paxos_has_booted(const struct decree_paxos *paxos);
 
-/* Returns true if the records that were taken cover all delivered slots and all votes. */
+/* Returns true if the caller has taken the records for all delivered slots and all votes. */
 bool paxos_has_recorded(const struct decree_paxos *paxos);
 
 /* Returns this node's vote in a slot that is not delivered, or NULL. The vote is borrowed until the

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* replica.c -- proposals and decisions; see replica.h. */
+/* replica.c -- proposes this node's commands, and delivers decisions in order; see replica.h. */
 #include "replica.h"
 
 #include <assert.h>
@@ -191,7 +191,8 @@ static void replica_perform(struct replica *replica, const struct decree_pvalue 
                               decided->command.sequence, decided->command.sequence);
     if (origin == DECREE_MEMBERS_MAX ||
         requests_seen(&replica->performed, origin, &decided->command)) {
-        /* A change of the configuration is kept, because its epoch shows that it is new. */
+        /* Unless it changes the configuration, the repeated command becomes a no-op. Such a change
+         * stays, because its epoch shows that it is new. */
         if (decided->slot != replica->log->end)
             decision->command = (struct decree_command){0};
         return;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* replica.h -- the replica: the commands of this node's clients, and the decisions in order (PMMC
- * section 2.1, process Replica).
+/* replica.h -- implements the replica, which proposes the commands of this node's clients and
+ * delivers the decisions in order (PMMC section 2.1, process Replica).
  *
  *     proposals   commands of this node's clients, by sequence, until they are performed
  *     decisions   the log up to log.decided; slot_out is log.delivered + 1
@@ -21,48 +21,53 @@
 struct replica {
     struct log *log;
     struct requests performed;
-    /* The proposals, in a ring of proposals_max entries that is indexed by sequence. A performed
-     * proposal has no value. */
+    /* This node's proposals, in a ring of proposals_max entries that is indexed by sequence. A
+     * proposal that is applied has no value any more. */
     struct decree_pvalue *proposals;
     uint64_t incarnation;
-    uint64_t skipped; /* sequences that this start has left out; see numbers.h */
-    /* The highest incarnation of this node that is decided but not in its journal, or 0; see
-     * paxos_twin(). */
+    uint64_t skipped; /* the number of sequences that this start has skipped; see numbers.h */
+    /* The highest incarnation of this node that decided commands show but its journal lacks, or 0;
+     * see paxos_twin(). */
     uint64_t twin;
     /* The sequence of the oldest proposal that is not performed, and the first unused sequence. */
     uint64_t first, next;
-    uint64_t sent;  /* Proposals up to this sequence were sent to the present leader. */
-    uint64_t given; /* Sending a proposal up to this sequence is a retransmission. */
-    /* The wait before proposals are sent again has doubled this many times. Each performed proposal
-     * takes one doubling back. */
+    uint64_t sent; /* Proposals up to this sequence were sent to the present leader. */
+    /* Proposals up to this sequence were sent at least once, so sending them again is a
+     * retransmission. */
+    uint64_t given;
+    /* The wait before proposals are sent again has doubled this many times. Each proposal that is
+     * applied undoes one doubling. */
     uint32_t doublings;
     uint64_t bytes;        /* the size of the values of the open proposals */
     decree_node_id detour; /* the peer that forwards proposals to the leader; 0: none is needed */
     decree_lsn boot_lsn;   /* the lsn of this start's BOOT record */
-    /* The log's pvalues in the ballot `hint` are decided up to the slot hint_last. */
+    /* A leader has reported that the votes in its ballot, `hint`, are decided up to the slot
+     * hint_last. */
     struct decree_ballot hint;
     decree_slot hint_last;
-    /* This is the next configuration, once it is delivered. The replica holds one reference. */
+    /* The command of the next configuration, once it is delivered. The replica holds one
+     * reference. */
     struct decree_value *configured;
 };
 
-/* Takes in a command of a client. configures: 0, or DECREE_CONFIGURES. Errors: FULL, TOO_LARGE. */
+/* Takes in a command of a client. `configures` is DECREE_CONFIGURES for a change of members, and
+ * otherwise 0. Errors: FULL, TOO_LARGE. */
 int replica_propose(struct replica *replica, struct decree_value *value, uint64_t configures,
                     struct outbox *outbox);
 
-/* Returns the next proposal that the leader has not been sent, or NULL. Its sequence is sent +
- * 1. */
+/* Returns the next proposal that was not sent to the leader yet, or NULL. Its sequence is
+ * replica->sent + 1. */
 const struct decree_pvalue *replica_next_proposal(struct replica *replica);
 
-/* Sends the leader all proposals that it has not been sent. Returns false if there was no room for
+/* Sends the leader all proposals that it has not got yet. Returns false if there was no room for
  * all messages. The caller must then take the effects, and call again. */
 bool replica_forward(struct replica *replica, decree_node_id to, struct outbox *outbox);
 
 /* Marks all open proposals as unsent, because a new leader must get them. */
 void replica_anew(struct replica *replica, struct outbox *outbox);
 
-/* Call this when no proposal was performed for a while. The replica then sends all its open
- * proposals again, and waits longer before the next retry. */
+/* Makes the replica send all its open proposals again, and wait longer before the next retry. Call
+ * this when none of them was applied for a while. */
 void replica_again(struct replica *replica, struct outbox *outbox);
 
 /* Notes a leader's report that every slot up to this one is decided. So where the log has a pvalue

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* requests.c -- sliding windows of request numbers; see requests.h. */
+/* requests.c -- keeps sets of command ids, as a sliding window for each origin; see requests.h. */
 #include "requests.h"
 
 #include <string.h>
@@ -36,8 +36,8 @@ bool requests_seen(const struct requests *requests, uint32_t member,
     return requests_bit(requests, window, command->sequence);
 }
 
-/* Writes the word only if it changes. So the pages for unused member places are never written, and
- * take no memory. */
+/* Writes a word of the bitmap only if it changes. So the pages for members that do not exist are
+ * never written, and take no memory. */
 static void requests_store(uint64_t *word, uint64_t bits)
 {
     if (*word != bits)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* requests.h -- sets of commands, so that each is performed once.
+/* requests.h -- keeps sets of command ids, so that each command is applied only once.
  *
  * A command is named <origin, incarnation, sequence>. An origin numbers its commands without gaps
  * and has at most proposals_max of them open. So for each origin a low-water mark and that many
@@ -17,7 +17,7 @@
 
 struct request_window {
     uint64_t incarnation;
-    uint64_t low;   /* every sequence up to it is in the set */
+    uint64_t low;   /* Every sequence up to this one is in the set. */
     uint64_t *bits; /* a ring with one bit for each of the proposals_max sequences above low */
 };
 
@@ -32,19 +32,19 @@ static inline uint64_t requests_incarnation(const struct decree_command *command
     return command->incarnation & ~DECREE_CONFIGURES;
 }
 
-/* Returns true if the command is in the set. member: the index of its origin. */
+/* Returns true if the command is in the set. `member` is the index of its origin. */
 bool requests_seen(const struct requests *requests, uint32_t member,
                    const struct decree_command *command);
 void requests_mark(struct requests *requests, uint32_t member,
                    const struct decree_command *command);
-/* Moves the sets to the places that their origins have in the next configuration. before[i] is the
- * present place of the member that gets place i. It is DECREE_MEMBERS_MAX for a new member, whose
- * set is empty. */
+/* Reorders the sets, which are indexed by member, after a change of members. before[i] is the old
+ * index of the member that gets index i. It is DECREE_MEMBERS_MAX for a new member, whose set is
+ * empty. */
 void requests_move(struct requests *requests, const uint32_t before[DECREE_MEMBERS_MAX]);
 void requests_copy(struct requests *requests, const struct requests *from);
 
-/* These measure, write and read the set of one origin. The bytes are its incarnation, low and the
- * bits, little-endian. */
+/* These return the encoded size of one origin's set, write it, and read it. The bytes are its
+ * incarnation, `low` and the bits, little-endian. */
 size_t requests_window_bytes(const struct requests *requests);
 void requests_write(const struct requests *requests, uint32_t member, struct writer *writer);
 void requests_read(struct requests *requests, uint32_t member, struct reader *reader);

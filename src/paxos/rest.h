@@ -19,7 +19,7 @@ int paxos_open_in(struct decree_paxos **ret_paxos, const struct decree_config *c
                   bool is_guest, const struct pages *pages);
 
 /* Returns true if nothing waits, and each slot that the node knows of is decided, delivered and
- * durable. Call it after a take. */
+ * durable. Call it after decree_paxos_take(). */
 bool paxos_is_calm(const struct decree_paxos *paxos);
 
 /* Makes the core keep only recent slots in memory (log.h), and fetch older ones from the journal.
@@ -27,18 +27,18 @@ bool paxos_is_calm(const struct decree_paxos *paxos);
 void paxos_keep_recent(struct decree_paxos *paxos);
 
 /* Makes a leader announce each decision to all members at once, unless proposals come so fast that
- * the next p2a will carry it. This suits members that pass each decision on. */
+ * the next p2a will carry it. This suits members that pass each decision on to clients. */
 void paxos_announce_promptly(struct decree_paxos *paxos);
 
 /* Frees the tables if paxos_is_calm() is true, and the core has `pages` and no vote for an
  * undecided slot. paxos_rise() must then be called before the next step or take. */
 void paxos_rest(struct decree_paxos *paxos);
 
-/* Allocates the tables of a resting core again. Does nothing if the core does not rest. Returns
- * false if memory runs out. */
+/* Allocates the tables again after paxos_rest(). Does nothing if the core has them. Returns false
+ * if memory runs out. */
 bool paxos_rise(struct decree_paxos *paxos);
 
-/* Calls pages_trim() for the core's own struct and the bits behind it. */
+/* Calls pages_trim() for the core's struct and the bitmaps that follow it in memory. */
 void paxos_trim(struct decree_paxos *paxos);
 
 #endif

@@ -16,9 +16,11 @@
 #define SAVE_VERSION_CONFIGURED 2u
 #define BALLOT_BYTES 12u
 #define HEADER_BYTES 24u
-/* A member's entry has this many bytes, its id and 4 zeros, before its window of requests. */
+/* In a snapshot, each member's entry begins with this many bytes: its id and 4 zeros. Its set of
+ * applied commands follows. */
 #define MEMBER_BYTES 8u
-#define TAIL_BYTES 12u /* the size of the configuration, and the checksum */
+/* The size of the last two fields: the configuration's length, and the checksum. */
+#define TAIL_BYTES 12u
 
 /* ---- writing ---- */
 
@@ -69,11 +71,11 @@ struct saved {
     uint32_t version, proposals_max, member_count;
     struct decree_ballot configured_ballot;
     struct reader members; /* positioned at the first member */
-    /* If its count is 0, the members are those of struct decree_config. */
+    /* The saved configuration. If its count is 0, the members are those of struct decree_config. */
     struct decree_members configuration;
 };
 
-/* Returns false if the bytes are damaged. */
+/* Parses the bytes that decree_paxos_save() has written. Returns false if they are damaged. */
 static bool saved_read(const uint8_t *data, size_t size, struct saved *ret_saved)
 {
     size_t sum_at = size - sizeof(uint64_t);
@@ -96,7 +98,8 @@ static bool saved_read(const uint8_t *data, size_t size, struct saved *ret_saved
     return true;
 }
 
-/* Reads the configuration, which follows the members_bytes of the members. Errors: CORRUPT. */
+/* Reads the saved configuration, which follows the members' entries of members_bytes in all.
+ * Errors: CORRUPT. */
 static int saved_read_configuration(struct saved *saved, size_t members_bytes)
 {
     struct reader reader = saved->members;
@@ -166,8 +169,8 @@ bool decree_paxos_is_open(const struct decree_paxos *paxos, uint64_t sequence)
     return replica_is_open(&paxos->replica, sequence);
 }
 
-/* If the snapshot has sequences of this node that this start has not used, they come from a start
- * that the journal does not know. */
+/* If the snapshot has commands of this node with sequences that this start has not used, they come
+ * from a start that the journal does not know. */
 void paxos_look_for_twin(struct decree_paxos *paxos, const uint8_t *data, size_t size)
 {
     struct replica *replica = &paxos->replica;

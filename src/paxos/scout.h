@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* scout.h -- the scout: phase 1 for one ballot (PMMC section 2.3, process Scout).
+/* scout.h -- implements the scout, which runs phase 1 for one ballot (PMMC section 2.3, process
+ * Scout).
  *
  *     p1a to this node's own acceptor: its promise, once durable, is the claim to the ballot
  *     p1a to all others; from a prepare quorum p1b(b, accepted):
@@ -25,32 +26,37 @@
 
 struct scout {
     bool running;
-    bool claimed; /* this node's own promise is complete, so the others may be asked */
-    bool holding; /* The ring `pvalues` has entries. */
-    decree_slot lowest, highest; /* All its entries lie between these slots. */
+    /* This node's own promise is durable and read, so the other members may be asked. */
+    bool claimed;
+    bool holding;                /* The ring `pvalues` has entries. */
+    decree_slot lowest, highest; /* All entries of `pvalues` lie between these slots. */
     struct decree_ballot ballot;
-    decree_slot base;                     /* highest slot that is known to be decided */
-    decree_slot last;                     /* the highest slot that any answer reports as accepted */
-    decree_slot next[DECREE_MEMBERS_MAX]; /* first slot of the next page, for each member */
-    uint32_t promised;                    /* members whose answers are complete */
-    uint64_t moved_ns;                    /* when the scout started, or last got a new page */
-    struct decree_pvalue *pvalues;        /* by slot, a ring over (base, base + window] */
-    uint32_t window;                      /* a power of two */
+    decree_slot base; /* highest slot that is known to be decided */
+    decree_slot last; /* the highest slot that any answer reports as accepted */
+    /* For each member, the first slot of the next page of its p1b. */
+    decree_slot next[DECREE_MEMBERS_MAX];
+    uint32_t promised; /* members whose answers are complete */
+    uint64_t moved_ns; /* when the scout started, or last got a new page */
+    /* The vote with the highest ballot for each slot, as a ring over (base, base + window]. */
+    struct decree_pvalue *pvalues;
+    uint32_t window; /* a power of two */
 };
 
 void scout_start(struct scout *scout, struct decree_ballot ballot, decree_slot decided,
                  struct outbox *outbox);
 void scout_stop(struct scout *scout, struct outbox *outbox);
 
-/* Drops the pvalues, after they have been proposed or the ballot was given up. */
+/* Drops the votes that phase 1 has collected, after they were proposed or the ballot was given
+ * up. */
 void scout_forget(struct scout *scout);
 
-/* Processes one page of a member's p1b. Returns true if the ballot is adopted now. */
+/* Processes one page of a member's p1b. Returns true if a prepare quorum has now promised the
+ * ballot. */
 bool scout_on_p1b(struct scout *scout, const struct decree_message *message, struct outbox *outbox);
 void scout_on_timer(struct scout *scout, struct outbox *outbox);
 
-/* Returns the pvalue whose command must be proposed for a slot above base, or NULL if a no-op will
- * do. Call it after the ballot is adopted. */
+/* Returns the pvalue whose command must be proposed for a slot above scout->base, or NULL if a
+ * no-op will do. Call it after phase 1 has succeeded. */
 const struct decree_pvalue *scout_pvalue(const struct scout *scout, decree_slot slot);
 
 #endif

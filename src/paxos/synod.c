@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* synod.c -- single-decree Paxos: acceptor, proposer and learner of one value.
+/* synod.c -- implements single-decree Paxos: the acceptor, proposer and learner of one value.
  *
  *   proposer                    acceptor (each member)                         learner
  *   prepare(b)  ----------->    promise b, if nothing higher is promised
@@ -27,7 +27,8 @@
 
 #include "ballot.h"
 
-#define BACKOFF_MAX 16u /* The back-off grows to at most this many times retry_after_ns. */
+/* The wait between two ballots grows to at most this many times retry_after_ns. */
+#define BACKOFF_MAX 16u
 
 static void synod_set_value(struct decree_value **slot, struct decree_value *value)
 {
@@ -93,14 +94,16 @@ static void synod_decide(struct decree_synod *synod, struct decree_value *value)
     synod->to_prepare = synod->to_accept = 0;
     synod->to_inform = membership_others(&synod->members);
     for (uint32_t i = 0; i < synod->members.count; i++)
+        /* The member gets the decision instead of the answer that it waits for. */
         if (i != synod->members.self && synod->owed[i].type != DECREE_SYNOD_NONE)
-            synod->to_tell |= 1u << i; /* the decision replaces the answer that it waits for */
+            synod->to_tell |= 1u << i;
     memset(synod->owed, 0, sizeof(synod->owed));
 }
 
 /* --- proposer --- */
 
-/* Waits for one to two back-off times, and doubles them for the next time. */
+/* Schedules the next ballot after a random wait of one to two back-off times, and doubles the
+ * back-off. */
 static void synod_try_later(struct decree_synod *synod)
 {
     uint64_t wait_ns = synod->backoff * synod->retry_after_ns;
@@ -133,8 +136,8 @@ static void synod_begin_ballot(struct decree_synod *synod)
     synod_on_prepare(synod, synod->members.self, synod->ballot);
 }
 
-/* While the journal has not stored this node's own answer, a new ballot would only add to its
- * work. */
+/* Begins a new ballot, unless this node's own answer still waits for the journal. A new ballot
+ * would then only add to the journal's work. */
 static void synod_retry(struct decree_synod *synod)
 {
     if (synod->owed[synod->members.self].type == DECREE_SYNOD_NONE)
@@ -187,8 +190,8 @@ static void synod_on_accepted(struct decree_synod *synod, uint32_t from,
 
 /* --- answers and messages --- */
 
-/* Writes an answer from the present state: if a higher ballot was promised since, a promise becomes
- * a refusal. A vote stays a vote. */
+/* Builds the acceptor's answer from its present state. If a higher ballot was promised since the
+ * request, a promise becomes a refusal. A vote stays a vote. */
 static struct decree_synod_message synod_answer_now(const struct decree_synod *synod,
                                                     const struct synod_answer *answer)
 {
@@ -214,8 +217,8 @@ static bool synod_is_due(const struct decree_synod *synod, uint32_t member)
            (answer->type == DECREE_SYNOD_REFUSED || answer->version <= synod->durable);
 }
 
-/* After each event: gives the answer of this node's acceptor to its proposer, and ends the ballot
- * if a higher one was promised. */
+/* Passes the answer of this node's acceptor to its own proposer, and ends the ballot if a higher
+ * one was promised. Call it after each event. */
 static void synod_settle(struct decree_synod *synod)
 {
     uint32_t self = synod->members.self;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* synod_inside.h -- the state of a synod; only synod.c and synod_open.c include it. */
+/* synod_inside.h -- defines the state of a synod. Only synod.c and synod_open.c include it. */
 #ifndef DECREE_PAXOS_SYNOD_INSIDE_H
 #define DECREE_PAXOS_SYNOD_INSIDE_H
 
@@ -8,8 +8,8 @@
 #include "membership.h"
 #include "prng.h"
 
-/* One take sends a member at most an answer, a prepare or an accept, and a question; or else a
- * decision. */
+/* One batch of effects has at most this many messages for a member: an answer, a prepare or an
+ * accept, and a request for the value; or else a decision. */
 #define MESSAGES_PER_MEMBER 4u
 
 enum synod_phase { SYNOD_IDLE, SYNOD_PREPARING, SYNOD_ACCEPTING };
@@ -24,7 +24,7 @@ struct decree_synod {
     struct membership members;
     uint64_t retry_after_ns;
     struct prng prng;
-    bool begun; /* An event has been taken in, so it is too late to restore. */
+    bool begun; /* The synod has handled an event, so it is too late to restore a record. */
     uint64_t now_ns, retry_at_ns;
 
     struct decree_synod_record state; /* the state of the acceptor */
@@ -36,12 +36,12 @@ struct decree_synod {
     enum synod_phase phase; /* the phase of the proposer */
     struct decree_ballot ballot, best;
     struct decree_value *proposal, *best_value;
-    uint32_t promised, accepted; /* members, as bits */
+    uint32_t promised, accepted; /* the sets of members that have promised and voted */
     uint64_t backoff;            /* the wait before the next ballot, in units of retry_after_ns */
     uint64_t highest_round;      /* the highest round of any ballot that this node has seen */
 
     uint32_t known; /* other members that have stored the decision, as a set */
-    /* Members that must get a message, as sets. */
+    /* For each kind of message, the set of members that must still get one. */
     uint32_t to_prepare, to_accept, to_tell, to_inform, to_ask;
     struct decree_synod_record record;
     struct decree_synod_message messages[MESSAGES_PER_MEMBER * DECREE_MEMBERS_MAX];

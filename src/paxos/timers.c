@@ -5,12 +5,12 @@
 #include "ballot.h"
 #include "leadership.h"
 
-/* A member that has given way delays its scout by this many election timeouts. So it scouts even
- * later than the members that should lead last. */
+/* A member that has resigned for lack of progress (give_way.h) waits this many election timeouts
+ * before it tries to lead again. That is even longer than members of the lowest rank wait. */
 #define GIVEN_WAY_ELECTIONS 3u
 
-/* Returns true while this node delays its scout in favour of others. The delay begins anew after
- * each leader. A leader that continues after a change of members does not wait. */
+/* Returns true while this node waits, so that others can become leader first. The delay begins anew
+ * after each leader. A leader that continues after a change of members does not wait. */
 static bool timers_lets_others_scout(struct decree_paxos *paxos)
 {
     uint64_t now_ns = paxos->outbox.now_ns, wait_ns = paxos->reluctance_ns;
@@ -68,8 +68,8 @@ static void timers_on_heartbeat(struct decree_paxos *paxos)
         leadership_hand_over(paxos, successor);
 }
 
-/* Returns how long a scout waits for the next page before it gives up. On a slow link a page may
- * take longer, so the time grows with each ballot that this node loses. */
+/* Returns how long phase 1 waits for the next page of a p1b before it gives up. On a slow link a
+ * page may take longer, so the time grows with each ballot that this node loses. */
 static uint64_t timers_scout_timeout_ns(const struct decree_paxos *paxos)
 {
     return paxos->config.suspect_after_ns +
@@ -104,7 +104,8 @@ static void timers_on_read(struct decree_paxos *paxos)
     const struct reads *reads = &paxos->reads;
 
     if (!reads_have_moved(reads)) {
-        /* Answers under way are ignored from now on, so the next interval is longer. */
+        /* Send the reads again. Answers to the earlier attempt are ignored from now on, so the next
+         * interval is longer. */
         reads_again(&paxos->reads);
         if (reads->doublings < READS_DOUBLINGS_MAX)
             paxos->reads.doublings++;
