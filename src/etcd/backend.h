@@ -59,7 +59,7 @@ struct backend {
     void (*on_command)(void *context, size_t size, const struct kv_result *result);
     void *command_context;
     /* Called for each command that was applied without an error, except writes of keys and
-     * compactions. The backup uses it to learn of changes to leases and users. May be NULL. */
+     * compactions. The streams of backups need the commands about leases and users. May be NULL. */
     void (*on_side_command)(void *context, const struct command *command);
     void *side_context;
     /* Counts how often the store was replaced by one with a later revision. Services that keep

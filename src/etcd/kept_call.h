@@ -48,9 +48,9 @@ int kept_call_read(struct grpc_call *call, kept_call_then *then);
  * Returns false if its client has gone, or if it was answered with the error. */
 bool kept_call_resume(struct grpc_call *call, int error);
 
-/* Returns true, and takes over the call, if the data have got another master while it waited, such
- * as etcd during a migration (kv_custody()). A unary call then starts again, and is sent to that
- * master. A stream fails. Use this only for a resumed call that has changed nothing. */
+/* Returns true, and takes over the call, if the data have got another master while it
+ * waited (kv_custody()). A unary call then starts again, and is sent to that master. A stream
+ * fails. Use this only for a resumed call that has changed nothing. */
 bool kept_call_follows_store(struct grpc_call *call);
 
 #define KEPT_CALL_NO_QUORUM_TEXT "no quorum of members answered in time"

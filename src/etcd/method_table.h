@@ -96,8 +96,8 @@ enum method_timed {
     TIMED_DEFRAGMENT
 };
 
-/* Says whether a method works on keys or on users. If these have another master, such as etcd
- * during a migration, that master answers it. */
+/* Says whether a method works on keys or on users. If another server is the master of these data
+ * (kv_custody()), that server answers it. */
 enum method_moves { METHOD_STAYS = 0, MOVES_WITH_DATA, MOVES_WITH_USERS };
 
 struct method {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* election.h -- detects a failed leader, and decides when a node may "scout", that is, run phase 1
- * to become leader. The method is election by quorum connection (OmniPaxos, EuroSys 2023, section
- * 5).
+ * to become leader. The method is election by quorum connection
+ * (OmniPaxos, EuroSys 2023, section 5).
  *
  * Every member sends heartbeats to all others and answers theirs, so a node knows which members it
  * reaches in both directions. A heartbeat names the ballot of a leader only if the sender is that

@@ -31,8 +31,8 @@ enum etcd_entry_kind {
     /* A change of members, with the fields {2 type, 3 member, 4 JSON}. The types, from 0, are add,
      * remove, update and add a learner. */
     ETCD_ENTRY_MEMBERS,
-    /* A member publishes its name with the v2 API. The fields are {3 "/0/members/ID/attributes", 4
-     * JSON}. */
+    /* A member publishes its name with the v2 API. The fields are
+     * {3 "/0/members/ID/attributes", 4 JSON}. */
     ETCD_ENTRY_NAME_V2,
     /* A member publishes its name. The fields are {1301 {1 member, 2 {1 name}}}. */
     ETCD_ENTRY_NAME

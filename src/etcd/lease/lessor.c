@@ -154,8 +154,8 @@ static void lessor_update_state(struct lessor *lessor)
     bool leads = is_leader(lessor, &term);
 
     check_store(lessor);
-    /* While another master has the data, such as etcd in a migration, leases appear without events,
-     * and only that master may end them. */
+    /* While another server is the master of the data, leases appear without events, and only that
+     * server may end them. */
     if (kv_custody(lessor_kv(lessor))->has_other_master) {
         lessor->entries_missing = true;
         leads = false;

@@ -36,7 +36,7 @@ void simple_token_note(struct token_table *table, const struct command *login, u
 struct known_token *simple_token_use(struct token_table *table, const struct etcd_crypto *crypto,
                                      struct kv_bytes text, uint64_t uptime_ms, uint64_t life_ms);
 
-/* These handle tokens that another master of the store has issued, such as etcd in a migration.
+/* These handle tokens that another server has issued as the master of the store (kv_custody()).
  * simple_token_adopt() makes the record of such a token, and simple_token_use_adopted() looks it
  * up. Its digest covers its whole text. */
 bool simple_token_adopt(const struct etcd_ports *ports, struct kv_bytes text,

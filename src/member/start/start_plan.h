@@ -39,8 +39,8 @@ struct start_peers {
     int error;               /* not 0 if the questions could not be sent */
     decree_node_id tls_peer; /* a peer that the last attempt could not ask because of TLS, or 0 */
     const char *tls_reason;  /* why TLS has failed; NULL: this member has no certificate */
-    /* etcd_peer is a peer that has answered as an etcd. takeover_peer is one that is taking over an
-     * etcd's data. 0 means none. */
+    /* These are a peer that has answered as an etcd, and a peer that is taking over an etcd's data.
+     * 0 means none. */
     decree_node_id etcd_peer, takeover_peer;
     /* The latest roster that a peer has sent. Its count is 0 if none has. */
     struct roster latest;
