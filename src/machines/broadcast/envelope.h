@@ -28,7 +28,7 @@
 struct envelope {
     decree_node_id origin;
     uint64_t incarnation, sequence;
-    const uint8_t *message; /* borrowed */
+    const uint8_t *message; /* points into the command */
     uint32_t size;          /* the size of the message */
 };
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* holdback.h -- from the log's order to the order of delivery: FIFO per origin.
+/* holdback.h -- delivers the messages of each origin in the order in which it sent them (FIFO).
  *
  *     log:        a1  b1  a3  a4  b2  a2  b3          (a3: the third message of origin a)
  *     delivered:  a1  b1  ..  ..  b2  a2 a3 a4  b3
@@ -35,30 +35,33 @@
 
 #include "envelope.h"
 
-/* This is a power of two. It is a part of the protocol, so it must be the same on all nodes. */
+/* A message is held back only if it is less than this many sequence numbers ahead. This is a power
+ * of two. It is a part of the protocol, so it must be the same on all nodes. */
 #define HOLDBACK_WINDOW 8192u
 
 struct early_message {
-    /* The ring or the caller of holdback_next() has one reference, and so has each state that is
-     * being saved. */
+    /* The reference count. The origin's ring or the caller of holdback_next() has one reference,
+     * and so has each state that is being saved. */
     uint32_t refs;
     uint32_t size;
     uint8_t message[];
 };
 
 struct holdback_origin {
-    uint64_t incarnation;        /* 0: nothing was heard of it */
+    uint64_t incarnation;        /* 0 until a message of this origin is decided */
     uint64_t next;               /* the sequence to be delivered next */
     struct early_message **ring; /* the early messages, by sequence; NULL until there is one */
     uint32_t count;              /* the number of early messages */
 };
 
 struct holdback {
-    struct holdback_origin origins[DECREE_MEMBERS_MAX + 1]; /* by seat */
+    struct holdback_origin origins[DECREE_MEMBERS_MAX + 1]; /* indexed by the origin's seat */
     /* This is the message that came last, if it is due. Otherwise its origin is 0. */
     struct envelope ready;
-    decree_node_id current;      /* the origin whose early messages may be due now, or 0 */
-    struct early_message *given; /* borrowed by the caller until the next call */
+    decree_node_id current; /* the origin whose early messages may be due now, or 0 */
+    /* The held message that holdback_next() has returned last. The caller borrows it until the next
+     * call. */
+    struct early_message *given;
     /* This counts the commands that were dropped: those that are no broadcast, belong to an ended
      * incarnation, come twice, or lie past the window. */
     uint64_t dropped;

@@ -16,9 +16,9 @@
 /* ---- saving ---- */
 
 struct saved {             /* one element of the saved state */
-    decree_node_id origin; /* 0 if the element is a held message, or the end of a list */
+    decree_node_id origin; /* 0 for a held message, or for the end of a list */
     uint64_t incarnation, next;
-    uint64_t distance; /* a message's sequence minus `next` */
+    uint64_t distance; /* a held message's sequence minus its origin's `next` */
     struct early_message *held;
 };
 
@@ -140,7 +140,7 @@ struct holdback_load {
     struct holdback holdback;
     enum load_phase phase;
     decree_node_id origin;
-    uint64_t distance; /* the distance of the last message */
+    uint64_t distance; /* the last message's sequence minus its origin's `next` */
     int error;         /* after an error, no more bytes are accepted */
 };
 

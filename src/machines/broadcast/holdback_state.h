@@ -41,7 +41,7 @@ void holdback_save_free(struct holdback_save *save);
 
 struct holdback_load;
 
-/* Returns NULL without memory. */
+/* Begins to load a saved state. Returns NULL without memory. */
 struct holdback_load *holdback_load_new(void);
 
 /* Takes untrusted bytes, in portions of any size. Errors: CORRUPT, VERSION, NOMEM. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* sender.c -- counts up at both ends; see sender.h. */
+/* sender.c -- see sender.h. */
 #include "sender.h"
 
 #include <assert.h>
@@ -41,7 +41,8 @@ bool sender_delivered(struct sender *sender, const struct envelope *message)
     if (message->origin != sender->self || message->incarnation != sender->incarnation ||
         message->sequence != sender->first || sender->first == sender->next)
         return false;
-    if (message->size > sender->bytes) /* a forgotten run has used the same name */
+    /* a start that this node has forgotten used the same sequence number */
+    if (message->size > sender->bytes)
         return false;
     sender->first++;
     sender->bytes -= message->size;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* sender.h -- names the messages of an origin, and limits how many are under way.
+/* sender.h -- numbers the messages that this node broadcasts, and limits how many are under way.
  *
  *     first                      next
  *       |  broadcast, not yet     |
@@ -19,17 +19,17 @@
 #define SENDER_BYTES_MAX (UINT64_C(64) << 20)
 
 struct sender {
-    decree_node_id self;  /* the seat */
+    decree_node_id self;  /* this member's seat in the roster */
     uint64_t incarnation; /* 0: not known yet, nothing can be sent */
-    uint64_t first, next; /* sequences: oldest under way, first unused */
+    uint64_t first, next; /* the oldest sequence under way, and the first unused one */
     uint64_t bytes;       /* the size of the messages under way */
 };
 
 /* self: the member's id. incarnation: higher than in every earlier start of this node. */
 void sender_init(struct sender *sender, decree_node_id self, uint64_t incarnation);
 
-/* Names the next message of size bytes. The name is used up by sender_sent(), once the message was
- * proposed. Errors: FULL. */
+/* Fills in the envelope for the next message, which has `size` bytes. Call sender_sent() once the
+ * message is proposed, which uses up its sequence number. Errors: FULL. */
 int sender_name(const struct sender *sender, uint32_t size, struct envelope *ret_envelope);
 void sender_sent(struct sender *sender, uint32_t size);
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* allocator.h -- all memory of machines/kv/: a function that resizes blocks, one to call when memory runs
- * out, and a count of bytes. Callers know the sizes of their blocks, so blocks have no headers.
- */
+/* allocator.h -- the allocator for all memory of machines/kv/. It counts the bytes, and calls a
+ * function when memory runs out. Callers know the sizes of their blocks, so blocks have no
+ * headers. */
 #ifndef DECREE_KV_ALLOCATOR_H
 #define DECREE_KV_ALLOCATOR_H
 
@@ -12,8 +12,9 @@
 struct allocator {
     void *context;
     void *(*resize)(void *context, void *memory, size_t size);
-    void (*out_of_memory)(void *context, size_t size); /* NULL: the assertion below fails */
-    uint64_t bytes;                                    /* allocated now */
+    /* If this is NULL, running out of memory fails an assertion. */
+    void (*out_of_memory)(void *context, size_t size);
+    uint64_t bytes; /* allocated now */
 };
 
 /* Resizes memory from old_size to new_size bytes. NULL and 0 allocate. Never returns NULL. */
@@ -47,7 +48,7 @@ static inline void *allocator_grow(struct allocator *allocator, void *array, siz
                             *capacity * element_size);
 }
 
-/* NULL is fine. */
+/* Frees a block of this size. NULL is allowed. */
 static inline void allocator_free(struct allocator *allocator, void *memory, size_t size)
 {
     if (memory == NULL)

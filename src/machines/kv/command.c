@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* command.c -- commands to bytes; command_decode.c has the way back. */
+/* command.c -- encodes commands (command.h). command_decode.c decodes them. */
 #include "command.h"
 
 #include <assert.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* command.h -- the byte form of what is replicated: one change to the key-value store.
+/* command.h -- encodes and decodes the commands of the key-value store. A command is one replicated change.
  *
  *   byte 0     COMMAND_MACHINE_KV: for the key-value store, in this version of the form
  *   then       OP
@@ -16,7 +16,7 @@
  *   lease_checkpoint   varint stamp, varint leases, for each: 8 bytes id, varint seconds; void for a
  *                  lease that lease_expire with this stamp would not revoke
  *   alarm          8 bytes member, byte enum alarm_type
- *   lease_renew    8 bytes id; 0: all leases, said by a leader when he begins to watch over them
+ *   lease_renew    8 bytes id; 0: all leases, said by a leader when it begins to time them
  *   lease_expire   8 bytes id, varint stamp: revokes the lease if the log had no grant and no renewal
  *                  of it since, and no renewal of all leases; see kv_lease_stamp()
  *   member         8 bytes id, BYTES name, varint urls, for each: BYTES url; what a member tells of itself
@@ -83,7 +83,8 @@ enum command_flag {
     COMMAND_HAS_CALLER = 0x80 /* any op that is not in a txn */
 };
 
-/* As etcd numbers them. A target or result that is none of these compares as true. */
+/* The targets and results of compares have etcd's numbers. A compare with an unknown target or
+ * result counts as true. */
 enum compare_target {
     COMPARE_VERSION = 0,
     COMPARE_CREATE,
@@ -135,15 +136,15 @@ struct command_delete_range {
 struct command_range {
     struct kv_bytes key, range_end;
     uint64_t limit;    /* 0: none */
-    uint64_t revision; /* the bits of an int64_t; 0: as it is now */
+    uint64_t revision; /* the bits of an int64_t; 0 means the current revision */
     bool keys_only, count_only;
 };
 
 struct command_compare {
-    uint8_t target, result; /* see the enums; others are kept */
+    uint8_t target, result; /* enum compare_target and compare_result, or unknown values */
     struct kv_bytes key, range_end;
-    struct kv_bytes value; /* COMPARE_VALUE only */
-    int64_t number;        /* all others */
+    struct kv_bytes value; /* the operand for COMPARE_VALUE */
+    int64_t number;        /* the operand for all other targets */
 };
 
 struct command;
@@ -155,8 +156,8 @@ struct command_txn {
     size_t compare_count, success_count, failure_count;
 };
 
-/* As decoded: the items are read one after the other with command_read_compare() and
- * command_read_op(), which cannot fail: command_decode() has read them all. */
+/* A decoded txn. Read its items one after the other with command_read_compare() and
+ * command_read_op(). These cannot fail, because command_decode() has checked all items. */
 struct command_txn_body {
     struct kv_bytes items;
     size_t compare_count, success_count, failure_count;
@@ -173,16 +174,16 @@ struct command_lease_expire {
 };
 
 struct command_ids {
-    const int64_t *ids; /* to be encoded: the caller's */
+    const int64_t *ids; /* set by the caller, for encoding */
     size_t id_count;
-    struct kv_bytes items; /* as decoded: for command_read_id() */
+    struct kv_bytes items; /* set by decoding, for command_read_id() */
 };
 
 struct command_checkpoint {
     uint64_t stamp;
-    const struct command_lease_grant *leases; /* to be encoded: the caller's */
+    const struct command_lease_grant *leases; /* set by the caller, for encoding */
     size_t lease_count;
-    struct kv_bytes items; /* as decoded: for command_read_lease() */
+    struct kv_bytes items; /* set by decoding, for command_read_lease() */
 };
 
 struct command_alarm {
@@ -196,9 +197,9 @@ struct command_alarm {
 struct command_member {
     uint64_t id;
     struct kv_bytes name;
-    const struct kv_bytes *urls; /* to be encoded: the caller's */
+    const struct kv_bytes *urls; /* set by the caller, for encoding */
     size_t url_count;
-    struct kv_bytes items; /* as decoded: for command_read_url() */
+    struct kv_bytes items; /* set by decoding, for command_read_url() */
 };
 
 #define AUTH_NAME_BYTES_MAX 256u /* the longest name of a user or a role */
@@ -222,8 +223,8 @@ enum auth_action {
     AUTH_ROLE_DELETE,       /* role */
     AUTH_ROLE_GRANT,        /* role, permission */
     AUTH_ROLE_REVOKE,       /* role, permission without access */
-    /* secret: the digest of a token of the caller. Changes nothing; members that apply it without an
-     * error note the digest. */
+    /* `secret` is the digest of the caller's token. The command changes nothing, but members that
+     * apply it without an error remember the digest. */
     AUTH_LOGIN
 };
 
@@ -236,7 +237,8 @@ struct command_auth {
 
 #define COMMAND_EXTENSION_NUMBERS 3u
 
-/* Only the extension knows what the fields mean. */
+/* A command for the store's extension (kv_extension.h). Only the extension knows what the fields
+ * mean. */
 struct command_extension {
     uint8_t kind;
     uint64_t attempt;
@@ -248,7 +250,7 @@ enum command_caller_kind { CALLER_NOBODY = 0, CALLER_USER, CALLER_SERVER };
 
 struct command_caller {
     enum command_caller_kind kind;
-    struct kv_bytes user; /* CALLER_USER only, like the revision */
+    struct kv_bytes user; /* `user` and `revision` are set only for CALLER_USER. */
     uint64_t revision;    /* the auth revision at which the caller's proof was checked */
 };
 
@@ -271,7 +273,7 @@ struct command {
         struct command_member member;
         struct command_auth auth;
         struct command_extension extension;
-        struct command_ids lease_ids; /* renewals, question */
+        struct command_ids lease_ids; /* for lease_renewals and lease_question */
     } u;
 };
 
@@ -283,11 +285,12 @@ size_t command_size(const struct command *command);
  * deeper than COMMAND_DEPTH_MAX, and only there are ranges. */
 void command_encode(const struct command *command, uint8_t *data, size_t size);
 
-/* Reads a command from bytes that anybody may have made; false if they are not one. The bytes in
+/* Decodes a command from untrusted bytes. Returns false if they are malformed. The bytes in
  * ret_command are borrowed from data. */
 bool command_decode(const uint8_t *data, size_t size, struct command *ret_command);
 
-/* The key of a put or a deletion, or the first one in a txn; else empty. Reads no further, so the command may be malformed. */
+/* Returns the key of an encoded put or deletion, or the first key in a txn. For other commands it
+ * is empty. This reads no further, so the command may be malformed. */
 struct kv_bytes command_first_key(const uint8_t *data, size_t size);
 
 /* These return the next item of a decoded txn, checkpoint, member or list of ids. reader must be

@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* command_decode.c -- bytes to commands. The input is untrusted, so each size is checked, and a txn
- * is read to its last item before its first one is used.
- */
+/* command_decode.c -- decodes commands (command.h). The input is untrusted, so each size is
+ * checked, and a txn is read to its last item before its first one is used. */
 #include "command.h"
 
 #include <assert.h>
 
-/* The smallest item: two bytes, a key of one byte, an empty end. */
+/* The smallest item of a txn has two leading bytes, a key of one byte, and an empty range end. */
 #define ITEM_BYTES_MIN 4u
 
 static struct kv_bytes read_key(struct reader *reader)
@@ -18,7 +17,8 @@ static struct kv_bytes read_key(struct reader *reader)
     return key;
 }
 
-/* A count of items of at least that many bytes, each still to be read. */
+/* Reads the number of items that follow. It fails if the remaining input cannot hold that many of
+ * at least bytes_min bytes each. */
 static size_t read_count(struct reader *reader, size_t bytes_min)
 {
     uint64_t count = read_varint(reader);
@@ -212,7 +212,8 @@ static unsigned flags_known(unsigned op)
     }
 }
 
-/* A txn has puts, deletions, ranges and txns; outside of one there is everything but ranges. */
+/* Returns true if the op is allowed at this depth of nesting. A txn may contain puts, deletions,
+ * ranges and txns. Outside a txn, everything but a range is allowed. */
 static bool op_belongs(unsigned op, unsigned depth)
 {
     if (op == COMMAND_RANGE)
@@ -278,7 +279,7 @@ static struct command read_op(struct reader *reader, unsigned depth)
     case COMMAND_EXTENSION:
         read_extension(reader, &command.u.extension);
         break;
-    default: /* no op of ours */
+    default: /* an unknown op */
         reader->failed = true;
     }
     if ((flags & COMMAND_HAS_CALLER) != 0)

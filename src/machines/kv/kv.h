@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* kv.h -- a key-value store that remembers every revision, as etcd's: the interface of machines/kv/.
+/* kv.h -- the interface of the key-value store. Like etcd's, the store remembers every revision.
  *
  *     kv_apply(kv, command, size, &result);             applies a decided command
  *     kv_range(kv, &request, visit, context, &result);  reads keys, now or at a revision
@@ -30,8 +30,8 @@
  *     snapshot      the whole store for users' backups                  snapshot.h
  *     image         the whole store, quick to write and to load         image.h
  *
- * Memory: a replica that skips a command is no replica, so a command cannot fail when memory runs
- * out. Then kv calls kv_options.out_of_memory, which must not return.
+ * Memory: a member must not skip a command, so a command cannot fail when memory runs out. Then kv
+ * calls kv_options.out_of_memory, which must not return.
  */
 #ifndef DECREE_KV_KV_H
 #define DECREE_KV_KV_H
@@ -42,7 +42,7 @@
 
 #include "command.h"
 
-#define KV_LEASE_SECONDS_MAX INT64_C(9000000000) /* as in etcd */
+#define KV_LEASE_SECONDS_MAX INT64_C(9000000000) /* the longest lease, as in etcd */
 
 struct slab_folder;
 
@@ -101,7 +101,8 @@ struct kv_options { /* members that are NULL or 0 take their defaults */
     /* Must end the process without touching the store, not even by kv_free(). Default: an assert
      * fails. */
     void (*out_of_memory)(void *context, size_t size);
-    struct slab_folder *folder; /* borrowed; default: all slabs stay in memory */
+    /* Where full slabs move to. It is borrowed. By default all slabs stay in memory. */
+    struct slab_folder *folder;
     /* This seeds the hash tables whose keys clients choose. Clients that can guess it can make keys
      * collide. */
     uint64_t seed;
@@ -168,7 +169,7 @@ struct kv_reader {
     const struct kv *kv;
     struct kv_range_request request; /* its bytes are borrowed until the last step */
     uint64_t left;                   /* how many more pairs the visitor may get */
-    uint64_t count;                  /* keys in the range: those read so far, or all */
+    uint64_t count;                  /* the number of keys counted in the range so far */
     bool is_counted;                 /* `count` covers the whole range. */
     bool has_place;
     uint64_t place; /* the position of a record of the next key */
@@ -222,7 +223,7 @@ struct kv_stats {
     uint64_t memory_bytes; /* all allocated bytes, with the index and unused room */
     uint64_t slab_bytes;   /* the part of memory_bytes that slabs take */
     uint64_t file_bytes;   /* the size of the readable records in files */
-    uint64_t mapped_bytes; /* the size of those files */
+    uint64_t mapped_bytes; /* the size of the slab files */
     uint64_t leases;
 };
 
@@ -281,8 +282,9 @@ void kv_reader_know_count(struct kv_reader *reader, uint64_t count);
 /* Makes the following slices smaller. A slice still has one key, however large its pair is. */
 void kv_reader_narrow(struct kv_reader *reader, uint32_t keys, size_t bytes);
 
-/* Returns the key at which another reader can continue. Call it right after a step that has left
- * more to do. The bytes are valid until the next kv_apply() or kv_tidy(). */
+/* Returns the next key that the reader would visit, so that another reader can continue there. Call
+ * it right after a step that has left more to do. The bytes are valid until the next kv_apply() or
+ * kv_tidy(). */
 struct kv_bytes kv_reader_next_key(const struct kv_reader *reader);
 
 /* Returns the count of keys, and whether the limit cut the range short. Call this after the last
@@ -328,8 +330,7 @@ bool kv_is_tidy(const struct kv *kv);
 void kv_retry_files(struct kv *kv);
 
 /* Announces that a watch will read the values that the next puts replace. These puts then ask the
- * disk for their previous values in advance, so that it reads those of one turn at the same
- * time. */
+ * disk for their previous values in advance, so that the reads for several puts overlap. */
 void kv_expect_previous(const struct kv *kv);
 
 /* Visits all changes from first_revision, which must not be compacted, to last_revision. Takes long if
@@ -403,7 +404,7 @@ void kv_begin_cluster(struct kv *kv, int64_t bump);
 
 void kv_stats(const struct kv *kv, struct kv_stats *ret_stats);
 
-/* The counters are valid as long as the store. */
+/* Returns the counters. The pointer is valid as long as the store. */
 const struct kv_counters *kv_counters(const struct kv *kv);
 
 /* Makes a store that replaces another one continue that store's counters. */
@@ -417,7 +418,8 @@ const char *kv_error_text(enum kv_error error);
 /* Says who is the master of a store's data. Usually the store itself is, and all fields are zero.
  * An extension (kv_extension.h) can make it the copy of another store for a while. */
 struct kv_custody {
-    /* The store is not its own master. It refuses the commands of clients, and nothing may end its leases or compact it. */
+    /* Another store, such as etcd during a migration, is the master of the data. This store refuses
+     * the commands of clients, and nothing may end its leases or compact it. */
     bool has_other_master;
     /* The other master answers the calls of clients now, so their tokens may be of any form. */
     bool master_answers;
@@ -429,11 +431,12 @@ struct kv_custody {
     /* If holds_history is set, compactions free nothing after the revision `floor`. */
     bool holds_history;
     int64_t floor;
-    /* The era grows whenever the custody enters another stage. It is 0 if the store has always been its own master. */
+    /* `era` grows whenever `stage` changes. It is 0 if the store has always been its own master. */
     uint64_t era, stage;
 };
 
-/* The result is valid as long as the store, and changes with kv_apply(). */
+/* Returns the custody. The pointer is valid as long as the store, and kv_apply() changes the
+ * contents. */
 const struct kv_custody *kv_custody(const struct kv *kv);
 
 /* Returns a revision after which the store still has every change, also those that a compaction

@@ -40,8 +40,8 @@ static bool is_raised(const struct kv *kv, enum alarm_type type)
 }
 
 /* Returns true for the commands that no alarm forbids. They change no key, now or later. One of
- * them disarms alarms, which may need a login first. A change of the custody must be able to
- * finish. */
+ * them disarms alarms, which may need a login first. A command of the extension is allowed because
+ * a change of the custody must be able to finish. */
 static bool is_always_allowed(enum command_op op)
 {
     return op == COMMAND_ALARM || op == COMMAND_LEASE_RENEW || op == COMMAND_LEASE_RENEWALS ||

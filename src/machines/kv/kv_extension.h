@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_extension.h -- the hooks of the store: a feature may keep replicated state in it.
+/* kv_extension.h -- hooks by which a feature, such as migration, keeps replicated state in the store.
  *
  * The store has room for one such feature, which src/features/feature_list.h names. It gets a kind of command
  * (COMMAND_EXTENSION), a section of each image, and some bytes of memory in each store. The store reads none of these. It only
@@ -29,7 +29,8 @@ struct kv_extension {
     const char *(*load_section)(struct kv *kv, const uint8_t *data, size_t size);
 };
 
-/* This is NULL if the program has no such feature. Each store is then always its own master. */
+/* The hooks of the program's extension. This is NULL if it has none, and each store is then always
+ * its own master. */
 extern const struct kv_extension *const kv_extension;
 
 /* ---- These functions call the hooks, and also work without an extension. ---- */
@@ -39,7 +40,7 @@ enum kv_error kv_extension_apply(struct kv *kv, const struct command_extension *
 void kv_extension_pass_on(const struct kv *kv, struct kv *successor);
 void kv_extension_release(struct kv *kv);
 
-/* Returns the section in a block for free(), or NULL when out of memory. */
+/* Returns the extension's saved state in a block for free(), or NULL when out of memory. */
 uint8_t *kv_extension_section(const struct kv *kv, size_t *ret_size);
 const char *kv_extension_load(struct kv *kv, const uint8_t *data, size_t size);
 

@@ -70,8 +70,8 @@ uint64_t kv_files_sample_tombstone_bytes(const struct kv *kv)
     return bytes / count + FILED_TOMBSTONE_BYTES;
 }
 
-/* The check prevents futile checkpoints. Each one seals a slab, and appends the registers to the
- * journal again, so retries would fill memory and disk. */
+/* Asking this first prevents futile checkpoints. Each checkpoint seals a slab, and appends the
+ * registers to the journal again, so retries would fill memory and disk. */
 bool kv_files_lag(struct kv *kv)
 {
     struct store *store = &kv->store;

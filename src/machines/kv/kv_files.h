@@ -15,7 +15,7 @@
 uint64_t kv_files_disk_bytes(const struct kv *kv);
 
 /* Estimates how many bytes a checkpoint of a store with these statistics writes: the files for its
- * slabs in memory, and its list. */
+ * slabs in memory, and the list of all files. */
 uint64_t kv_files_checkpoint_bytes(const struct kv_stats *stats);
 
 /* Returns an upper bound of the bytes that the tombstones of all present keys would take in files. */
@@ -31,7 +31,7 @@ bool kv_files_lag(struct kv *kv);
 
 /* Returns true if the effect of the command, which is not encoded yet, may depend on a damaged
  * value (kv_mend.h). A comparison for equality needs no true value, but would read the damaged one.
- * It counts only with counts_equality. */
+ * Such a comparison counts only if counts_equality is set. */
 bool kv_files_spoil(const struct kv *kv, const struct command *command, bool counts_equality);
 
 /* Works like kv_files_spoil(), for a command from command_decode(). Comparisons for equality are

@@ -33,30 +33,34 @@
 
 struct kv_scrub {
     uint32_t slab, end; /* the present slab and the end of the pass; equal between two passes */
-    uint32_t checked;   /* a job has read the values of the slabs in files before this one */
+    uint32_t checked;   /* a background job has checked the values in files before this slab */
     struct slab_walk walk;
     size_t indexed; /* records of the slab that were found in the index */
     /* How many records had been marked as waste in the store when the scrub began this slab. */
     uint64_t wastes;
-    /* The sums of the slabs' waste are up to date if this is `forgotten` + 1. */
+    /* The checksums of the slabs' compacted records are up to date if this equals kv->forgotten +
+     * 1. */
     int64_t summed_compacted;
 };
 
-struct kv_shown { /* what readers see while the store takes a delta (delta.h); all zero otherwise */
-    uint64_t end; /* The records from this position on belong to a later state. */
+/* Limits what readers see while the store applies a delta (delta.h). It is all zero otherwise. */
+struct kv_shown {
+    uint64_t end;      /* The records from this position on belong to a later state. */
     bool is_switching; /* The index already has some of those records. */
     uint64_t keys, changes, record_bytes;
 };
 
-/* A store keeps the notes of this many compactions. A backup whose follower has missed more needs a
- * more expensive proof. */
+/* A store keeps a compaction_note for this many compactions. A backup's follower that has missed
+ * more of them must verify its history in a more expensive way. */
 #define KV_NOTES_MAX 16u
 
 /* A note lets a backup verify its history across a compaction. */
 struct compaction_note {
     int64_t compacted;
     uint64_t
-        removed_sum; /* the store's total, less the sum of the records that the compaction leaves */
+        /* The checksum of all records that the store has had, less that of the records that the
+         * compaction leaves. */
+        removed_sum;
 };
 
 /* How a command treats a damaged value that it needs. */
@@ -84,8 +88,8 @@ struct kv {
     int64_t trimmed;  /* Compaction has removed the records before this revision from the index. */
     uint64_t trim_at; /* if trim_begun: the position of the next record to trim */
     bool trim_begun;
-    uint32_t swept;                 /* after trimming: slabs that were checked for waste */
-    uint32_t pins;                  /* readers that need all records to stay in place */
+    uint32_t swept; /* how many slabs were checked for compacted records after the trim */
+    uint32_t pins;  /* readers that need all records to stay in place */
     int64_t expects_previous_until; /* kv_expect_previous() has its effect until this revision. */
     size_t leases_freed; /* the place in the table of leases that kv_free_some() has reached */
     bool is_being_freed;
@@ -94,7 +98,7 @@ struct kv {
     bool skips_index;           /* kv_build_skip_index() is the only reason for is_incomplete. */
     /* The work on the index of an incomplete store. It is NULL while the index is still empty. */
     struct reindex *reindex;
-    /* Deletions that are not written yet, oldest first. */
+    /* The large deletions whose tombstones are not all written yet, oldest first. */
     struct deletion *deletions, **deletions_end;
     uint32_t keys_per_step, deletes_at_once;
     struct kv_alarm *alarms;
@@ -112,9 +116,9 @@ struct kv {
     size_t pair_count, pair_capacity;
     struct kv_op_result *ops;
     size_t op_count, op_capacity;
-    uint8_t *path; /* for each txn, nested ones too, in order: whether its compares hold */
+    uint8_t *path; /* whether the compares hold, for each txn and nested txn in order */
     size_t path_count, path_capacity;
-    max_align_t extension[]; /* see kv_extension.h */
+    max_align_t extension[]; /* the state of the extension; see kv_extension.h */
 };
 
 /* Returns the position in the store at which the present state ends. Readers ignore later
@@ -197,7 +201,8 @@ int64_t kv_revision_within(const struct kv *kv);
  * would give them a valid checksum. */
 bool kv_may_copy_slab(struct kv *kv, uint32_t number);
 
-struct slabs_check { /* all zero: at the first slab */
+/* The progress of kv_check_slabs(). It begins as all zero. */
+struct slabs_check {
     uint32_t slab;
     struct slab_walk walk;
 };
@@ -213,11 +218,12 @@ bool kv_check_slabs(const struct kv *kv, struct slabs_check *check, uint32_t end
 bool kv_reindex_some(struct kv *kv);
 
 /* Begins to build the index, for a caller that reads the slabs before first_slab anyway. That
- * caller adds their records to the returned merge, and closes the last batch (key_merge.h). */
+ * caller adds their records to the returned key_merge, and closes the last batch (key_merge.h). */
 struct key_merge *kv_reindex_begin(struct kv *kv, uint32_t first_slab);
 
-/* A caller that reads the merge itself passes each record to kv_reindex_add(), and then calls
- * kv_reindex_end(). kv_reindex_add() returns true if the record is the first of its key. */
+/* A caller that reads the sorted records from the key_merge itself passes each to kv_reindex_add(),
+ * and then calls kv_reindex_end(). kv_reindex_add() returns true if the record is the first of its
+ * key. */
 struct merged_record;
 bool kv_reindex_add(struct kv *kv, const struct merged_record *record, int64_t lease);
 void kv_reindex_end(struct kv *kv);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* member_list.c -- one block of memory for each member: the array of its urls, its name, the text
- * of its urls.
+/* member_list.c -- stores each member's report in one block of memory: the array of its urls, its
+ * name, and the text of its urls.
  *
  *     struct kv_bytes url 0, url 1, ... | name \0 | url 0 \0 | url 1 \0 ...
  */

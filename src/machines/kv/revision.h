@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* revision.h -- when a change was made: <main, sub>.
+/* revision.h -- the revision <main, sub>, which says when a change was made.
  *
  * main counts the commands that changed something and is what clients see; sub, from 0, tells apart
  * the changes of one command. Together they order all changes.
@@ -13,7 +13,7 @@ struct revision {
     int64_t main, sub;
 };
 
-/* -1, 0 or 1. */
+/* Returns -1, 0 or 1 if `a` is before, equal to or after `b`. */
 static inline int revision_compare(struct revision a, struct revision b)
 {
     if (a.main != b.main)

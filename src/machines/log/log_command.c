@@ -63,7 +63,7 @@ bool log_command_decode(const uint8_t *data, size_t size, struct log_command *re
     for (uint64_t i = 0; i < count; i++) {
         uint64_t value_size = read_varint(&reader);
 
-        /* Checked before a 32-bit size_t could truncate it. */
+        /* Check the size before a 32-bit size_t could truncate it. */
         if (value_size > reader_left(&reader))
             return false;
         (void)read_bytes(&reader, (size_t)value_size);

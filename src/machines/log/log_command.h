@@ -67,7 +67,8 @@ struct decree_log_value log_command_next(struct log_command *command);
 
 #define LOG_LIMITS_BYTES_MAX (2 + 2 * VARINT_BYTES_MAX)
 
-struct log_limits { /* 0 keeps the present limit, and UINT64_MAX means no limit */
+/* In both fields, 0 keeps the present limit, and UINT64_MAX means no limit. */
+struct log_limits {
     uint64_t items, bytes;
 };
 
@@ -87,10 +88,11 @@ struct log_user {
     uint16_t name_size;
 };
 
-/* Writes LOG_USER_HEAD_BYTES and the name. */
+/* Writes the prefix that names the user of a command: LOG_USER_HEAD_BYTES, and then the name. */
 void log_user_encode(const struct log_user *user, uint8_t *data);
 
-/* Returns the number of bytes before the command itself; 0 if the bytes name no user. Borrows data. */
+/* Decodes the prefix that names the user of a command, and returns its size. Returns 0 if the bytes
+ * name no user. The result borrows data. */
 size_t log_user_decode(const uint8_t *data, size_t size, struct log_user *ret_user);
 
 #endif

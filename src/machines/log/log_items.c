@@ -22,7 +22,7 @@
 #define BLOCK_ITEMS 4096u
 #define BLOCKS_FIRST 64u
 #define CHUNK_BYTES (UINT32_C(1) << 20)
-/* A sweep ends when it has computed checksums over this many bytes. */
+/* One call of log_items_sweep() ends when it has computed checksums over this many bytes. */
 #define SWEEP_BYTES_MAX (UINT32_C(4) << 20)
 
 struct log_block {
@@ -70,7 +70,7 @@ static bool add_block(struct log_items *items)
     return true;
 }
 
-/* Returns false if there is no memory for the block of the next item. */
+/* Makes sure that the next item has a block. Returns false without memory. */
 static bool reserve_item(struct log_items *items)
 {
     return items->last / BLOCK_ITEMS - items->block_first < items->block_count || add_block(items);
@@ -162,8 +162,8 @@ static void log_items_sum_last(struct log_items *items)
     items->sum += items->last_checksum;
 }
 
-/* Subtracts the first item from the sum, and also from the scrub's remainder if the scrub has not
- * reached it yet. */
+/* Subtracts the first item's checksum from items->sum, and also from scrub->rest if the scrub has
+ * not reached the item yet. */
 static void log_items_unsum_first(struct log_items *items)
 {
     struct log_scrub *scrub = &items->scrub;

@@ -19,14 +19,14 @@
 struct log_item {
     union {
         const uint8_t *data; /* the command */
-        uint64_t request_id; /* replaces the command once the item is swept */
+        uint64_t request_id; /* replaces the command once log_items_sweep() has freed that */
     } u;
-    uint32_t size; /* the size of the command; once it is swept, its checksum */
+    uint32_t size; /* the size of the command; once that is freed, its checksum */
     uint32_t hash; /* the hash of the request id; 0 without an id */
     /* The distance in indexes to the previous item in the same hash bucket, or 0 if there is
      * none. */
     uint32_t back;
-    uint32_t origin; /* 0 without an id */
+    uint32_t origin; /* the member that proposed it; 0 without a request id */
 };
 
 struct log_block;
@@ -38,9 +38,10 @@ struct log_chunks {
     struct log_chunk *oldest, *newest;
 };
 
-struct log_scrub {      /* all zero: between two passes */
+/* The progress of log_items_scrub(). It is all zero between two passes. */
+struct log_scrub {
     uint64_t next, end; /* the items that the pass has yet to visit */
-    uint64_t rest;      /* the sum that these items must have */
+    uint64_t rest;      /* the sum that the checksums of those items must have */
 };
 
 struct log_items { /* initialise it with log_items_begin() */
@@ -68,7 +69,8 @@ struct log_item *log_items_at(const struct log_items *items, uint64_t index);
  * and return NULL. */
 struct log_item *log_items_add(struct log_items *items, const uint8_t *data, size_t size);
 
-/* Adds an item that was dropped and swept before, while there are no others. */
+/* Adds a dropped item whose command is already freed, while a log is loaded. The log must not have
+ * items with commands yet. */
 struct log_item *log_items_add_swept(struct log_items *items);
 
 /* Drops the oldest items while there are more than the limits allow: at most LOG_DROPS_MAX, and
@@ -79,8 +81,8 @@ void log_items_drop(struct log_items *items, uint64_t items_max, uint64_t bytes_
 /* Frees the memory of dropped items below this index, some at a time. */
 void log_items_sweep(struct log_items *items, uint64_t below);
 
-/* The first function returns the checksum of these bytes at an index. The second returns that of
- * the present bytes of an item that is not swept. */
+/* log_item_checksum() returns the checksum of these bytes as the item at `index`.
+ * log_items_checksum() returns that of a stored item, whose bytes must not be freed yet. */
 uint64_t log_item_checksum(const uint8_t *data, size_t size, uint64_t index);
 uint64_t log_items_checksum(const struct log_items *items, uint64_t index);
 

@@ -26,8 +26,8 @@ struct log_save {
     enum save_phase phase;
     struct log_limits limits;
     uint64_t begin, first, last, next;
-    /* This is the sum of the items that are still to come. If it is not 0 at the end, an item is
-     * corrupt. */
+    /* The sum of the checksums of the items that are not saved yet. If it is not 0 at the end, an
+     * item is corrupt. */
     uint64_t unsaved_sum;
 };
 

@@ -45,7 +45,7 @@ void log_save_free(struct log_save *save);
 
 struct log_load;
 
-/* Returns NULL without memory. */
+/* Begins to load a saved log. Returns NULL without memory. */
 struct log_load *log_load_new(void);
 
 /* Takes untrusted bytes, in portions of any size. Errors: CORRUPT, VERSION, NOMEM. */

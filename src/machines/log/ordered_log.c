@@ -15,12 +15,13 @@
 
 #define BUCKETS_FIRST 1024u
 #define RUN_IDS 512u
-/* Half of the buckets stay empty, which makes misses quick. */
+/* The hash table grows to at most this size. Half of the buckets stay empty, which makes misses
+ * quick. */
 #define BUCKETS_MAX (2 * DECREE_LOG_WINDOW)
 
 struct ordered_log {
     struct log_items items;
-    uint64_t *buckets;     /* newest items by hash; 0: none */
+    uint64_t *buckets;     /* the index of the newest item for each hash, or 0 */
     uint64_t bucket_count; /* a power of two */
     struct log_limits limits;
     uint64_t repeated, conflicts, malformed;
@@ -28,8 +29,8 @@ struct ordered_log {
 
 /* ---- items by id ---- */
 
-/* Consecutive ids get neighbouring buckets, so that a run of them shares a page of memory. Each run
- * begins at a pseudo-random bucket. The hash is never 0. */
+/* Hashes a request id. Each group of RUN_IDS consecutive ids gets neighbouring buckets, which share
+ * a page of memory. The group begins at a pseudo-random bucket. The hash is never 0. */
 static uint32_t hash_of(decree_node_id origin, uint64_t request_id)
 {
     uint64_t run = request_id / RUN_IDS ^ (uint64_t)origin << 56;
@@ -72,7 +73,7 @@ static bool add_buckets(struct ordered_log *log)
     return true;
 }
 
-/* Returns false if there is no memory for the id of the next item. */
+/* Makes room in the hash table for the id of the next item. Returns false without memory. */
 static bool reserve_id(struct ordered_log *log)
 {
     uint64_t count = log->items.last + 2 - log->items.begin;
@@ -114,7 +115,8 @@ uint64_t ordered_log_find(const struct ordered_log *log, decree_node_id origin, 
 
 /* ---- the machine ---- */
 
-/* Returns true if the commands have the same bytes. Of a swept item only the checksum is left. */
+/* Returns true if the item at this index has the same bytes as the command. If its bytes are freed,
+ * the checksums are compared. */
 static bool is_repeated(const struct ordered_log *log, uint64_t index, const uint8_t *command,
                         size_t size)
 {

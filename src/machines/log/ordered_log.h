@@ -34,7 +34,7 @@ struct ordered_log_stats {
     uint64_t first, last;  /* the items that are kept; first is last + 1 if there are none */
     uint64_t item_bytes;   /* the size of these items */
     uint64_t memory_bytes; /* the memory that is allocated for the items */
-    uint64_t repeated;     /* requests whose item existed */
+    uint64_t repeated;     /* the repeated requests, whose item existed already */
     uint64_t conflicts;
     uint64_t malformed; /* commands that are no item */
 };
@@ -52,7 +52,8 @@ uint64_t ordered_log_first(const struct ordered_log *log);
 uint64_t ordered_log_last(const struct ordered_log *log);
 struct log_limits ordered_log_limits(const struct ordered_log *log);
 
-/* Returns the lowest index whose item can still be read: first, or lower before a sweep. */
+/* Returns the lowest index whose item can still be read. Dropped items can be read until
+ * ordered_log_sweep() frees them. */
 uint64_t ordered_log_readable(const struct ordered_log *log);
 
 /* Returns the item with this index, from the lowest readable one to last, as the command that entered
@@ -94,10 +95,10 @@ struct log_remembered {    /* what is left of a dropped item */
  * lower. */
 uint64_t ordered_log_begin(const struct ordered_log *log);
 
-/* Returns what is to be remembered of an item, dropped or not. */
+/* Returns the origin, request id and checksum of an item, which may be a dropped one. */
 struct log_remembered ordered_log_remembered(const struct ordered_log *log, uint64_t index);
 
-/* Returns the command of an item whose bytes are not swept. */
+/* Returns the command of an item whose bytes ordered_log_sweep() has not freed. */
 const uint8_t *ordered_log_command(const struct ordered_log *log, uint64_t index,
                                    uint32_t *ret_size);
 

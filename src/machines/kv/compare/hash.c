@@ -18,10 +18,10 @@
 struct kv_hasher {
     const struct kv *kv;
     int64_t compacted;
-    struct horizon horizon; /* revision is never 0 */
+    struct horizon horizon; /* where the hashed history ends; its revision is never 0 */
     uint64_t sum;
     uint64_t next; /* the position of the oldest record of the next key */
-    uint32_t at;   /* its next record; 0: not begun */
+    uint32_t at;   /* how many records of that key are hashed */
     bool begun, over;
 };
 

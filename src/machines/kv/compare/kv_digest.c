@@ -6,7 +6,7 @@
 #include "kv_inside.h"
 
 #define ODD_FACTOR UINT64_C(0x9e3779b97f4a7c15)
-#define WASTE_WORK (UINT64_C(1) << 20) /* One slice sums this many bytes of waste. */
+#define WASTE_WORK (UINT64_C(1) << 20) /* One slice sums this many bytes of compacted records. */
 
 /* A digest must be quick. So above these limits it covers only the numbers of leases, grants and
  * names, and not their contents. */
@@ -111,8 +111,8 @@ uint64_t kv_digest(const struct kv *kv)
     return digest_cluster(digest, kv) | 1;
 }
 
-/* This waits until compaction has copied the slabs with much waste, so that their waste never has
- * to be read. */
+/* The work waits until compaction has copied the slabs with many compacted records, so that those
+ * records never have to be read. */
 bool kv_digest_prepare(struct kv *kv)
 {
     struct kv_scrub *scrub = &kv->scrub;

@@ -26,8 +26,8 @@ uint64_t kv_digest(const struct kv *kv);
  * more to do. */
 bool kv_digest_prepare(struct kv *kv);
 
-/* Continues the scrub, between two commands. It also reports corruption that a compaction or the
- * writer of an image has met. */
+/* Continues the background check of the store. Call it between two commands. It also reports
+ * corruption that a compaction or the writer of an image has met. */
 struct scrub_slice kv_scrub(struct kv *kv, uint64_t work);
 
 #endif

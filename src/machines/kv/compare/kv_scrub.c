@@ -2,8 +2,8 @@
 /* kv_scrub.c -- the background check of a store's slabs and index; see kv_digest.h.
  *
  * A pass visits the slabs that the store had at its beginning, and pins nothing. Each record must be in the index,
- * under its key and as a put or a tombstone, or it must be waste. So the scrub counts the records that it finds
- * there. The count is void if the store gets more waste meanwhile.
+ * under its key and as a put or a tombstone, or it must be waste, which means that compaction has discarded it. So
+ * the scrub counts the records that it finds there. The count is void if the store gets more waste meanwhile.
  *
  * A job reads the slabs in files first, so that the scrub does not wait for the disk. The job also checks their
  * values.

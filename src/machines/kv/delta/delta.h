@@ -40,12 +40,14 @@
 
 #include "kv.h"
 
-struct delta_base { /* what the receiver has */
+struct delta_base { /* the state that the receiver has before the delta */
     int64_t revision, compacted;
-    uint64_t extension; /* a checksum of the extension's section, which a delta does not carry */
+    /* a checksum of the extension's state (kv_extension.h), which a delta does not carry */
+    uint64_t extension;
 };
 
-/* Returns false if the store needs a whole state: it is empty or incomplete, or its custody is changing. */
+/* Describes the store as the base of a delta. Returns false if it needs a whole state instead: it
+ * is empty or incomplete, or its custody is changing. */
 bool delta_base_of(const struct kv *kv, struct delta_base *ret_base);
 
 /* ---- writing ---- */
@@ -71,19 +73,21 @@ uint64_t delta_bytes(const struct kv *kv, int64_t revision);
 struct delta_taker;
 struct delta_taker *delta_taker_new(struct kv *kv);
 
-/* NULL is fine. If the switch has begun and is not done, it is completed first. */
+/* Frees the taker. NULL is allowed. If the switch to the new state has begun and is not done, it is
+ * completed first. */
 void delta_taker_free(struct delta_taker *taker);
 
 /* Takes the next untrusted bytes of the delta, or does a slice of work for earlier ones. Returns
  * how many bytes it took. */
 size_t delta_taker_add(struct delta_taker *taker, const uint8_t *data, size_t size);
 
-/* Call the first function after the last byte, and the second after a check without a fault. Each
- * does a slice of work, and returns true if there is more to do. */
+/* Call delta_taker_check() after the last byte, and delta_taker_switch() after a check without a
+ * fault. Each does a slice of work, and returns true if there is more to do. */
 bool delta_taker_check(struct delta_taker *taker);
 bool delta_taker_switch(struct delta_taker *taker);
 
-/* Returns NULL, or what is wrong. After a fault the taker can only be freed. */
+/* Returns what is wrong with the delta, or NULL if nothing is. After a fault the taker can only be
+ * freed. */
 const char *delta_taker_fault(const struct delta_taker *taker);
 
 #endif

@@ -15,7 +15,7 @@
 
 enum delta_kind { DELTA_REST = 1, DELTA_KEPT, DELTA_RECORDS, DELTA_END };
 
-/* A run of successive revisions. */
+/* A sequence of successive revisions. */
 struct delta_run {
     struct revision first;
     uint64_t count;
@@ -33,7 +33,7 @@ static inline struct revision delta_run_last(const struct delta_run *run)
 /* A walk over the records of a pinned store. */
 struct delta_walk {
     uint64_t next, place; /* the positions of the next record and of the present one */
-    struct record record; /* as from store_read_head() */
+    struct record record; /* the present record, as store_read_head() returns it */
 };
 
 /* Moves to the next record. Returns false, without moving, if there is none or it is later than the
@@ -65,7 +65,9 @@ bool delta_sum_some(struct delta_sum *sum, const struct kv *kv);
 
 struct delta_switch {
     struct kv
-        *rest; /* the new state, without records; afterwards it has what is left of the old one */
+        /* The new state, without records. After the switch it holds what is left of the old
+         * state. */
+        *rest;
     struct delta_walk walk;
     bool has_begun;
 };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* delta_sum.c -- the sum of the records that a compaction leaves, without waiting for that compaction.
+/* delta_sum.c -- computes the checksum of the records that a compaction leaves, without waiting for that compaction.
  *
  * The slabs know the sum of the records in the index. Of these, a put is obsolete if the next record of its key is not
  * after the compaction. That next record is at or after the point up to which the index is trimmed. So a walk from there
@@ -33,9 +33,9 @@ void delta_sum_init(struct delta_sum *sum, const struct kv *kv, int64_t compacte
         sum->untrimmed = compacted + 1;
 }
 
-/* Adds up the sums of the slabs, less their waste. The last slab may have grown meanwhile, so its
- * later records are subtracted. No answer depends on when waste is summed, so a reader may do it.
- */
+/* Adds up the checksums of the slabs, less those of their compacted records. The last slab may have
+ * grown meanwhile, so its later records are subtracted. No answer depends on when compacted records
+ * are summed, so a reader may do it. */
 static bool delta_sum_slabs(struct delta_sum *sum, const struct kv *kv)
 {
     struct delta_walk later = {.next = sum->end};

@@ -22,8 +22,8 @@ static bool leases_share_keys(const struct lease *lease, const struct lease *oth
     return other != NULL && lease->keys.blocks != NULL && lease->keys.blocks == other->keys.blocks;
 }
 
-/* Begins the switch. Both stores share one heap, so `kv` can count the memory of the new leases,
- * users and members as its own. */
+/* Begins the switch from `kv` to the new state `rest`. Both stores share one heap, so `kv` can
+ * count the memory of the new leases, users and members as its own. */
 static void switch_begin(struct kv *kv, struct kv *rest)
 {
     size_t empty_bytes = sizeof(*rest) + kv_extension_state_bytes();
@@ -115,7 +115,9 @@ static void switch_end(struct kv *kv, struct kv *rest)
     kv->keyless = rest->keyless;
     kv->revision = rest->revision;
     kv->compacted = rest->compacted;
-    kv->note_count = 0; /* the total lacks the records that the delta has left out */
+    /* The notes on compactions become invalid, because the store's total checksum lacks the records
+     * that the delta has left out. */
+    kv->note_count = 0;
     kv_forget(kv);
     kv->shown = (struct kv_shown){.end = 0};
 }

@@ -25,13 +25,15 @@ struct delta_taker {
     struct snapshot_loader *loader;
     struct delta_switch next;
 
-    struct byte_buffer chunk; /* with its head */
+    struct byte_buffer chunk; /* the chunk that is being received, with its head */
     struct reader contents;   /* the part of a complete chunk that is not taken yet */
     enum delta_kind kind;     /* that chunk's kind; 0 while it is incomplete */
 
     struct delta_sum sum; /* the sum of the store's own records that remain */
     struct delta_walk walk;
-    struct delta_run run; /* if its count is 0, the next run is needed */
+    /* The current run from the sender's list of kept records. If its count is 0, the next run must
+     * be read. */
+    struct delta_run run;
     /* The last revision of the previous run; in the phase of records, that of the previous
      * record. */
     struct revision last;
@@ -123,8 +125,9 @@ static void taker_end_rest(struct delta_taker *taker)
     taker->phase = TAKER_SUMS;
 }
 
-/* Seals the store and hides all later records from readers. Summing has waited for the tombstones
- * of large deletions, so only the taker adds records from now on. */
+/* Seals the store's last slab, and hides all later records from readers. The tombstones of large
+ * deletions were written before the records were summed, so only the taker adds records from now
+ * on. */
 static void taker_begin_adding(struct delta_taker *taker)
 {
     struct kv *kv = taker->kv;

@@ -16,8 +16,8 @@ struct delta_writer {
     const struct kv *kv;
     enum delta_phase phase;
     int64_t base;                 /* the receiver's revision */
-    struct snapshot_writer *rest; /* NULL once that part is written */
-    struct delta_sum sum;         /* also holds the delta's revision and compacted revision */
+    struct snapshot_writer *rest; /* writes the snapshot without records; NULL when that is done */
+    struct delta_sum sum; /* the checksum, with the delta's revision and compacted revision */
     struct delta_walk walk;
     struct delta_run run; /* the run that is not written yet; its count may be 0 */
     int64_t last_main;    /* the main revision of the previous run */

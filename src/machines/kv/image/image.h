@@ -104,8 +104,8 @@ struct image_writer;
  * leases, which takes some 30 ns for each. Returns NULL when out of memory. */
 struct image_writer *image_writer_new(const struct kv *kv);
 
-/* Works like image_writer_new(), for a store that has damaged values; see DAMAGE above. Also
- * returns NULL if a table is damaged. */
+/* Works like image_writer_new(), for a store that has damaged values; see DAMAGE at the top of this
+ * file. Also returns NULL if the table of a slab file is damaged. */
 struct image_writer *image_writer_new_with_damage(const struct kv *kv);
 
 /* Makes a writer for a list of slab files, and seals the newest slab. The writer returns no bytes
@@ -131,13 +131,15 @@ bool image_writer_is_done(const struct image_writer *writer);
 
 struct image_loader;
 
-/* The options are for the new store. If they have a folder, older slabs move to files while the
- * store is loaded, so it may be larger than the memory. Returns NULL when out of memory. */
+/* Creates a loader. The options are for the new store. If they have a folder, older slabs move to
+ * files while the store is loaded, so it may be larger than the memory. Returns NULL when out of
+ * memory. */
 struct image_loader *image_loader_new(const struct kv_options *options);
 void image_loader_free(struct image_loader *loader); /* NULL is fine */
 
-/* Call this before the first bytes if the new store will replace *present, which may have whole
- * copies of damaged values. The pointer is borrowed, and read at each use. */
+/* Names the store that the new one will replace, so that the loader can take intact copies of
+ * damaged values from it. Call this before the first bytes. The pointer is borrowed, and read at
+ * each use. */
 void image_loader_replace(struct image_loader *loader, struct kv *const *present);
 
 /* Frees the loader before its end, or after an error. Returns what it has loaded so far, for the
@@ -148,8 +150,8 @@ struct kv *image_loader_abandon(struct image_loader *loader);
  * millisecond, unless the loader has to wait for the disk. After an error nothing more is taken. */
 enum snapshot_error image_loader_add(struct image_loader *loader, const uint8_t *data, size_t size);
 
-/* Completes the store, after the last bytes. Writes *ret_kv only on success. For a list it reads
- * all tables, and the store is incomplete if one is damaged (kv_mend.h). */
+/* Completes the store, after the last bytes. Writes *ret_kv only on success. For a list of slab
+ * files it reads all their tables, and the store is incomplete if one is damaged (kv_mend.h). */
 enum snapshot_error image_loader_finish(struct image_loader *loader, struct kv **ret_kv);
 
 /* After an error, this returns what is wrong, and the offset of the header or chunk where it was

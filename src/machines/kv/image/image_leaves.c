@@ -17,8 +17,9 @@
 /* A leaf has at most this many revisions of keys with several. It ends before a key that would
  * exceed the limit. */
 #define LEAF_REVISIONS 2048u
-#define SURVEY_NS 300u   /* the estimated time to check a key that has several revisions */
-#define SURVEY_KEYS 512u /* One call of the survey checks at most this many keys and revisions. */
+#define SURVEY_NS 300u /* the estimated time to check a key that has several revisions */
+/* One call of image_leaves_survey() checks at most this many keys and revisions. */
+#define SURVEY_KEYS 512u
 #define SURVEY_REVISIONS 2048u
 
 struct image_marks { /* the revisions of a key that the image has */
@@ -146,9 +147,10 @@ bool image_leaves_survey(struct image_leaves *leaves, struct image_out *out)
 
 /* ---- entries ---- */
 
-struct image_leaf { /* what the image has of a leaf, or of a part of it */
+/* the keys of a leaf of the index, or of a part of it, that go into the image */
+struct image_leaf {
     unsigned count;
-    uint32_t revisions; /* the revisions of those keys that have several */
+    uint32_t revisions; /* the total number of revisions of the keys that have several */
     uint32_t hints[LEAF_KEYS_MAX];
     struct image_marks marks[LEAF_KEYS_MAX];
 };

@@ -22,15 +22,15 @@ struct image_leaves {
     bool is_trimmed;
     struct image_walk survey, walk;
     uint32_t done; /* If is_long is set, this many revisions of the key at walk.next are written. */
-    bool is_long;  /* That key has so many revisions that it gets its own leaf. */
-    bool is_amid_leaf;  /* keys of the same leaf were written before */
+    bool is_long;  /* The key at walk.next has so many revisions that it gets its own leaf. */
+    bool is_amid_leaf;  /* Some keys of the current leaf of the index are already written. */
     uint64_t key_count; /* the number of keys written */
 };
 
 void image_leaves_init(struct image_leaves *leaves, const struct kv *kv, struct image_slabs *slabs);
 
-/* Does a slice of the survey. It finds records that are compacted but not yet removed, so that the
- * image leaves them out. Returns true if there is more to do. */
+/* Does a slice of the search for records that are compacted but not yet removed, so that the image
+ * leaves them out. Returns true if there is more to do. */
 bool image_leaves_survey(struct image_leaves *leaves, struct image_out *out);
 
 /* Writes a chunk, after all slabs are written. Returns true if there is more to do. */

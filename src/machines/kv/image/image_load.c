@@ -12,12 +12,15 @@
 #include "image_load_inside.h"
 #include "kv_extension.h"
 
-#define CONTENTS_MAX (COMMAND_BYTES_MAX + IMAGE_RECORDS_BYTES) /* a separator may be a large key */
+/* The largest chunk. The separator before a leaf may be a large key. */
+#define CONTENTS_MAX (COMMAND_BYTES_MAX + IMAGE_RECORDS_BYTES)
 #define ROOM_MIN (64u << 10)
 
 struct image_loader {
     struct snapshot_loader *rest;
-    struct kv *kv; /* NULL until all chunks of kind IMAGE_REST have come, and after the end */
+    /* The new store. It is NULL until all chunks of kind IMAGE_REST have come, and after the
+     * end. */
+    struct kv *kv;
     struct image_records records;
     struct image_index index;
     struct image_files files;
@@ -26,7 +29,7 @@ struct image_loader {
     const char *reason;
 
     /* ---- the header or chunk that is coming ---- */
-    uint64_t offset; /* where it begins */
+    uint64_t offset; /* its offset in the image */
     uint8_t head[IMAGE_HEADER_BYTES];
     size_t head_size;    /* the bytes of the head that have come */
     size_t size, filled; /* the size of the contents, and how much has come */

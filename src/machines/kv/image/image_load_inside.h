@@ -24,10 +24,10 @@ struct image_leased { /* a slab's records that belong to a lease */
     uint32_t count, capacity;
 };
 
-struct image_damage {          /* see DAMAGE in image.h */
+struct image_damage {          /* the loader's state for damaged values; see DAMAGE in image.h */
     bool is_allowed;           /* The version of the image allows damaged values. */
-    struct kv *const *present; /* may be NULL */
-    struct byte_buffer sums;   /* the entries for the slab that is being filled */
+    struct kv *const *present; /* the store that will be replaced; may be NULL */
+    struct byte_buffer sums;   /* the checksums of the values in the slab that is being filled */
     struct lost_value *lost;   /* the damaged values in the slab that is being filled */
     size_t lost_count, lost_capacity;
 };
@@ -40,7 +40,7 @@ struct image_records {
     uint32_t read, count; /* bytes and records that were checked */
     int64_t first_revision;
     struct revision last;
-    struct image_leased *leased; /* for each slab */
+    struct image_leased *leased; /* an array with one element for each slab */
     uint32_t leased_capacity;
     uint64_t leased_count;
     /* These are sums of a hash over all records, and over all revisions in the index. They are
@@ -53,8 +53,8 @@ struct image_index {
     struct kv *kv;
     struct image_records *records;
     bool has_begun;
-    uint64_t revisions_left; /* records that no key has claimed yet */
-    struct leaf *leaf;       /* the last leaf, until its keys have all their revisions; else NULL */
+    uint64_t revisions_left; /* the number of records that no key of the index refers to yet */
+    struct leaf *leaf;       /* the last leaf, while its keys lack revisions; else NULL */
     unsigned at;             /* the next key that lacks revisions */
     uint64_t key_count;
 };
@@ -74,8 +74,8 @@ struct image_files {
 
 const char *image_files_add(struct image_files *files, const uint8_t *data, size_t size);
 
-/* Call this when the list is complete. It checks the tables, and builds the index up to the first
- * damaged one. */
+/* Checks the tables of the slabs, and builds the index up to the first damaged one. Call this when
+ * the list is complete. */
 void image_files_finish(struct image_files *files);
 
 /* ---- image_load_records.c ---- */
@@ -90,10 +90,12 @@ static inline bool image_records_lack(const struct image_records *records, size_
     return records->bytes != NULL && size <= records->size - records->filled;
 }
 
-/* Takes in `size` more bytes of the slab, whose checksum is right. */
+/* Parses `size` more bytes of the slab that is being filled. The caller has verified their
+ * checksum. */
 const char *image_records_add(struct image_records *records, size_t size);
 
-/* Notes that the index has the revision. Returns false if no record can be there. */
+/* Notes that the index refers to the record that `mark` (key_index.h) points to. Returns false if
+ * no record can be at that position. */
 bool image_records_claim(struct image_records *records, uint64_t mark);
 
 /* Returns true if a record that belongs to a lease begins at this position. */
@@ -108,9 +110,9 @@ static inline uint64_t image_records_hash(const struct kv *kv, uint64_t mark)
 
 /* ---- image_load_damage.c ---- */
 
-/* Call this when the records of a slab have come. It compares them with damage->sums, replaces the
- * damaged values that the present store has, and lists the others in damage->lost. Returns false
- * when out of memory. */
+/* Compares the values of a complete slab with damage->sums. It replaces damaged values with the
+ * copies in damage->present, and lists the others in damage->lost. Returns false when out of
+ * memory. */
 bool image_damage_check(struct image_damage *damage, uint8_t *records, uint32_t size);
 void image_damage_release(struct image_damage *damage);
 

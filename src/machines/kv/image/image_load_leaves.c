@@ -21,8 +21,8 @@ static const char *attach_key(struct kv *kv, uint64_t position)
                : "the keys of a lease are not in order";
 }
 
-/* Call this when the leaf's keys have all their revisions. The latest revision shows whether the
- * key is on a lease; a tombstone never is. */
+/* Attaches the leaf's keys to their leases. Call this when the keys have all their revisions. The
+ * latest revision shows whether a key is on a lease; a tombstone never is. */
 static const char *complete_leaf(struct image_index *index)
 {
     const struct key_index *key_indexes = leaf_key_indexes(index->leaf);
@@ -50,8 +50,8 @@ static const char *find_lacking(struct image_index *index)
 
 /* ---- leaves ---- */
 
-/* Checks an index word, and claims its record. For a key with several records, it only checks their
- * number. */
+/* Checks the word of a key_index, and notes that the index refers to its record. For a key with
+ * several records, it only checks their number. */
 static bool claim_word(struct image_index *index, uint64_t word)
 {
     uint64_t count = (word & KEY_INDEX_LIST) != 0 ? word >> 2 : 1;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* image_load_list.c -- maps the files that a list names, and gives the store their slabs. No value is read. */
+/* image_load_list.c -- loads an image that is a list of slab files (image.h). It maps these files,
+ * and adds their slabs to the store. No value is read. */
 #include "array.h"
 #include "image_load_inside.h"
 #include "key_merge.h"
@@ -112,9 +113,10 @@ const char *image_files_add(struct image_files *files, const uint8_t *data, size
 
 /* ---- tables ---- */
 
-/* Checks a slab's table, and passes its records to the merge unless some table was damaged. The sum
- * shows that these are the records that the list means, and not those of another file. Revisions
- * may repeat, because the tombstones that a delta adds share one (delta.h). */
+/* Checks a slab's table, and passes its records to the merge that builds the index, unless some
+ * table was damaged. The checksum shows that these are the records that the list means, and not
+ * those of another file. Revisions may repeat, because the tombstones that a delta adds share one
+ * (delta.h). */
 static void check_table(struct store *store, struct slab *slab, struct key_merge *merge)
 {
     struct filed_slab *filed = slab->filed;

@@ -8,10 +8,10 @@
 
 #include "image_format.h"
 
-#define IMAGE_WORK_NS 200000u /* A call ends after this much work. */
+#define IMAGE_WORK_NS 200000u /* A call of image_writer_read() ends after this much work. */
 
 struct image_out {
-    uint8_t *data; /* head and contents */
+    uint8_t *data; /* the chunk: its head and its contents */
     size_t capacity, size;
     /* `ready` is the size of a complete chunk, or 0. `sent` is how much of it the reader has
      * got. */
@@ -26,7 +26,8 @@ struct image_out {
 void image_out_init(struct image_out *out, uint32_t version);
 void image_out_release(struct image_out *out);
 
-/* Adds so many bytes to the contents of the chunk. Returns NULL when out of memory. */
+/* Makes room for `size` more bytes in the chunk, and returns it. Returns NULL when out of
+ * memory. */
 uint8_t *image_out_add(struct image_out *out, size_t size);
 
 /* Completes the chunk, unless it is empty. No more may be added until all of it is sent. */

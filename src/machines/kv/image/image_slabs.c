@@ -22,12 +22,13 @@
 #define BYTES_PER_NS 4u    /* the estimated speed of copying and summing */
 #define SLABS_AHEAD 8u     /* This many slabs are read from their files in advance. */
 
-/* No record is shorter, so each begins in a unit of its own, and a bit for each unit is enough. */
+/* No record is shorter than this. So a bitmap with one bit for this many bytes has a separate bit
+ * for each record. */
 #define UNIT_BYTES 4u
 
 struct image_gap {
-    uint32_t end;     /* offset of what follows it */
-    uint32_t removed; /* bytes of all gaps up to here */
+    uint32_t end;     /* the offset at which the gap ends */
+    uint32_t removed; /* the total size of this gap and all earlier ones */
 };
 
 bool image_slabs_init(struct image_slabs *slabs, const struct store *store)
@@ -185,7 +186,9 @@ static void measure_slab(struct image_slabs *slabs, struct image_out *out)
     const struct slab *source = &slabs->store->slabs[slabs->next];
     struct image_slab *slab = &slabs->all[slabs->next];
 
-    if (slabs->measured == 0) /* a slab that is all waste may become empty at any time */
+    /* This is checked only once, because a slab that has only compacted records may become empty at
+     * any time. */
+    if (slabs->measured == 0)
         slab->used = source->used == 0 ? 0 : used_bytes(slabs, slabs->next);
     if (source->waste > 0 || slab->obsolete_count > 0 || source->used == 0) {
         find_gaps(slabs, out);
@@ -257,8 +260,8 @@ static bool slab_fits(const struct image_slabs *slabs, const struct image_slab *
             slabs->record_count + slab->kept_records <= STORE_SLAB_RECORDS_MAX);
 }
 
-/* Measures the store's next slab, or adds it to that of the image. Returns false if it does not fit,
- * or if there is none. */
+/* Measures the store's next slab, or adds it to the next slab of the image. Returns false if it
+ * does not fit, or if no slab is left. */
 static bool plan_slab(struct image_slabs *slabs, struct image_out *out)
 {
     struct image_slab *slab = &slabs->all[slabs->next];

@@ -10,14 +10,17 @@
 struct image_gap;
 
 struct image_slab {     /* a slab of the store */
-    uint32_t *obsolete; /* offsets of records that compaction has yet to find */
+    uint32_t *obsolete; /* offsets of compacted records that kv_tidy() has not found yet */
     uint32_t obsolete_count, obsolete_capacity;
     struct image_gap *gaps; /* the records that the image lacks */
     uint32_t gap_count;
-    uint32_t used;               /* the end of its records and gaps */
-    uint32_t kept, kept_records; /* bytes and records that the image has; once it is measured */
+    uint32_t used; /* the end of its records and gaps */
+    /* The bytes and records of this slab that go into the image. They are valid if is_measured is
+     * set. */
+    uint32_t kept, kept_records;
     bool is_measured;
-    bool is_unchecked; /* the image has the sums of its values, and the loader checks them */
+    /* The values may be damaged. The image gets their checksums, and the loader checks them. */
+    bool is_unchecked;
     /* `number` is the image's slab that has the kept records, and `base` is their offset in it. */
     uint32_t number, base;
 };
@@ -48,7 +51,8 @@ struct image_slabs {
     bool passes_damage;
 };
 
-/* The store must be pinned until image_slabs_release(). Returns false when out of memory. */
+/* Prepares to write the store's slabs. The store must be pinned until image_slabs_release().
+ * Returns false when out of memory. */
 bool image_slabs_init(struct image_slabs *slabs, const struct store *store);
 void image_slabs_release(struct image_slabs *slabs);
 

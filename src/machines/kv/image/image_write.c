@@ -27,12 +27,12 @@ struct image_writer {
     const struct kv *kv;
     enum image_phase phase;
     struct snapshot_writer *rest;
-    uint8_t *section; /* the extension's section, or NULL */
+    uint8_t *section; /* the state of the extension (kv_extension.h), or NULL */
     size_t section_bytes;
     struct image_slabs slabs;
     struct slabs_check check;
     struct image_leaves leaves;
-    struct image_list list; /* its store is NULL unless this is a list */
+    struct image_list list; /* `list.store` is NULL unless the image is a list of slab files. */
     struct image_out out;
 };
 
@@ -145,7 +145,7 @@ static bool write_rest(struct image_writer *writer)
     image_out_complete(&writer->out, IMAGE_REST);
     if (size < left)
         return true;
-    snapshot_writer_free(writer->rest); /* it pins the slabs in memory */
+    snapshot_writer_free(writer->rest); /* Free it now, because it pins the slabs in memory. */
     writer->rest = NULL;
     return false;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* index.c -- the tree over leaves and inner nodes: descend, step, split.
+/* index.c -- searches the B+-tree of index.h, walks over it, and splits its nodes.
  *
  * A cursor carries its path from the root, so that nodes need no pointers up or sideways. A full
  * node is split in the middle, but at its end if the new key is the last of all: keys that come in
@@ -13,7 +13,8 @@
 #include "arithmetic.h"
 
 #define PREFETCH_KEYS 32u /* A scan prefetches this many keys at a time. */
-#define EXPECTED_KEYS 4u /* index_expect() announces the value of the key that is this far ahead. */
+/* index_expect() prefetches the value of the key that is this far ahead. */
+#define EXPECTED_KEYS 4u
 /* The top levels of the tree have few nodes, which stay in the processor's cache. A search
  * prefetches only the nodes below this many levels. */
 #define CACHED_LEVELS 2u
@@ -55,15 +56,15 @@ void index_release(struct index *index)
     index->alive = 0;
 }
 
-/* The bytes that a key must share with the separators on both sides of where it belongs: none if
- * there is but one side. */
+/* Returns how many leading bytes each key under child `at` shares with the separators on both
+ * sides. That is 0 for the first and the last child. */
 static uint32_t known_bytes(const struct inner *inner, unsigned at)
 {
     return at > 0 && at + 1 < inner->count ? inner->prefix : 0;
 }
 
-/* Puts the cursor at the front of the leaf where the key belongs. Returns how many bytes of the key
- * are known to be those that all keys of the leaf begin with. */
+/* Puts the cursor at the front of the leaf where the key belongs. Returns how many leading bytes
+ * the key is known to share with all keys of that leaf. */
 static uint32_t find_leaf(const struct index *index, struct kv_bytes key,
                           struct index_cursor *ret_cursor)
 {
@@ -127,7 +128,8 @@ void index_end(const struct index *index, struct index_cursor *ret_cursor)
     ret_cursor->at = ret_cursor->leaf->count;
 }
 
-/* Moves to the first key of the next leaf; false, with nothing moved, if this is the last. */
+/* Moves the cursor to the first key of the next leaf. Returns false, without moving, in the last
+ * leaf. */
 static bool next_leaf(const struct index *index, struct index_cursor *cursor)
 {
     unsigned level = index->height;
@@ -166,7 +168,8 @@ void index_next(struct index_cursor *cursor)
     cursor->at++;
 }
 
-/* Each step needs what the one before has fetched. */
+/* Prefetches the latest record of each key. That takes three passes, because each needs what the
+ * previous one has fetched. */
 static void prefetch_last_records(const struct index *index, const struct key_index *keys,
                                   unsigned count)
 {
@@ -283,7 +286,7 @@ uint64_t index_alive_before(const struct index *index, const struct index_cursor
     return alive;
 }
 
-/* The cursor's leaf or a node on its path has moved: tells the one above. */
+/* Updates the cursor and the parent node, after the cursor's leaf has moved in memory. */
 static void set_leaf(struct index *index, struct index_cursor *cursor, struct leaf *leaf)
 {
     unsigned height = index->height;
@@ -305,8 +308,9 @@ static bool at_very_end(const struct index *index, const struct index_cursor *cu
     return true;
 }
 
-/* The node of a level was split in two. Puts right beside it in the node above, which may split
- * that one too. The path is not kept up below what has changed: nothing uses it any more. */
+/* Inserts `right` into the parent, after the node at this level was split in two. That may split
+ * the parent too. The cursor's path is not updated below the change, because nothing uses it
+ * afterwards. */
 static void add_right(struct index *index, struct index_cursor *cursor, unsigned level,
                       struct separator *separator, uint64_t left_alive, void *right,
                       uint64_t right_alive, bool append)
@@ -341,7 +345,8 @@ static void add_right(struct index *index, struct index_cursor *cursor, unsigned
     index->height++;
 }
 
-/* The shortest key that is above the last of left, and not above the first of right. */
+/* Returns the shortest key that is above the last key of `left`, and not above the first of
+ * `right`. */
 static struct separator *separate(struct index *index, struct leaf *left, struct leaf *right)
 {
     struct kv_bytes last = leaf_key(left, index->store, left->count - 1u);
@@ -388,7 +393,7 @@ void index_insert(struct index *index, struct index_cursor *cursor, struct kv_by
     }
 }
 
-/* The cursor's leaf is empty: it goes, and with it every node above that had nothing else. */
+/* Removes the cursor's empty leaf, and every node above it that has no other child. */
 static void drop_leaf(struct index *index, struct index_cursor *cursor)
 {
     unsigned level = index->height;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* index.h -- every key ever put, in order, each with its key_index: a B+-tree.
+/* index.h -- the index of the store: a B+-tree of all keys, each with its revisions (key_index.h).
  *
  * Deleted keys stay, for reads of the past, until they are taken out; each inner node knows how many
  * keys under each child are alive, so that a range is counted by its two ends. A node that lost
@@ -26,16 +26,16 @@
 
 struct index {
     struct allocator *allocator;
-    const struct store *store; /* where the keys' bytes are */
+    const struct store *store; /* The store holds the bytes of the keys. */
     void *root;                /* NULL, a leaf, or an inner node */
     unsigned height;           /* the levels of inner nodes above the leaves */
     uint64_t alive;
-    unsigned leaf_keys, inner_children; /* a node splits when it has so many */
+    unsigned leaf_keys, inner_children; /* a node splits when it has this many keys or children */
 };
 
 struct index_cursor {
     struct leaf *leaf; /* NULL in an empty index */
-    unsigned at;       /* in the leaf; may be its count */
+    unsigned at;       /* the place in the leaf; may be the leaf's count */
     struct {
         struct inner *inner;
         unsigned at;
@@ -56,7 +56,8 @@ bool index_release_some(struct index *index, unsigned leaves_max);
  * very key. */
 bool index_seek(const struct index *index, struct kv_bytes key, struct index_cursor *ret_cursor);
 
-/* Puts the cursor before a key that the index has, which is quicker. */
+/* Puts the cursor before a key that is known to be in the index. This is quicker than
+ * index_seek(). */
 void index_find(const struct index *index, struct kv_bytes key, struct index_cursor *ret_cursor);
 
 /* Puts the cursor at the end. */
@@ -72,7 +73,7 @@ void index_next(struct index_cursor *cursor);
 /* Fetches the records of the next keys into the processor's cache. A scan calls this for each key. */
 void index_prefetch(const struct index *index, const struct index_cursor *cursor);
 
-/* The same for a caller that also reads their values, which may be on disk. */
+/* Works like index_prefetch(), for a caller that also reads the values, which may be on disk. */
 void index_expect(const struct index *index, const struct index_cursor *cursor);
 
 /* Prefetches all that a put of each of these keys will read. That is a chain of four to six places for each, which are
@@ -83,29 +84,33 @@ void index_prefetch_keys(const struct index *index, const struct kv_bytes *keys,
 /* Returns true if two cursors are at the same place. index_at() must have been called for both. */
 bool index_same(const struct index_cursor *a, const struct index_cursor *b);
 
-/* Adds a key, alive. The cursor is as index_seek() left it when it did not find the key. */
+/* Adds a live key. The cursor must be as index_seek() left it when it did not find the key. */
 void index_insert(struct index *index, struct index_cursor *cursor, struct kv_bytes key,
                   struct key_index key_index);
 
-/* Counts the key after the cursor as come to life, or as died. */
+/* These update the counts of live keys, when the key after the cursor is put again or is
+ * deleted. */
 void index_revived(struct index *index, struct index_cursor *cursor);
 void index_died(struct index *index, struct index_cursor *cursor);
 
-/* Marks the live keys between two cursors as doomed (key_index.h). Returns their number. */
+/* Marks the live keys between two cursors as deleted, before their tombstones are written
+ * (key_index.h). Returns their number. */
 uint64_t index_doom(struct index *index, struct index_cursor *from, const struct index_cursor *to);
 
-/* The same for the next keys of the cursor's leaf. index_leaf_rest() tells how many it has. */
+/* Works like index_doom(), for the next `count` keys of the cursor's leaf. index_leaf_rest()
+ * returns how many keys follow in that leaf. */
 unsigned index_doom_next(struct index *index, struct index_cursor *cursor, unsigned count);
 unsigned index_leaf_rest(const struct index_cursor *cursor);
 
-/* Takes out the key after the cursor, which is not alive. */
+/* Removes the key after the cursor, which must be a deleted one. */
 void index_remove(struct index *index, struct index_cursor *cursor);
 
-/* A key that is above all in the leaves before the cursor's, and not above those in this leaf; empty
- * for the first leaf. */
+/* Returns the separator before the cursor's leaf: a key that is above all keys of earlier leaves,
+ * and not above those of this leaf. It is empty for the first leaf. */
 struct kv_bytes index_separator(const struct index *index, const struct index_cursor *cursor);
 
-/* Loading: adds a leaf behind all others. The separator is a key as index_separator() returns. */
+/* Adds a leaf behind all others, while an index is loaded. The separator is as index_separator()
+ * returns it. */
 void index_append_leaf(struct index *index, struct leaf *leaf, struct kv_bytes separator);
 
 /* The number of keys before the cursor that are alive. */

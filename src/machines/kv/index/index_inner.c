@@ -78,7 +78,8 @@ static uint64_t hint_of(struct kv_bytes key, uint32_t prefix)
     return hint;
 }
 
-/* -1 or 1 if the key is before or after all that begin with the separators' prefix, else 0. */
+/* Returns -1 or 1 if the key is before or after all keys with the separators' common prefix, and 0
+ * if it has that prefix. */
 static int prefix_compare(const struct inner *inner, struct kv_bytes key)
 {
     struct kv_bytes prefix;
@@ -101,8 +102,8 @@ void inner_prefetch(const struct inner *inner)
     }
 }
 
-/* The first separator whose hint is above this one. No branch depends on the hints, because it would be mispredicted
- * half of the time. */
+/* Returns the first separator whose hint is above `hint`. No branch depends on the hints, because
+ * it would be mispredicted half of the time. */
 static unsigned first_above(const struct inner *inner, uint64_t hint)
 {
     unsigned below = 0;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* index_inner.h -- an inner node of the index: children, what separates them, how many keys live
- * under each.
+/* index_inner.h -- an inner node of the index. It has children, separators between them, and the
+ * number of live keys under each.
  *
  * Child i holds the keys from separator i on (child 0: from anywhere on) up to before separator i +
  * 1. A separator is the shortest key that does this, in memory of its own; as in leaves, the length
@@ -21,33 +21,34 @@
 struct separator;
 
 struct inner {
-    uint32_t count;  /* children */
-    uint32_t prefix; /* bytes that all separators share */
+    uint32_t count;  /* the number of children */
+    uint32_t prefix; /* the length of the prefix that all separators share */
     uint64_t hints[INNER_CHILDREN_MAX];
-    uint64_t alive[INNER_CHILDREN_MAX];               /* keys alive under the child */
+    uint64_t alive[INNER_CHILDREN_MAX];               /* the number of live keys under each child */
     struct separator *separators[INNER_CHILDREN_MAX]; /* the first is NULL */
-    void *children[INNER_CHILDREN_MAX];               /* of one kind: leaves or inner nodes */
+    void *children[INNER_CHILDREN_MAX];               /* either all leaves or all inner nodes */
 };
 
-/* A copy of the bytes. */
+/* Makes a separator from a copy of the bytes. */
 struct separator *separator_new(struct allocator *allocator, struct kv_bytes bytes);
 
-/* A node with one child. */
+/* Makes a node with one child. */
 struct inner *inner_new(struct allocator *allocator, void *child, uint64_t alive);
 
 /* Frees the separators too, but no children. */
 void inner_free(struct inner *inner, struct allocator *allocator);
 
-/* The separator before a child, which is not the first. */
+/* Returns the separator before child `at`, which must not be the first. */
 struct kv_bytes inner_separator(const struct inner *inner, unsigned at);
 
-/* Asks the processor for the parts of a node that a search will read. */
+/* Prefetches the parts of a node that a search will read. */
 void inner_prefetch(const struct inner *inner);
 
 /* Returns the child that has the key, if the index has it at all. */
 unsigned inner_search(const struct inner *inner, struct kv_bytes key);
 
-/* Adds a child at place at, which is not the first; takes the separator. The node has room. */
+/* Adds a child at place `at`, which must not be 0. Takes ownership of the separator. The node must
+ * have room. */
 void inner_insert(struct inner *inner, unsigned at, struct separator *separator, void *child,
                   uint64_t alive);
 

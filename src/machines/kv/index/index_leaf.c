@@ -15,7 +15,8 @@
 
 #define LEAF_STEP 8u
 #define HINT_BYTES 4u
-/* A search follows tags for this many rounds. If many tags are equal, binary search is quicker. */
+/* A search among keys with equal hints first tries those with the right tag, for this many rounds.
+ * If many tags are equal, binary search is quicker. */
 #define TAGGED_ROUNDS 2u
 #define PREFETCHED_ROUNDS 3u
 #define CACHE_LINE_BYTES 64u
@@ -115,7 +116,7 @@ void leaf_prefetch(const struct leaf *leaf)
         __builtin_prefetch((const uint8_t *)leaf + i);
 }
 
-/* Gives the leaf room for exactly as many keys as that, at least count. */
+/* Reallocates the leaf for exactly `capacity` keys, which must be at least its count. */
 static void leaf_resize(struct leaf **leaf, struct allocator *allocator, unsigned capacity)
 {
     struct leaf *old = *leaf;
@@ -158,7 +159,8 @@ void leaf_learn(struct leaf *leaf, unsigned at, struct kv_bytes key)
         leaf_tags(leaf)[at] = tag_of(key);
 }
 
-/* The first key whose hint is at least this one. As in inner nodes, no branch depends on the hints. */
+/* Returns the first key whose hint is at least `hint`. As in inner nodes, no branch depends on the
+ * hints. */
 static unsigned first_hint(const struct leaf *leaf, uint32_t hint)
 {
     unsigned low = 0;
@@ -170,7 +172,8 @@ static unsigned first_hint(const struct leaf *leaf, uint32_t hint)
     return low + (leaf->hints[low] < hint);
 }
 
-/* The end of the run of keys with this hint that begins at low; low if there is none. */
+/* Returns the end of the keys with this hint that begin at `low`. That is `low` if no key has the
+ * hint. */
 static unsigned run_end(const struct leaf *leaf, unsigned low, uint32_t hint)
 {
     if (low == leaf->count || leaf->hints[low] != hint)
@@ -180,7 +183,7 @@ static unsigned run_end(const struct leaf *leaf, unsigned low, uint32_t hint)
     return hint == UINT32_MAX ? leaf->count : first_hint(leaf, hint + 1);
 }
 
-/* The first key from low on that has the tag, or high. */
+/* Returns the first key from `low` on that has the tag, or `high` if no key has it. */
 static unsigned first_tagged(struct leaf *leaf, unsigned low, unsigned high, uint8_t tag)
 {
     const uint8_t *at = memchr(leaf_tags(leaf) + low, tag, high - low);
@@ -198,8 +201,8 @@ unsigned leaf_guess(struct leaf *leaf, struct kv_bytes key)
     return at < high ? at : leaf->count;
 }
 
-/* A search among keys with equal hints reads one record after the other, and waits for the memory each time. This asks
- * at once for those of its next rounds. */
+/* Prefetches the records that the next rounds of a binary search may read. Without this, a search
+ * among keys with equal hints would wait for the memory in each round. */
 static void prefetch_probes(struct leaf *leaf, const struct store *store, unsigned low,
                             unsigned high, unsigned rounds)
 {
@@ -212,8 +215,8 @@ static void prefetch_probes(struct leaf *leaf, const struct store *store, unsign
     prefetch_probes(leaf, store, middle + 1, high, rounds - 1);
 }
 
-/* Less or more than 0 if the key is before or after all that begin with the leaf's prefix, else
- * 0. */
+/* Returns less or more than 0 if the key is before or after all keys with the leaf's prefix, and 0
+ * if it has that prefix. */
 static int prefix_compare(struct leaf *leaf, const struct store *store, struct kv_bytes key,
                           uint32_t known)
 {
@@ -228,7 +231,9 @@ static int prefix_compare(struct leaf *leaf, const struct store *store, struct k
     }
     prefix = leaf_key(leaf, store, 0);
     if (prefix.size >
-        leaf->prefix) /* it is shorter only in a wrong index, which the scrub searches too */
+        /* The key is shorter than the prefix only in a corrupt index, which the scrub searches
+         * too. */
+        leaf->prefix)
         prefix.size = leaf->prefix;
     if (key.size > prefix.size)
         key.size = prefix.size;
@@ -315,8 +320,8 @@ struct leaf *leaf_build(struct allocator *allocator, const struct kv_bytes *keys
     return leaf;
 }
 
-/* Makes the prefix one that the new key shares. The first key can tell for all others what hints
- * must now say of the bytes that were part of the prefix. */
+/* Shortens the leaf's common prefix to the part that the new key shares. The dropped bytes move
+ * into the hints. They are the same for all keys, so only the first key is read. */
 static void shorten_prefix(struct leaf *leaf, const struct store *store, struct kv_bytes key)
 {
     struct kv_bytes first;
@@ -361,7 +366,8 @@ void leaf_insert(struct leaf **leaf, struct allocator *allocator, const struct s
     into->count++;
 }
 
-/* The prefix stays good for those that are left. Memory is given back once half of it is idle. */
+/* The common prefix stays valid for the remaining keys. The leaf shrinks once half of it is
+ * unused. */
 void leaf_remove(struct leaf **leaf, struct allocator *allocator, unsigned at)
 {
     struct leaf *from = *leaf;

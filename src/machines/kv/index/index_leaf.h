@@ -25,14 +25,16 @@
 #define LEAF_TAIL_BYTES 8u
 
 struct leaf {
-    uint16_t count, capacity; /* keys */
-    uint32_t prefix;          /* bytes that all keys share, of which hints say nothing */
-    /* the last bytes of that prefix; a shorter prefix is followed by any bytes */
+    uint16_t count, capacity; /* the number of keys, and the room for them */
+    uint32_t prefix;          /* the length of the keys' common prefix; hints begin after it */
+    /* The last bytes of the common prefix. If the prefix is shorter than this array, arbitrary
+     * bytes follow it. */
     uint8_t tail[LEAF_TAIL_BYTES];
     uint32_t hints[]; /* `capacity` hints, followed by as many key_index structs and tags */
 };
 
-/* capacity is even, so that these are aligned. */
+/* Returns the array of key_index structs that follows the hints. The capacity is even, so it is
+ * aligned. */
 static inline struct key_index *leaf_key_indexes(struct leaf *leaf)
 {
     return (struct key_index *)(void *)(leaf->hints + leaf->capacity);
@@ -41,26 +43,27 @@ static inline struct key_index *leaf_key_indexes(struct leaf *leaf)
 /* Returns -1, 0 or 1. Keys are ordered by their bytes, and a prefix comes before the longer key. */
 int key_compare(struct kv_bytes a, struct kv_bytes b);
 
-/* The number of bytes that they share at the front. */
+/* Returns the length of the common prefix of two keys. */
 uint32_t key_shared(struct kv_bytes a, struct kv_bytes b);
 
 struct leaf *leaf_new(struct allocator *allocator);
 
-/* Loading: a leaf for so many keys, whose hints and key_indexes the caller sets. tail has
- * LEAF_TAIL_BYTES. */
+/* Makes a leaf for `count` keys, while an index is loaded. The caller sets the hints and
+ * key_indexes. `tail` has LEAF_TAIL_BYTES. */
 struct leaf *leaf_load(struct allocator *allocator, unsigned count, uint32_t prefix,
                        const uint8_t *tail);
 
-/* A leaf with these keys, which are in order. It takes what their key_indexes own. */
+/* Makes a leaf with these keys, which must be sorted. It takes ownership of the lists in their
+ * key_indexes. */
 struct leaf *leaf_build(struct allocator *allocator, const struct kv_bytes *keys,
                         const struct key_index *key_indexes, unsigned count);
 
-/* Also frees what its keys own. */
+/* Frees the leaf, and the lists of revisions of its keys. */
 void leaf_free(struct leaf *leaf, struct allocator *allocator);
 
 struct kv_bytes leaf_key(struct leaf *leaf, const struct store *store, unsigned at);
 
-/* Asks the processor for a leaf that will be searched soon. */
+/* Prefetches a leaf that will be searched soon. */
 void leaf_prefetch(const struct leaf *leaf);
 
 /* Returns the place where the key is, or would be. The caller knows that its first `known` bytes
@@ -72,7 +75,8 @@ unsigned leaf_search(struct leaf *leaf, const struct store *store, struct kv_byt
  * is probably absent. */
 unsigned leaf_guess(struct leaf *leaf, struct kv_bytes key);
 
-/* Sets the tag of the key at this place. A leaf from leaf_load() has no tags before that. */
+/* Sets the tag (a byte of the checksum) of the key at this place. A leaf from leaf_load() has no
+ * tags before that. */
 void leaf_learn(struct leaf *leaf, unsigned at, struct kv_bytes key);
 
 /* Returns the place of a key that the leaf has. Usually the hint decides, and no key's bytes are
@@ -83,14 +87,15 @@ unsigned leaf_find(struct leaf *leaf, const struct store *store, struct kv_bytes
 void leaf_insert(struct leaf **leaf, struct allocator *allocator, const struct store *store,
                  unsigned at, struct kv_bytes key, struct key_index key_index);
 
-/* Takes a key out, with what it owns; the leaf may move. */
+/* Removes a key, and frees its list of revisions. The leaf may move in memory. */
 void leaf_remove(struct leaf **leaf, struct allocator *allocator, unsigned at);
 
 /* Moves the keys from at on to a new leaf, which is returned; the old one may move. */
 struct leaf *leaf_split(struct leaf **leaf, struct allocator *allocator, const struct store *store,
                         unsigned at);
 
-/* Dooms the keys from begin to before end that are alive. Returns their number. */
+/* Marks the live keys from `begin` to before `end` as deleted (key_index_doom()). Returns their
+ * number. */
 unsigned leaf_doom(struct leaf *leaf, unsigned begin, unsigned end);
 
 /* The number of keys, before end, that are alive. */

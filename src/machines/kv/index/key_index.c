@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* key_index.c -- one word for one revision, a list that grows by half for more.
+/* key_index.c -- stores a key's only revision in one word, and several revisions in a list that
+ * grows by half.
  *
  * A list holds a mark for each revision: position << 3, plus 2 for a tombstone, which is also the
  * word of a key_index with that revision alone. As positions are ordered by revision, so are marks,
- * and what was there at a revision is found by halving.
+ * and what was there at a revision is found by binary search.
  */
 #include "key_index.h"
 
@@ -58,7 +59,8 @@ void key_index_release(struct key_index *key_index, struct allocator *allocator)
     key_index->word = 0;
 }
 
-/* The list with room for one more; made from the only revision if there is none yet. */
+/* Returns the key's list of revisions, with room for one more. If the key has no list yet, it is
+ * made from the only revision. */
 static struct revisions *list_grow(struct key_index key_index, struct allocator *allocator)
 {
     struct revisions *list = NULL;
@@ -99,7 +101,8 @@ void key_index_doom(struct key_index *key_index)
     key_index->word |= DOOMED;
 }
 
-/* A key that was put again stays as it is: another deletion may have doomed it since. */
+/* The flags stay as they are if the key was put again, because another deletion may have marked it
+ * since. */
 void key_index_bury_doomed(struct key_index *key_index, struct allocator *allocator,
                            uint64_t position)
 {
@@ -137,7 +140,7 @@ void key_index_prefetch_last(struct key_index key_index)
         __builtin_prefetch(&list_of(key_index)->marks[list_of(key_index)->count - 1]);
 }
 
-/* The number of marks, of count, that were there at the horizon. */
+/* Returns how many of the `count` marks existed at the horizon. */
 static uint32_t marks_visible(const uint64_t *marks, uint32_t count, const struct store *store,
                               const struct horizon *horizon)
 {
@@ -154,7 +157,8 @@ static uint32_t marks_visible(const uint64_t *marks, uint32_t count, const struc
     return low;
 }
 
-/* The marks, of which there are *ret_count; key_index is where a single one is kept. */
+/* Returns the key's marks, and their number in *ret_count. A single mark is stored in the key_index
+ * itself. */
 static uint64_t *marks_of(struct key_index *key_index, uint32_t *ret_count)
 {
     *ret_count = 1;

@@ -32,20 +32,20 @@ struct key_index {
 #define KEY_INDEX_DOOMED 4u
 #define KEY_INDEX_SHIFT 3u
 
-/* A key with its first revision, a put. */
+/* Makes the key_index of a key whose first revision is the put at this position. */
 struct key_index key_index_make(uint64_t position);
 
-/* The only revision is a tombstone: what a compaction may leave of a key. */
+/* Marks the key's only revision as a tombstone. A compaction may leave a key in that state. */
 void key_index_bury(struct key_index *key_index);
 
-/* Frees the list, if there is one. */
+/* Frees the list of revisions, if the key has one. */
 void key_index_release(struct key_index *key_index, struct allocator *allocator);
 
 /* Adds the next revision. */
 void key_index_append(struct key_index *key_index, struct allocator *allocator, uint64_t position,
                       bool tombstone);
 
-/* The key, which is alive, is deleted from now on. */
+/* Marks a live key as deleted, before its tombstone is written. Such a key is called doomed. */
 void key_index_doom(struct key_index *key_index);
 
 /* Adds the tombstone of a key that was doomed. Later revisions may have come before it. */
@@ -60,12 +60,12 @@ uint64_t key_index_last(struct key_index key_index);
 void key_index_prefetch(struct key_index key_index);
 void key_index_prefetch_last(struct key_index key_index);
 
-/* Finds the put that the key had at the horizon; false if the key was not there. */
+/* Finds the key's put as of the horizon (store.h). Returns false if the key did not exist then. */
 bool key_index_get(struct key_index key_index, const struct store *store,
                    const struct horizon *horizon, uint64_t *ret_position);
 
-/* The number of revisions, oldest first, that were there at the horizon; *ret_last, if there are
- * any, is the position of the last of them, and *ret_tombstone whether it is one. */
+/* Returns how many revisions the key had at the horizon. If it had any, *ret_last is the position
+ * of the last one, and *ret_tombstone says whether that is a tombstone. */
 uint32_t key_index_count(struct key_index key_index, const struct store *store,
                          const struct horizon *horizon, uint64_t *ret_last, bool *ret_tombstone);
 
@@ -83,12 +83,12 @@ uint64_t *key_index_find(struct key_index *key_index, uint64_t position);
 /* Notes that the revision's record has moved to this position. */
 void key_index_move(uint64_t *mark, uint64_t position);
 
-/* All revisions as marks, oldest first, valid until the key_index changes. The mark of an only revision
- * may have KEY_INDEX_DOOMED too. */
+/* Returns the marks of all revisions, oldest first. They are valid until the key_index changes. If
+ * there is only one, it may have KEY_INDEX_DOOMED too. */
 const uint64_t *key_index_marks(const struct key_index *key_index, uint32_t *ret_count);
 
-/* Loading: a key with so many revisions, at least 2, which key_index_load() then adds. `tombstone`
- * is about the latest of them. */
+/* Makes a key_index with room for `count` revisions, at least 2, which key_index_load() then adds.
+ * `tombstone` says whether the latest is a tombstone. */
 struct key_index key_index_reserve(struct allocator *allocator, uint32_t count, bool tombstone);
 
 /* Adds the next revision. Returns false if it cannot be the next. */

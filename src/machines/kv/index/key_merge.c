@@ -63,13 +63,15 @@ struct key_merge {
     struct kv_bytes *keys;
     struct added *added;
     struct key_place *places;
-    uint8_t *near; /* copies of keys */
+    uint8_t *near; /* copies of the keys, side by side for the cache */
     size_t count, capacity, near_size;
     /* These fields hold the closed batches. */
     struct batch *batches;
     size_t batch_count, batch_capacity;
     struct player
-        *tree; /* the winner, then a loser for each batch but one; NULL before the merge */
+        /* The tree of losers: the winner, then a loser for each batch but one. It is NULL before
+         * the merge begins. */
+        *tree;
 };
 
 struct key_merge *key_merge_new(const struct store *store, uint32_t batch_records)
@@ -200,9 +202,9 @@ void key_merge_close_batch(struct key_merge *merge)
 
 /* ---- merging ---- */
 
-/* Returns the code of a copy that shares `shared` bytes with a smaller one. The code holds a digit,
- * which is DIGIT_BYTES of the copy, and how many of these bytes the copy has. A later digit gives a
- * smaller code. */
+/* Returns the offset-value code of a key that shares `shared` bytes with a smaller one. The code
+ * holds a digit, which is DIGIT_BYTES of the key's copy, and how many of these bytes the copy has.
+ * A later digit gives a smaller code. */
 static uint64_t code_of(const struct key_copy *copy, uint32_t shared)
 {
     uint32_t digit = shared / DIGIT_BYTES, begin = digit * DIGIT_BYTES;
@@ -214,7 +216,8 @@ static uint64_t code_of(const struct key_copy *copy, uint32_t shared)
     return code << 8 * (DIGIT_BYTES - size + 1) | size;
 }
 
-/* Reads the next entry into the head. Returns its code relative to the head before. */
+/* Reads the batch's next entry into batch->head. Returns its offset-value code relative to the
+ * previous head. */
 static uint64_t batch_advance(struct batch *batch, struct allocator *allocator)
 {
     struct merged_record *head = &batch->head;
@@ -245,8 +248,8 @@ static uint64_t batch_advance(struct batch *batch, struct allocator *allocator)
     return shared == head->key.size ? CODE_EQUAL : code_of(&head->key, shared);
 }
 
-/* Decides between two players with the same code. Returns true if the first wins, and gives the
- * loser its code relative to the winner. */
+/* Compares the first keys of two batches whose offset-value codes are equal. Returns true if the
+ * first is smaller, and gives the other its code relative to that winner. */
 static bool break_tie(const struct key_merge *merge, struct player *one, struct player *other)
 {
     const struct merged_record *a = &merge->batches[one->batch].head;
@@ -272,8 +275,9 @@ static bool break_tie(const struct key_merge *merge, struct player *one, struct 
     return wins;
 }
 
-/* Compares the player with the one in the node. Returns the winner, and leaves the loser in the
- * node. No branch depends on who wins, because none could be predicted. */
+/* Plays one match in the tree of losers: compares `player` with the one in the node. Returns the
+ * winner, and leaves the loser in the node. No branch depends on who wins, because none could be
+ * predicted. */
 static inline struct player play(const struct key_merge *merge, struct player *node,
                                  struct player player)
 {

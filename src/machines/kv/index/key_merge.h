@@ -15,7 +15,7 @@
 #define KEY_COPY_BYTES 255u
 
 struct key_copy {
-    uint8_t size; /* KEY_COPY_BYTES: the key may be longer */
+    uint8_t size; /* If this is KEY_COPY_BYTES, the key may be longer than its copy. */
     uint8_t bytes[KEY_COPY_BYTES];
 };
 
@@ -35,7 +35,8 @@ static inline struct kv_bytes key_copy_whole(const struct key_copy *copy, const 
                                        : store_key(store, position);
 }
 
-/* A batch has up to batch_records records. All memory comes from the store's allocator. */
+/* Creates a merge whose batches have up to batch_records records. All memory comes from the store's
+ * allocator. */
 struct key_merge *key_merge_new(const struct store *store, uint32_t batch_records);
 void key_merge_free(struct key_merge *merge);
 

@@ -17,7 +17,7 @@ struct group { /* keys that share their first bytes */
     const struct kv_bytes *keys;
     struct key_place *places, *spare;
     uint32_t count;
-    size_t depth; /* the words begin at this byte */
+    size_t depth; /* the offset in the keys of the bytes that the words hold */
 };
 
 static void group_sort(struct group group);

@@ -39,7 +39,7 @@ static uint64_t append(struct kv *kv, struct record *record)
     return store_append(&kv->store, record);
 }
 
-/* Moves the key from one lease to another; 0 is no lease. */
+/* Moves the key from one lease to another. An id of 0 means no lease. */
 static void change_lease(struct kv *kv, struct kv_bytes key, int64_t before, int64_t after)
 {
     if (before == after)
@@ -112,7 +112,8 @@ static void put_again(struct kv *kv, struct index_cursor *cursor, struct record 
         index_revived(&kv->index, cursor);
 }
 
-/* A reader may change this field of a const store, because no answer depends on it. */
+/* The store is const for readers, but they may change this field, because no answer depends on
+ * it. */
 void kv_expect_previous(const struct kv *kv)
 {
     ((struct kv *)(uintptr_t)kv)->expects_previous_until = kv->revision + EXPECTED_REVISIONS;

@@ -23,8 +23,8 @@
 #include "kv_inside.h"
 #include "store_files.h"
 
-#define TRIMS_PER_TIDY 256u   /* keys checked in one slice */
-#define WASTES_PER_TIDY 4096u /* records removed in one slice */
+#define TRIMS_PER_TIDY 256u   /* One slice of kv_tidy() checks at most this many keys. */
+#define WASTES_PER_TIDY 4096u /* One slice removes at most this many records. */
 
 void kv_forget(struct kv *kv)
 {
@@ -135,7 +135,7 @@ bool kv_is_needed(const struct kv *kv, struct kv_bytes key, uint64_t position, i
     uint32_t count;
 
     if (kv->trimmed > compacted && !store_may_be_waste(&kv->store, position))
-        return true; /* everything that the compaction has discarded is waste by now */
+        return true; /* all records that the compaction has discarded are marked as waste */
     if (!index_seek(&kv->index, key, &cursor))
         return false;
     key_index = index_at(&kv->index, &cursor);
@@ -201,8 +201,8 @@ static uint32_t trim_key(struct kv *kv, struct kv_bytes key, uint32_t count_max)
     return count;
 }
 
-/* Trims the keys of some records. No record moves between two calls, because sweeping begins after
- * the last of them. */
+/* Removes the obsolete records of the next few keys from the index. No record moves between two
+ * calls, because slabs are copied only after the last call. */
 static void trim_some(struct kv *kv)
 {
     uint64_t next = kv->trim_begun ? kv->trim_at : store_seek(&kv->store, kv->trimmed);
@@ -257,8 +257,8 @@ static uint32_t copy_needed(struct kv *kv, struct rewrite *rewrite, struct move 
     return count;
 }
 
-/* Replaces a slab by a copy without its waste. The index reads keys from the old slab until then,
- * so it gets the new positions only afterwards. */
+/* Replaces a slab by a copy without its compacted records. The index reads keys from the old slab
+ * until then, so it gets the new positions only afterwards. */
 static void rewrite_slab(struct kv *kv, uint32_t number)
 {
     size_t moves_size = kv->store.slabs[number].record_count * sizeof(struct move);
@@ -279,7 +279,7 @@ static void sweep_one(struct kv *kv)
     if (kv->swept < kv->store.slab_count && kv_may_copy_slab(kv, kv->swept++))
         rewrite_slab(kv, kv->swept - 1);
     if (kv->swept >= kv->store.slab_count)
-        kv->swept = UINT32_MAX; /* later slabs have no waste */
+        kv->swept = UINT32_MAX; /* later slabs have no compacted records */
 }
 
 static bool tidy_memory(struct kv *kv)
@@ -306,7 +306,8 @@ static void begin_tidying(struct kv *kv)
     kv_move_slab(kv);
 }
 
-/* A file is considered for a rewrite only after the trim, which may still find more waste in it. */
+/* Ends a call of kv_tidy() with the work on slab files. A file is considered for a rewrite only
+ * after the index is trimmed, because that may still find more obsolete records in it. */
 static void end_tidying(struct kv *kv)
 {
     if (kv->store.folder == NULL)

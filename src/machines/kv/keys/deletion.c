@@ -23,13 +23,14 @@
 
 #include "kv_inside.h"
 
-/* A slab of a gap holds the tombstones of at most this many times keys_per_step keys. */
+/* A slab that is reserved for a deletion's tombstones holds at most SLAB_STEPS * keys_per_step of
+ * them. */
 #define SLAB_STEPS 8u
 
 struct deletion {
     struct deletion *next;
     int64_t revision, sub; /* the revision of its next tombstone */
-    uint64_t begin;        /* the position at which its gap begins */
+    uint64_t begin;        /* the position at which the room for its tombstones begins */
     uint64_t left;         /* the number of tombstones to be written */
     uint32_t slab;         /* the slab that is being filled */
     uint32_t slab_records; /* the records in each slab but the last */
@@ -284,7 +285,8 @@ void kv_forget_deletions(struct kv *kv)
         free_first(kv);
 }
 
-/* No answer depends on when this is done, so a reader may do it to a const store. */
+/* The store is const for readers, but they may write the tombstones, because no answer depends on
+ * when that is done. */
 bool kv_settle(const struct kv *kv, int64_t revision)
 {
     if (kv_settled(kv) < revision)

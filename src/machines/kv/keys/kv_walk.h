@@ -21,7 +21,8 @@ struct kv_walk {
  * kv_range(). */
 enum kv_error kv_walk_init(struct kv_walk *walk, const struct kv *kv, int64_t revision);
 
-/* Moves a ready walk to the first change of this revision, which must be above kv_forgotten(). */
+/* Moves a walk to the first change of this revision, which must be above kv_forgotten().
+ * kv_walk_is_ready() must have returned true. */
 void kv_walk_seek(struct kv_walk *walk, int64_t revision);
 
 /* Writes a slice of the pending tombstones of large deletions. The walk may begin when this has
@@ -39,14 +40,15 @@ void kv_walk_again(const struct kv_walk *walk, struct kv_change *ret_change);
 bool kv_walk_next_head(struct kv_walk *walk, struct kv_change *ret_change);
 void kv_walk_add_value(const struct kv_walk *walk, struct kv_change *change);
 
-/* These ask about the last returned change, whose key the caller passes. Each may take a search in
- * the index. The first asks whether the compaction keeps it, and the second whether a read at the
- * walk's revision returns it. */
+/* These ask about the last returned change, whose key the caller passes. kv_walk_is_kept() returns
+ * true if the compaction keeps it, and kv_walk_is_current() if a read at the walk's revision
+ * returns it. Each may take a search in the index. */
 bool kv_walk_is_kept(const struct kv_walk *walk, struct kv_bytes key);
 bool kv_walk_is_current(const struct kv_walk *walk, struct kv_bytes key);
 
-/* `etcdutl snapshot restore --bump-revision` leaves a change without a key in etcd's history. No client can read it, but
- * etcd's hashes cover it for ever. Returns its revision, which is compacted, or 0 if the store has none. */
+/* Returns the revision of the store's change without a key, or 0 if it has none. `etcdutl snapshot
+ * restore --bump-revision` leaves such a change in etcd's history. It is compacted, so no client
+ * can read it, but etcd's hashes cover it for ever. */
 int64_t kv_keyless(const struct kv *kv);
 
 #endif

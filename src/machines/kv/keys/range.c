@@ -48,7 +48,7 @@ static void show(struct kv_reader *reader, uint64_t position, struct slice *slic
     reader->left--;
 }
 
-/* Returns the number of pairs for the visitor. */
+/* Returns the most pairs that the visitor may get. */
 static uint64_t wanted(const struct kv_range_request *request)
 {
     if (request->count_only)

@@ -55,7 +55,8 @@ static bool pair_holds(const struct kv_pair *pair, const struct command_compare 
     }
 }
 
-/* Returns false if the true bytes of the damaged value are not found. */
+/* Evaluates a compare of a damaged value, with its true bytes from store_find_value(). Returns
+ * false if those are not found. */
 static bool compare_found_value(const struct kv *kv, uint64_t position, struct kv_pair pair,
                                 const struct command_compare *compare, bool *ret_holds)
 {
@@ -69,7 +70,8 @@ static bool compare_found_value(const struct kv *kv, uint64_t position, struct k
     return is_found;
 }
 
-/* The table still knows the size and the sum of a damaged value, but not its order. */
+/* Evaluates a compare of a damaged value. The slab's table still has its size and checksum, which
+ * decide equality. An order needs the true bytes. */
 static bool damaged_value_holds(const struct kv *kv, uint64_t position, const struct kv_pair *pair,
                                 const struct command_compare *compare, enum kv_error *error)
 {
@@ -84,7 +86,8 @@ static bool damaged_value_holds(const struct kv *kv, uint64_t position, const st
     return !is_equal && pair_holds(pair, compare);
 }
 
-/* A missing key compares as zeros, and every compare of its value is false. Sets the error if damage hides the result. */
+/* Returns true if the compare holds. A missing key compares as zeros, and every compare of its
+ * value is false. Sets the error if damage hides the result. */
 static bool compare_holds(const struct kv *kv, const struct command_compare *compare,
                           enum kv_error *error)
 {
@@ -236,7 +239,7 @@ static void perform_range(struct kv *kv, const struct command_range *range,
     struct kv_reader reader;
     enum kv_error error = kv_reader_init(&reader, kv, &request);
 
-    assert(error == KV_OK); /* the first walk has checked it */
+    assert(error == KV_OK); /* check_txn() has checked it */
     (void)error;
     kv->counters.ranges++;
     if (kv_reader_step(&reader, keep, kv)) {
@@ -289,7 +292,7 @@ static void perform_op(struct kv *kv, const struct command *op, size_t *path_at)
     kv->ops[at] = result;
 }
 
-/* Returns the number of ops of the branch taken. */
+/* Performs the ops of the branch that the compares have chosen, and returns their number. */
 static size_t perform_txn(struct kv *kv, const struct command_txn_body *body, size_t *path_at,
                           bool *ret_succeeded)
 {
@@ -329,7 +332,7 @@ enum kv_error kv_txn(struct kv *kv, const struct command_txn_body *body,
 
 /* ---- questions about both branches ---- */
 
-/* Whether is() returns true for an op, at any depth. */
+/* Returns true if is() returns true for any op of the txn, at any depth. */
 
 static bool any_op(const struct command_txn_body *body, bool (*is)(const struct command *op))
 {

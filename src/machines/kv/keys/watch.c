@@ -12,7 +12,7 @@
 #include "checksum.h"
 #include "index_leaf.h"
 
-/* Where a range ends: before the bytes, just past them, or never. */
+/* A range ends before its end key, just past it, or never. */
 enum end_kind { END_BEFORE, END_PAST, END_NEVER };
 
 struct end {
@@ -28,7 +28,7 @@ struct watch_range {
     uint64_t priority;
     struct kv_bytes begin;
     struct end end;
-    size_t size; /* of the bytes that follow */
+    size_t size; /* the size of `bytes` */
     uint8_t bytes[];
 };
 
@@ -83,7 +83,8 @@ static void measure(struct watch_range *range)
             range->furthest = below[i]->furthest;
 }
 
-/* Parts a tree at a place where no range is: what is before it, and what comes after. */
+/* Splits a tree into the ranges that sort before (begin, end) and those that sort after. No range
+ * in the tree may be equal to it. */
 static void split(struct watch_range *tree, struct kv_bytes begin, const struct end *end,
                   struct watch_range **ret_before, struct watch_range **ret_after)
 {
@@ -147,7 +148,7 @@ static struct watch_range *add_range(struct watch_set *set, struct kv_bytes key,
     return range;
 }
 
-/* Takes the range out of the tree below *place, and measures what was above it anew. */
+/* Removes the range from the tree below *place, and updates `furthest` in the nodes above it. */
 static void unlink_range(struct watch_range **place, struct watch_range *range)
 {
     struct watch_range *here = *place;
@@ -210,8 +211,9 @@ static void visit_range(struct watch_range *range,
     }
 }
 
-/* Ranges to the right begin no earlier, so that behind one that begins past the key none is. A
- * range is visited after those below it: it may be gone then, and with it the shape of the tree. */
+/* Visits the watches in this subtree that cover the key. If a range begins past the key, so do all
+ * to its right. A range is visited after those below it, because the visit may remove it, which
+ * changes the shape of the tree. */
 static void visit_below(struct watch_range *range, struct kv_bytes key,
                         void (*visit)(void *context, struct watch *watch), void *context)
 {

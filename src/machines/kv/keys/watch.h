@@ -17,10 +17,10 @@
 
 struct watch_range;
 
-/* The owner embeds this struct anywhere in its own. */
+/* One watch. The caller embeds it anywhere in a struct of its own. */
 struct watch {
     struct watch_range *range;
-    struct watch *next, **link; /* those of the same range */
+    struct watch *next, **link; /* the list of watches on the same range */
 };
 
 struct watch_set {
@@ -33,8 +33,8 @@ struct watch_set {
 
 void watch_set_init(struct watch_set *set, struct allocator *allocator);
 
-/* Adds a watch of a range in etcd's way of writing it; key and range_end are copied. An empty
- * range concerns nobody and is not to be added. */
+/* Adds a watch on a range, which is written as in etcd. key and range_end are copied. The range
+ * must not be empty. */
 void watch_add(struct watch_set *set, struct watch *watch, struct kv_bytes key,
                struct kv_bytes range_end);
 void watch_remove(struct watch_set *set, struct watch *watch);

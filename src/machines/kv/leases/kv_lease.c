@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_lease.c -- commands on leases, and questions about them.
+/* kv_lease.c -- the commands on leases, and the queries about them.
  *
  * Grants and renewals are numbered; the number is a stamp. A command that expires a lease, or notes
  * its remaining time, carries the last stamp that its writer had seen. A newer renewal, by a client
@@ -19,7 +19,8 @@ enum kv_error kv_lease_grant(struct kv *kv, const struct command_lease_grant *gr
     return KV_OK;
 }
 
-/* A large deletion has doomed some of a lease's keys, and not taken them from it yet. */
+/* Returns the key's entry in the index, or NULL if the key is deleted. A lease may still list keys
+ * that a large deletion has deleted. */
 static struct key_index *find_alive(const struct kv *kv, struct kv_bytes key,
                                     struct index_cursor *ret_cursor)
 {
@@ -97,7 +98,8 @@ void kv_lease_renewals(struct kv *kv, const struct command_ids *ids)
     }
 }
 
-/* Returns true if the writer of this stamp had seen every renewal of the lease. */
+/* Returns true if the member that proposed a command with this stamp had seen every renewal of the
+ * lease. */
 static bool is_known(const struct kv *kv, const struct lease *lease, uint64_t stamp)
 {
     return lease->stamp <= stamp && kv->leases_begun <= stamp;
@@ -123,8 +125,8 @@ uint64_t kv_leases_begun(const struct kv *kv)
     return kv->leases_begun;
 }
 
-/* Skips leases that do not exist, and those with renewals that the writer had not seen: a newer
- * leader may have renewed them without the log. */
+/* Records the remaining time of leases. It skips leases that do not exist, and those with renewals
+ * that the proposer had not seen, because a newer leader may have renewed them without the log. */
 void kv_lease_checkpoint(struct kv *kv, const struct command_checkpoint *checkpoint)
 {
     struct reader reader;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* lease.c -- open addressing with linear probing; removal moves what follows back into the gap. */
+/* lease.c -- the hash table of leases. It uses open addressing with linear probing, and a removal
+ * moves the following entries back into the gap. */
 #include "lease.h"
 
 #include <assert.h>
@@ -56,7 +57,8 @@ static size_t home_of(const struct leases *leases, int64_t id)
            (leases->place_count - 1);
 }
 
-/* The place of the id, or the free one where it would be. There is a free one. */
+/* Returns the place of the id, or the free place where it would be. The table always has a free
+ * place. */
 static size_t place_of(const struct leases *leases, int64_t id)
 {
     size_t at = home_of(leases, id);

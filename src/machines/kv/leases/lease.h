@@ -21,7 +21,7 @@
 struct lease {
     int64_t id;
     int64_t granted;   /* seconds */
-    int64_t remaining; /* seconds, as of the last checkpoint; 0: none was made */
+    int64_t remaining; /* the seconds left at the last lease checkpoint; 0 before the first */
     uint64_t stamp;    /* the stamp of its grant, or of its last renewal in the log */
     struct lease_keys keys;
 };
@@ -29,7 +29,8 @@ struct lease {
 struct leases {
     struct allocator *allocator;
     uint64_t seed;
-    struct lease **places; /* a power of two of them; NULL: free */
+    /* the hash table; its size is a power of two, and NULL is a free place */
+    struct lease **places;
     size_t place_count, count;
 };
 
@@ -40,10 +41,10 @@ void leases_release(struct leases *leases);
  * true if more are left. After this call the table can only be released. */
 bool leases_release_some(struct leases *leases, size_t *at, uint32_t budget);
 
-/* NULL: there is none of this id. Borrowed until it is removed. */
+/* Returns the lease with this id, or NULL. The pointer is valid until the lease is removed. */
 struct lease *leases_find(const struct leases *leases, int64_t id);
 
-/* Adds a lease of an id that is not there. */
+/* Adds a lease. Its id must not be in use. */
 struct lease *leases_add(struct leases *leases, int64_t id, int64_t seconds);
 void leases_remove(struct leases *leases, struct lease *lease);
 

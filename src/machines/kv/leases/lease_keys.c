@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* lease_keys.c -- an array of blocks, each an array of keys. A full block is split in the middle, and
- * an empty one is removed.
- */
+/* lease_keys.c -- stores a lease's keys as an array of blocks, each an array of keys. A full block
+ * is split in the middle, and an empty one is removed. */
 #include "lease_keys.h"
 
 #include <assert.h>
@@ -38,7 +37,8 @@ static void free_block(struct allocator *allocator, struct lease_block *block)
 
 /* ---- places ---- */
 
-/* The block that has the key, or would have it: the last that does not begin behind it. */
+/* Returns the block that has the key, or would have it. That is the last block whose first key is
+ * not above it. */
 static uint32_t find_block(const struct lease_keys *keys, struct kv_bytes key)
 {
     uint32_t low = 0, high = keys->block_count;
@@ -79,7 +79,7 @@ static uint32_t find_key(const struct lease_block *block, struct kv_bytes key, b
 
 /* ---- blocks ---- */
 
-/* Adds an empty block at that place. */
+/* Inserts an empty block at index `at`. */
 static struct lease_block *add_block(struct lease_keys *keys, struct allocator *allocator,
                                      uint32_t at)
 {
@@ -106,7 +106,7 @@ static void reserve(struct lease_block *block, struct allocator *allocator, uint
     block->capacity = capacity;
 }
 
-/* Half of the block's keys go to a new one behind it. */
+/* Moves the upper half of a block's keys to a new block behind it. */
 static void split(struct lease_keys *keys, struct allocator *allocator, uint32_t at)
 {
     struct lease_block *right = add_block(keys, allocator, at + 1);
@@ -119,7 +119,7 @@ static void split(struct lease_keys *keys, struct allocator *allocator, uint32_t
     left->count = half;
 }
 
-/* The block that the key belongs into, with room for it. */
+/* Returns the block that the key belongs into, after making room for it there. */
 static struct lease_block *block_for(struct lease_keys *keys, struct allocator *allocator,
                                      struct kv_bytes key)
 {

@@ -27,12 +27,13 @@ struct lease_keys { /* all zero: empty */
 /* Adds a key during loading. Returns false unless it sorts after all others. */
 bool lease_keys_append(struct lease_keys *keys, struct allocator *allocator, struct kv_bytes key);
 
-/* Frees *budget keys at most, and subtracts their number. Returns true if there are more.
+/* Frees at most *budget keys, and subtracts their number from it. Returns true if more are left.
  * Afterwards the set may only be freed further. */
 bool lease_keys_release_some(struct lease_keys *keys, struct allocator *allocator,
                              uint32_t *budget);
 
-struct lease_keys_place { /* all zero: before the first */
+/* A position in the set. All zero means before the first key. */
+struct lease_keys_place {
     uint32_t block, at;
 };
 
@@ -42,8 +43,8 @@ void lease_keys_add(struct lease_keys *keys, struct allocator *allocator, struct
 /* Removes the key. Returns false if the key is not there. */
 bool lease_keys_remove(struct lease_keys *keys, struct allocator *allocator, struct kv_bytes key);
 
-/* Frees what is before a place of lease_keys_next(). After that, only keys from there on may be read,
- * and none may be added or removed. */
+/* Frees the keys before a place that lease_keys_next() has reached. After that, only keys from
+ * there on may be read, and none may be added or removed. */
 void lease_keys_free_before(struct lease_keys *keys, struct allocator *allocator,
                             const struct lease_keys_place *place);
 

@@ -4,7 +4,8 @@
 
 #include <string.h>
 
-/* This limit leaves room for versions to grow without overflow. */
+/* A checked record has no larger numbers, which leaves room for versions to grow without
+ * overflow. */
 #define NUMBER_MAX (UINT64_C(1) << 62)
 #define FLAGS_MAX 15u
 

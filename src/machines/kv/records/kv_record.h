@@ -34,10 +34,11 @@ enum record_flag {
     RECORD_HAS_LEASE = 8
 };
 
-/* A prefetch asks for this many bytes, which usually reach to the end of the key. */
+/* A prefetch of a record asks for this many bytes, which usually reach to the end of the key. */
 #define KV_RECORD_USUAL_HEAD_BYTES 60u
 
-struct record { /* a tombstone has key and revision only */
+/* One change of a key. A tombstone has only a key and a revision. */
+struct record {
     struct revision revision;
     struct kv_bytes key, value;
     int64_t create_revision; /* a main revision */

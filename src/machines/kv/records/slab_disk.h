@@ -20,7 +20,7 @@
 
 struct slab_job;
 
-/* At most this many chores run at a time. A chore is a job that punches holes or removes a file. */
+/* At most this many jobs that punch holes or remove files run at a time. They are called chores. */
 #define SLAB_CHORES_MAX 16u
 
 /* The errors that the store tells apart. Any other error is an errno. */
@@ -34,14 +34,15 @@ enum slab_error {
 };
 
 enum slab_event_kind {
-    SLAB_WRITE_FAILED = 1, /* the first failure of a series */
+    SLAB_WRITE_FAILED = 1, /* A write has failed. Only the first failure of a series is reported. */
     SLAB_WRITES_AGAIN,
     SLAB_FILE_FLAWED, /* the file is missing or short, or has a wrong header (error 0) */
     SLAB_VALUE_DAMAGED,
     SLAB_TABLE_DAMAGED,
     /* A reader has met a damaged table, and cannot continue. report() must not return. */
     SLAB_TABLE_NEEDED,
-    /* A command of the only member needs a damaged value. report() must not return. */
+    /* A command needs a damaged value, and the cluster has no other member. report() must not
+     * return. */
     SLAB_VALUE_NEEDED,
     SLAB_MENDED
 };
@@ -52,7 +53,7 @@ struct slab_event {
     /* For a value or a table, this is the errno if the disk cannot read it, or 0 if its checksum is
      * wrong. */
     int error;
-    int64_t first, last; /* revisions of the slab */
+    int64_t first, last; /* the first and the last revision in the slab */
     struct kv_bytes key; /* the key of a damaged value; empty if it is not known */
     uint64_t file_bytes; /* the size that the file should have; 0 if it is not known */
 };
@@ -87,11 +88,12 @@ struct slab_disk {
     int (*open)(void *context, uint64_t number, bool writes, int *ret_file);
     void (*close)(void *context, int file);
     /* Writes the next bytes of a file; writes are sequential. Unless `hurries` is set, it waits
-     * until the disk has them. The file's bytes from values_at on are not needed for the index. */
+     * until the disk has them. The file's large values begin at values_at, and are not needed to
+     * build the index. */
     int (*write)(void *context, int file, const uint8_t *data, size_t size, uint64_t offset,
                  uint64_t values_at, bool hurries);
-    /* While clients write, this waits `factor` times as long as the job has worked since its last
-     * rest. May be NULL. */
+    /* Pauses a job, to leave the disk to the journal. While clients write, this waits `factor`
+     * times as long as the job has worked since its last pause. May be NULL. */
     void (*rest)(void *context, uint32_t factor);
     int (*sync)(void *context, int file);
     int (*sync_folder)(void *context);
@@ -102,8 +104,8 @@ struct slab_disk {
     void (*remove)(void *context, uint64_t number);
     int (*list)(void *context, void (*visit)(void *argument, uint64_t number), void *argument);
 
-    /* Maps `size` bytes, even if the file is shorter or is -1. Bytes that are missing or unreadable
-     * appear as zeros. The mapping outlasts the file's name and its descriptor. */
+    /* Maps `size` bytes, even if the file is shorter, or if `file` is -1. Bytes that are missing or
+     * unreadable appear as zeros. The mapping outlasts the file's name and its descriptor. */
     int (*map)(void *context, int file, uint64_t size, const uint8_t **ret_mapped);
     void (*unmap)(void *context, const uint8_t *mapped, uint64_t size);
     /* Reads these mapped bytes of a file again, if the disk has failed to read some of the file. Returns 0, or the errno with

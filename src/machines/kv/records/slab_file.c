@@ -40,7 +40,8 @@ bool slab_table_is_sorted(const struct slab_table *table)
     return true;
 }
 
-/* Guesses a record's index from its name, since the records of a slab mostly have similar sizes. */
+/* Guesses a record's index in the table from its offset in the slab, since the records of a slab
+ * mostly have similar sizes. */
 static uint32_t table_guess(const struct slab_table *table, uint32_t name)
 {
     assert(name < table->end);
@@ -99,7 +100,8 @@ static uint32_t item_check(uint64_t checksum, uint32_t name, uint32_t at)
     return (uint32_t)((checksum ^ ((uint64_t)name << 32 | at)) * ODD_FACTOR >> 32);
 }
 
-/* Finds the item's bytes behind its check. Returns false if they are damaged, or belong to another name. */
+/* Finds the bytes of an item that follow its checksum. Returns false if they are damaged, or belong
+ * to another record than `name`. */
 static inline bool table_item(const struct slab_table *table, uint32_t at, uint32_t name,
                               struct kv_bytes *ret_bytes, uint64_t *ret_checksum)
 {
@@ -166,7 +168,7 @@ bool slab_item_find_value(const struct slab_item *item, uint8_t *ret_value)
     assert(slab_item_is_apart(item));
     memcpy(ret_value, item->record.value.data, value.size);
     for (size_t at = 0; at < value.size && at <= SEARCHED_BYTES_MAX / 256 / value.size; at++) {
-        for (unsigned i = 0; i < 256; i++) { /* the last step brings the byte back */
+        for (unsigned i = 0; i < 256; i++) { /* the last step restores the byte */
             ret_value[at]++;
             if (slab_apart_sum(item->head, value) == item->sum)
                 return true;
@@ -194,7 +196,8 @@ void slab_table_add(struct slab_table_writer *writer, const struct slab_item *it
     uint32_t size = slab_item_table_bytes(item) - SLAB_ENTRY_BYTES - CHECK_BYTES;
     uint8_t *entry = writer->bytes + (size_t)writer->written * SLAB_ENTRY_BYTES;
     uint8_t *rest = writer->bytes + begin + CHECK_BYTES;
-    /* This is already the item's checksum, unless the value is stored apart. */
+    /* The record's sum is also the checksum of its item, unless the value is stored outside the
+     * table. */
     uint64_t checksum = item->sum;
 
     assert(writer->written < writer->count);

@@ -44,13 +44,14 @@ struct slab_table {
     const uint8_t *bytes, *values;
     uint32_t size, value_bytes;
     uint32_t count; /* the number of records, whose entries fit into `size` */
-    uint32_t end;   /* the names (offsets) of all its records are below this */
+    uint32_t end;   /* All its records had offsets below this in the slab. */
 };
 
 struct slab_item {
     struct record record;
-    struct kv_bytes head; /* the bytes of the record, without a value that is apart */
-    uint32_t name, size;  /* the size is that of the whole record */
+    struct kv_bytes head; /* the record's bytes, without a value that is stored outside the table */
+    /* The record's offset in the slab, which is called its name, and its whole size. */
+    uint32_t name, size;
     uint64_t sum;
 };
 
@@ -69,29 +70,30 @@ uint32_t slab_item_file_bytes(const struct slab_item *item);
  * Nothing is checked. */
 uint32_t slab_table_name(const struct slab_table *table, uint32_t at);
 
-/* Returns true if the records' names are in ascending order. Dead records count too, because the
- * search reads their names. */
+/* Returns true if the records' offsets in the slab (their names) are in ascending order. Dead
+ * records count too, because the search reads their names. */
 bool slab_table_is_sorted(const struct slab_table *table);
 
-/* Returns the number of records whose names are below this one. It checks nothing, so the caller
- * must check the records on both sides of the result. */
+/* Returns the number of records whose offset in the slab is below `name`. It checks nothing, so the
+ * caller must check the records on both sides of the result. */
 uint32_t slab_table_search(const struct slab_table *table, uint32_t name);
 
-/* Reads and checks the record with this number, but touches no value that is apart. Returns false if it is damaged. */
+/* Reads and checks the record at this index, but does not touch a value that is stored outside the
+ * table. Returns false if the record is damaged. */
 bool slab_table_read(const struct slab_table *table, uint32_t at, struct slab_item *ret_item);
 
-/* Returns only the head of the record with this name, which is quicker. Returns NULL if it is
- * damaged. */
+/* Returns only the head of the record that had the offset `name` in the slab, which is quicker.
+ * Returns NULL if it is damaged. */
 const uint8_t *slab_table_head(const struct slab_table *table, uint32_t name);
 
-/* Prefetches the table entry of the record with this name. */
+/* Prefetches the table entry of the record that had the offset `name` in the slab. */
 void slab_table_prefetch(const struct slab_table *table, uint32_t name);
 
 /* Reads the table entry for this name, which may be damaged, and prefetches the item that it points
  * to. */
 void slab_table_prefetch_item(const struct slab_table *table, uint32_t name);
 
-/* Checks the value of an item that was read. */
+/* Returns true if the value of an item from slab_table_read() matches its checksum. */
 bool slab_item_is_whole(const struct slab_item *item);
 
 /* Tries to repair a damaged value that is stored apart, by trying every change of one byte. The
@@ -110,7 +112,8 @@ struct slab_table_writer {
     uint32_t written, item_bytes, value_bytes;
 };
 
-/* Adds the next record. The caller has made room by slab_item_table_bytes(), and writes the values in the same order. */
+/* Adds the next record to the table. The caller must have made room for slab_item_table_bytes(),
+ * and writes the values in the same order. */
 void slab_table_add(struct slab_table_writer *writer, const struct slab_item *item);
 
 #endif

@@ -8,14 +8,14 @@
 #include "arithmetic.h"
 #include "array.h"
 
-/* Space is worth a checkpoint, or holes in a file, when it exceeds the live bytes divided by
- * this. */
+/* Freeable space is worth a checkpoint, or holes in a file, when it exceeds the live bytes divided
+ * by this. */
 #define FREEABLE_PART 32u
-/* The haste of the chores (see folder_haste()) rises by this many steps whenever their backlog
+/* The jobs that free space speed up (see folder_haste()) by this many steps whenever their backlog
  * grows by the size of one file. */
 #define HASTE_PER_FILE 2u
-/* Writers are slowed down when the backlog exceeds both OWED_SLACKS times the slack, and the live
- * bytes divided by OWED_PART. */
+/* Writers are slowed down when the space that waits to be freed exceeds both OWED_SLACKS *
+ * limits.slack, and the live bytes divided by OWED_PART. */
 #define OWED_SLACKS 10u
 #define OWED_PART 16u
 /* Writers that are slowed down may at first write this many times limits.slack in a second. */
@@ -23,7 +23,7 @@
 /* On a disk that is short of space, freeing limits.slack divided by this is already worth a
  * checkpoint. */
 #define TIGHT_SLACK_PART 64u
-/* The rate of the writers halves at most this many times as the backlog grows. */
+/* The write rate halves at most this many times, as more space waits to be freed. */
 #define HALVINGS_MAX 5u
 #define PLANNED_SLABS 1024u /* One call plans the holes of at most this many slabs. */
 
@@ -258,7 +258,7 @@ static uint32_t folder_chores_max(const struct slab_folder *folder)
 }
 
 /* The rate halves whenever the backlog grows by another quarter of `allowed`, so it settles at the
- * speed of the chores. */
+ * speed at which space is freed. */
 uint64_t slab_folder_write_rate(const struct slab_folder *folder, uint64_t memory_bytes)
 {
     uint64_t allowed = max_u64(OWED_SLACKS * folder->limits.slack, folder->live_bytes / OWED_PART);
@@ -283,8 +283,8 @@ static void folder_begin_chore(struct slab_folder *folder, struct slab_job *job)
     slab_folder_start_job(folder, job);
 }
 
-/* Starts the removal of a file, if there is room for another chore. A removal frees the most space,
- * so it may exceed the limit by one. */
+/* Starts the removal of a file, unless too many jobs that free space are running. A removal frees
+ * the most space, so it may exceed their limit by one. */
 static void folder_try_removal(struct slab_folder *folder, struct slab_file *file)
 {
     struct slab_job *job = folder->chore_count <= folder_chores_max(folder)

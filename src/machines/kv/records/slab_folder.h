@@ -34,7 +34,7 @@ struct slab_limits { /* all limits are in bytes */
     uint64_t file; /* about the size of the records in one file */
     /* A store without files writes its records into the checkpoint itself, up to this size. */
     uint64_t small;
-    /* Less unused space than this is not worth a checkpoint, or a costly rewrite. */
+    /* Freeing less space than this is not worth a checkpoint, or a costly rewrite. */
     uint64_t slack;
     uint32_t block; /* the block size of the file system */
 };
@@ -45,10 +45,10 @@ struct filed_slab { /* a slab in a file */
     struct list_link link; /* links the slabs of one file */
     uint32_t number;       /* the slab's number in the store */
     enum slab_damage damage;
-    int read_error; /* the errno, if the cause of the damage is that the disk cannot read */
+    int read_error;              /* the errno, if the damage is a read error of the disk */
     struct revision first, last; /* the revisions of the table's first and last record */
     uint64_t live_bytes;         /* the size of its live records in the file */
-    uint64_t dead[];             /* a bit for each record, set if it is dead */
+    uint64_t dead[];             /* a bit for each record, set if compaction has discarded it */
 };
 
 struct slab_file {
@@ -59,27 +59,30 @@ struct slab_file {
     const uint8_t *mapped;
     uint64_t disk_bytes, live_bytes;
     uint64_t unpunched_bytes; /* the size of the dead values whose blocks may still be freed */
-    uint64_t listed;          /* the last list that has named this file, or 0 */
-    uint32_t list_index;      /* the file's index in that list */
-    uint32_t readers;         /* the number of jobs that read the file */
+    /* The number of the last checkpoint's list (image.h) that has named this file, or 0. */
+    uint64_t listed;
+    uint32_t list_index; /* the file's index in that list */
+    uint32_t readers;    /* the number of jobs that read the file */
     uint32_t damaged_slabs;
-    bool is_flawed;        /* its slabs should move to another file */
+    /* The file is damaged, short or missing, so its slabs should move to another file. */
+    bool is_flawed;
     struct slab_job *plan; /* the job that will punch its holes, or NULL */
     bool is_plan_due;
 };
 
-/* A read that has met a damaged value. It is borrowed until the next kv_tidy() or command. */
+/* Describes a read that has met a damaged value. The pointers are valid until the next kv_tidy() or
+ * command. */
 struct spoiled_read {
     struct kv_bytes key;
     const struct filed_slab *slab;
-    int read_error;  /* 0: its checksum is wrong */
+    int read_error;  /* an errno; 0 if the value's checksum is wrong */
     uint64_t number; /* the value of slab_folder.spoiled_reads after this read */
 };
 
 /* A file that a start has failed to open or to map. That does not count as damage. */
 struct unclaimed_file {
     uint64_t number;
-    int error; /* 0: there is no such file */
+    int error; /* 0 if no file has failed */
 };
 
 struct slab_folder {
@@ -88,39 +91,45 @@ struct slab_folder {
     struct list_link files;
     uint64_t first_number, next_number;
     uint64_t lists,
-        durable;         /* the numbers of the last list that has begun, and of the durable one */
-    bool has_whole_list; /* The last list is complete, and may become durable. */
-    /* The last checkpoint was one for this member's own use: a list, or a small image. */
+        /* The number of the last list of files that a checkpoint has begun, and of the durable
+         * one. */
+        durable;
+    bool has_whole_list; /* The last list of files is complete, and may become durable. */
+    /* The last checkpoint was for this member's own use: a list of slab files, or a small image. */
     bool has_lists;
-    /* A new list is due, because new files have replaced other files or a large image. */
+    /* A checkpoint should write a new list of files, because new files have replaced other files or
+     * a large image. */
     bool wants_list;
     /* wants_list was set when the last list began, and that list is not durable yet. */
     bool wanted_in_list;
-    /* The start is over, so lists are refused. One from a peer would name that peer's files. */
+    /* The member has loaded its checkpoint, so images that are lists of files are refused from now
+     * on. One from a peer would name that peer's files. */
     bool is_started;
-    /* Files of earlier runs are yet to be deleted. The owner of a data directory sets this. */
+    /* Files that earlier processes have left are yet to be deleted. The owner of a data directory
+     * sets this. */
     bool must_sweep;
     bool is_resting;  /* a write has failed, so only a checkpoint tries again */
     bool has_failed;  /* the last write has failed */
     bool lacks_holes; /* the file system cannot punch holes */
     bool has_work;    /* the next slab_folder_turn() has work */
-    /* The next checkpoint would free this many bytes. slab_folder_turn() updates this number and
-     * the next four. */
+    /* The next checkpoint would free this many bytes. slab_folder_turn() updates this field,
+     * live_bytes, largest_bytes, disk_bytes and missing_bytes. */
     uint64_t freeable_bytes;
     uint64_t live_bytes;    /* the live bytes of all files */
     uint64_t largest_bytes; /* the most live bytes in one file */
     uint64_t disk_bytes;    /* the space that all files take */
-    /* The sizes of the files that a store needs and the disk lacks. */
+    /* The total size of the files that a store needs, but that are missing on the disk. */
     uint64_t missing_bytes;
     bool is_given_up; /* The owner sets this to have slab_folder_release() delete all files. */
-    /* The owner sets these two fields. is_tight means that the disk is short of space, so even a
-     * little waste is worth a checkpoint or a rewrite. */
+    /* The owner sets is_tight and rewrite_bytes_max. is_tight means that the disk is short of
+     * space, so even a little waste is worth a checkpoint or a rewrite. */
     bool is_tight;
     uint64_t rewrite_bytes_max; /* The disk has room for a rewrite of this size. */
-    struct slab_job *chores[SLAB_CHORES_MAX], *sweep; /* the folder's own jobs, or NULL */
+    /* the running jobs that punch holes and remove files, or NULL */
+    struct slab_job *chores[SLAB_CHORES_MAX], *sweep;
     uint32_t chore_count;
-    /* The backlog of the chores, which punch holes and remove files. It is the space that new files
-     * have taken while chores ran, less the space that those have freed. */
+    /* The backlog of the jobs that punch holes and remove files. It is the space that new files
+     * have taken while these jobs ran, less the space that the jobs have freed. */
     uint64_t owed_bytes;
     uint32_t jobs;         /* the jobs under way, without those of scrubs */
     uint32_t unread_slabs; /* the number of slabs that have a read error */
@@ -135,15 +144,17 @@ struct slab_folder {
 
 /* ---- for the owner ---- */
 
-/* Initializes the folder, which must then stay at its address. seed must differ from run to run. */
+/* Initializes the folder, which must then stay at its address. `seed` must be different at each
+ * start. */
 void slab_folder_init(struct slab_folder *folder, const struct slab_disk *disk,
                       const struct slab_limits *limits, uint64_t seed);
 
-/* Call this after all stores are freed. It waits for the disk, and deletes the files that no list
- * has named. */
+/* Releases the folder, after all stores are freed. It waits for the disk, and deletes the files
+ * that no checkpoint has named. */
 void slab_folder_release(struct slab_folder *folder);
 
-/* Call this when the member has loaded its checkpoint, if it has one. */
+/* Notes that the start is over. Call this when the member has loaded its checkpoint, if it has
+ * one. */
 void slab_folder_start(struct slab_folder *folder);
 
 /* Notes that the last saved checkpoint, or one from a peer, is durable. */
@@ -169,7 +180,7 @@ static inline uint64_t slab_folder_spoiled_reads(const struct slab_folder *folde
     return folder != NULL ? __atomic_load_n(&folder->spoiled_reads, __ATOMIC_SEQ_CST) : 0;
 }
 
-/* Returns how often a mapped page has turned into zeros. */
+/* Returns how often the disk has failed to read a mapped page, which then shows zeros. */
 static inline uint64_t slab_folder_zeroed_pages(const struct slab_folder *folder)
 {
     return folder != NULL ? slab_folder_spoiled_reads(folder) - folder->failed_checks : 0;
@@ -185,8 +196,8 @@ static inline struct slab_origin slab_folder_origin(const struct slab_folder *fo
  * that have no slabs left are invalid afterwards. */
 void slab_folder_turn(struct slab_folder *folder);
 
-/* Deletes the unneeded files of earlier runs, once. Call it only after the list of the start is
- * loaded, or if there is none. */
+/* Deletes the unneeded files that earlier processes have left, once. Call it only after the
+ * checkpoint is loaded, or if there is no checkpoint. */
 void slab_folder_sweep(struct slab_folder *folder);
 
 void slab_folder_report(const struct slab_folder *folder, enum slab_event_kind kind,
@@ -200,7 +211,8 @@ struct slab_file *slab_folder_add(struct slab_folder *folder, const struct slab_
 struct slab_file *slab_folder_claim(struct slab_folder *folder, uint64_t number, uint64_t size,
                                     uint64_t values_at);
 
-/* Returns true if the next list plans holes in the file. */
+/* Returns true if the next checkpoint should plan holes in the file, to free the space of dead
+ * values. */
 bool slab_file_wants_holes(const struct slab_folder *folder, const struct slab_file *file);
 
 /* Returns the file after this one, or the first. Returns NULL after the last. */
@@ -209,16 +221,17 @@ struct slab_file *slab_folder_next(const struct slab_folder *folder, const struc
 /* Notes that a new list of slab files is being written, and returns its number. */
 uint64_t slab_folder_begin_list(struct slab_folder *folder);
 
-/* Plans some holes. Call this while the list's store is pinned, after all its slabs are named.
- * Returns true if there is more to do. */
+/* Does a slice of planning the holes that are punched once the current list of files is durable.
+ * Call this while the list's store is pinned, after all its slabs are named. Returns true if there
+ * is more to do. */
 bool slab_folder_plan_some(struct slab_folder *folder, const struct store *store);
 
 /* ---- jobs; the functions that return a pointer return NULL when out of memory ---- */
 
 struct slab_job *slab_folder_new_job(struct slab_folder *folder, enum slab_job_kind kind);
 
-/* Both add a source to the job. The first adds an empty one. The second adds a slab in a file, and
- * that file is kept until the job is freed. */
+/* Both add a slab for the job to read. slab_job_add() adds an empty slab_source.
+ * slab_job_add_filed() adds a slab in a file, and that file is kept until the job is freed. */
 struct slab_source *slab_job_add(struct slab_job *job, struct slab_file *file);
 struct slab_source *slab_job_add_filed(struct slab_job *job, const struct filed_slab *slab);
 

@@ -14,7 +14,7 @@
 #define PREFETCHED_RECORDS 8u
 #define OUT_BYTES ((size_t)512 << 10) /* the size of one write */
 #define PAGE_BYTES 4096u
-#define HOLE_BLOCKS_MIN 2u /* one block is not worth a request to the disk */
+#define HOLE_BLOCKS_MIN 2u /* A smaller hole is not worth a request to the disk. */
 
 /* ---- the live records of a source ---- */
 
@@ -22,7 +22,7 @@ struct source_walk {
     const struct slab_disk *disk;
     struct slab_source *source;
     bool sums;   /* whether the walk computes the sums of records in memory */
-    uint32_t at; /* an offset in a slab in memory, else a record's number */
+    uint32_t at; /* the next record: its offset in memory, or its index in a table */
     uint64_t sum;
     size_t next_lost;
 };
@@ -171,7 +171,8 @@ static void source_measure(struct slab_source *source, const struct slab_disk *d
     layout->end = source->table.end;
 }
 
-/* Assigns each source its place in the new file. Returns the size that file_out.copy needs. */
+/* Assigns each slab of the job its place in the new file. Returns the size that file_out.copy
+ * needs. */
 static size_t plan_file(struct slab_job *job, const struct slab_disk *disk)
 {
     uint64_t at = SLAB_FILE_HEADER_BYTES;
@@ -456,9 +457,9 @@ static void sweep_visit(void *argument, uint64_t number)
         sweep->numbers[sweep->count++] = number;
 }
 
-/* Deletes the files of earlier runs, after a sync of the folder. The last process may have ended
- * between the rename of its checkpoint and that sync. A power cut could then bring back the
- * previous checkpoint, without its files. */
+/* Deletes the files that earlier processes have left, after a sync of the folder. The last process
+ * may have ended between the rename of its checkpoint and that sync. A power cut could then bring
+ * back the previous checkpoint, without its files. */
 static void run_sweep(struct slab_job *job, const struct slab_disk *disk)
 {
     struct sweep sweep = {.job = job};

@@ -15,11 +15,11 @@ struct slab_file;
 enum slab_job_kind {
     SLAB_JOB_WRITE = 1, /* makes a durable file of the sources' live records, and maps it */
     SLAB_JOB_CHECK,     /* checks the sources' live records, and that their files exist */
-    SLAB_JOB_WARM,      /* reads the bytes of the sources' tables */
+    SLAB_JOB_WARM,      /* reads the sources' tables into the page cache */
     /* Frees the space between live values. The sources must be all slabs of the file. */
     SLAB_JOB_PUNCH,
     SLAB_JOB_REMOVE, /* unmaps a file, and deletes it unless the number is 0 */
-    SLAB_JOB_SWEEP   /* deletes the files of earlier runs, but not the kept ones */
+    SLAB_JOB_SWEEP   /* deletes the files of earlier processes, except `kept` */
 };
 
 enum slab_damage { SLAB_UNDAMAGED = 0, SLAB_BAD_VALUE, SLAB_BAD_TABLE };
@@ -31,8 +31,8 @@ struct slab_layout {
     struct revision first, last;
 };
 
-/* A record in memory whose value has come damaged from a peer. In the file it gets the sum of its true value, so that each read
- * finds the damage. */
+/* A record in memory whose value was already damaged when it came from a peer. In the file it gets
+ * the checksum of its true value, so that each read finds the damage. */
 struct lost_value {
     uint32_t name;
     uint64_t sum;
@@ -40,7 +40,8 @@ struct lost_value {
 
 struct slab_source {
     uint32_t number; /* the slab's number in its store */
-    /* This is NULL if the slab is in memory. Only table.bytes and table.end are set then. */
+    /* The slab's file, or NULL if the slab is in memory. Of `table`, only `bytes` and `end` are set
+     * then. */
     struct slab_file *file;
     uint64_t file_number, file_size;
     struct slab_table table;
@@ -52,31 +53,31 @@ struct slab_source {
     /* A slab in memory may have these damaged values. The array is borrowed, and sorted by name. */
     const struct lost_value *lost;
     size_t lost_count;
-    /* These fields are the results. */
+    /* The job sets the following fields, as its results. */
     enum slab_damage damage;
-    int read_error; /* the errno, if the disk cannot read what is damaged */
+    int read_error; /* the errno, if the damage is a read error of the disk */
     int file_error;
     struct slab_layout layout;
     uint64_t live_sum;
     uint32_t live_bytes; /* the size that the live records have in memory */
 };
 
-#define SLAB_UNIT_BYTES 4u /* no record is shorter */
+#define SLAB_UNIT_BYTES 4u /* No record is shorter than this. */
 
 #define SLAB_RESTS_MAX 7u
 
 struct slab_job {
     enum slab_job_kind kind;
-    bool is_urgent; /* memory or a checkpoint waits for it */
-    /* The job rests this many times as long as it works. The store may change this while the job
+    bool is_urgent; /* A checkpoint waits for the job, or memory is short. */
+    /* The job pauses this many times as long as it works. The store may change this while the job
      * runs. */
     _Atomic uint32_t rests;
     bool frees_space; /* see slab_disk.create */
     uint32_t block_bytes;
     struct slab_source *sources;
     size_t source_count, source_capacity;
-    /* A sweep keeps the files with these numbers, and also the SLAB_RUN_NUMBERS numbers from
-     * `number` on. */
+    /* A SLAB_JOB_SWEEP keeps the files with these numbers, and also those with the SLAB_RUN_NUMBERS
+     * numbers from `number` on. */
     uint64_t *kept;
     size_t kept_count;
     /* These describe the file. A job that writes sets all of them but the number. */

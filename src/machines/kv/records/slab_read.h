@@ -26,7 +26,7 @@ int slab_check_header(struct slab_origin origin, const uint8_t *mapped);
  * and then repeats the check. Returns 0 or an errno. */
 int slab_reread_table(struct slab_origin origin, const struct slab_table *table);
 
-/* Returns the errno in a result of the functions above, or 0 if it has none. */
+/* Returns the errno in the result of a check, or 0 if the result is not an errno. */
 static inline int slab_errno(int result)
 {
     return result > 0 ? result : 0;

@@ -13,22 +13,23 @@
 
 #include "store.h"
 
-/* The first function returns the sum of a record whose value is apart. The second returns that of
- * any record with these bytes. */
+/* Both return the checksum of a record. slab_apart_sum() is for one whose value is stored outside
+ * its table, and slab_record_sum() is for any record. */
 uint64_t slab_apart_sum(struct kv_bytes head, struct kv_bytes value);
 uint64_t slab_record_sum(const uint8_t *bytes, size_t size, const struct record *record);
 
-/* These are for a slab in memory. The first function adds the new record between offset and `used`
- * to the slab's sum, and returns the record's sum. The second sums all records, which must be
- * complete. */
+/* These are for a slab in memory. slab_sum_record() adds the new record between `offset` and
+ * slab->used to the slab's sum, and returns the record's sum. slab_sum_records() sums all records,
+ * which must be complete. */
 uint64_t slab_sum_record(struct slab *slab, uint32_t offset, const struct record *record);
 void slab_sum_records(struct slab *slab);
 
-/* Adds records that have become waste to waste_sum, until the work (scrub.h) is used up. Returns true if all
- * are added. */
+/* Adds the checksums of newly discarded records to slab->waste_sum, until *work_left (scrub.h) is
+ * used up. Returns true if all are added. */
 bool slab_sum_waste(struct slab *slab, uint64_t *work_left);
 
-struct slab_walk { /* all zero: at the beginning of a slab */
+/* The progress of slab_walk_next(). It begins as all zero. */
+struct slab_walk {
     uint32_t offset;
     uint64_t sum;
 };

@@ -121,7 +121,7 @@ static struct slab *add_slab(struct store *store, uint32_t size, uint64_t expect
     return store_push_slab(store, &slab);
 }
 
-/* Sets a mark, if one is due, for a record that was added to the newest slab. */
+/* Adds an entry to store->marks, if one is due, for a record that was added to the newest slab. */
 static void note_mark(struct store *store, const struct slab *slab, uint32_t offset,
                       int64_t revision)
 {
@@ -430,7 +430,7 @@ void store_rewrite_end(struct store *store, struct rewrite *rewrite)
 {
     struct slab *slab = &store->slabs[rewrite->number];
 
-    assert(rewrite->slab.used == rewrite->slab.size); /* all records but the waste */
+    assert(rewrite->slab.used == rewrite->slab.size); /* all records that are needed were copied */
     store_free_slab(store, slab, false);
     *slab = rewrite->slab;
     if (rewrite->number + 1 == store->slab_count)
@@ -564,8 +564,9 @@ uint8_t *store_load_begin(struct store *store, uint32_t size)
         ->bytes;
 }
 
-/* A larger slab grows as its bytes come, because a failed allocation ends the process, and a few bytes
- * can claim gigabytes. With steps of eight times, little of it is copied. */
+/* Grows a large slab only as its bytes come, because a failed allocation ends the process, and a
+ * few bytes of input can claim gigabytes. It grows eightfold in each step, so little of it is
+ * copied. */
 uint8_t *store_load_room(struct store *store, uint32_t needed, uint32_t size)
 {
     struct slab *slab = &store->slabs[store->slab_count - 1];

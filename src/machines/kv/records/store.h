@@ -24,7 +24,7 @@
 
 #define STORE_POSITION_BITS 61u
 
-/* A slab is larger only if its single record is. */
+/* The largest size of a slab, unless it has a single record that is larger. */
 #define STORE_SLAB_BYTES_MAX (UINT32_C(1) << 20)
 #define STORE_SLAB_RECORDS_MAX 16384u /* A slab with this many records is full. */
 
@@ -36,17 +36,17 @@ struct slab {
     struct filed_slab *filed; /* NULL unless the slab is in a file */
     uint32_t size, used;      /* for a slab in a file, both are the end of its records' offsets */
     uint32_t record_count;
-    uint32_t waste; /* the part of `used` that belongs to records which nobody needs */
+    uint32_t waste; /* the part of `used` that discarded records take */
     size_t wasted_count, wasted_capacity;
-    /* For a slab in memory, the offsets of the waste records, in the order in which they became
-     * waste. */
+    /* For a slab in memory, the offsets of the discarded records, in the order in which they were
+     * discarded. */
     uint32_t *wasted;
     int64_t first_revision; /* the main revision of its first record */
-    /* These are the sums of all records, and of the first wasted_summed wasted ones; see
-     * slab_sums.h. */
+    /* `sum` is the checksum of all records, and waste_sum that of the first wasted_summed discarded
+     * ones; see slab_sums.h. */
     uint64_t sum, waste_sum;
     size_t wasted_summed;
-    bool is_moving; /* a job reads its bytes */
+    bool is_moving; /* a job is writing it to a file */
 };
 
 #define STORE_MARKS 64u
@@ -60,22 +60,24 @@ struct store {
     struct allocator *allocator;
     struct slab *slabs;
     uint32_t slab_count, slab_capacity;
-    uint64_t record_count, record_bytes; /* the number and size of the records, without the waste */
-    uint64_t wastes;                     /* records that have become waste so far */
-    uint64_t total;                      /* the sums of all appended records */
-    uint64_t memory_bytes;               /* the memory of the slabs */
+    /* the number and size of the records, without discarded ones */
+    uint64_t record_count, record_bytes;
+    uint64_t wastes;       /* the number of records discarded so far */
+    uint64_t total;        /* the sum of the checksums of all appended records */
+    uint64_t memory_bytes; /* the memory of the slabs */
     /* Describes corruption that only a restart can cure, or is NULL. */
     const char *rot;
     /* These fields are for slab files. */
     struct slab_folder *folder; /* NULL: all slabs stay in memory */
     /* The size of the live records in files, and the size of those files. */
     uint64_t file_bytes, mapped_bytes;
-    uint32_t next_to_write; /* slabs before this one are in files, on their way, or empty */
+    /* Slabs before this one are in files, are being written, or are empty. */
+    uint32_t next_to_write;
     uint32_t needed_end; /* a checkpoint waits for the slabs before this one; 0 after a failure */
     uint32_t damaged_slabs;
-    struct slab_job *flush, *rewrite, *warming, *check; /* NULL: none is under way */
+    struct slab_job *flush, *rewrite, *warming, *check; /* the running jobs, or NULL */
     bool has_changed_files, is_warm;
-    uint8_t *raw; /* see store_next() */
+    uint8_t *raw; /* the buffer for `ret_raw` of store_next() */
     size_t raw_capacity;
     /* These mark places in the newest slab, so that recent revisions are found quickly. */
     struct store_mark marks[STORE_MARKS];
@@ -83,16 +85,16 @@ struct store {
     uint32_t gap_end; /* slabs before this one get no records by store_append() */
 };
 
-/* A horizon separates the records that existed at a revision from later ones. These are all records
- * in the slabs before `slab`, and some in that slab. If `end` is not 0, they are instead all
- * records before that position. */
+/* A horizon separates the records that existed at a revision from later ones. The earlier ones are
+ * all records in the slabs before `slab`, and some in that slab. If `end` is not 0, they are
+ * instead all records before that position. */
 struct horizon {
     int64_t revision;
     uint32_t slab;
     uint64_t end;
 };
 
-/* folder may be NULL and is borrowed. */
+/* Initializes an empty store. `folder` is borrowed, and may be NULL. */
 void store_init(struct store *store, struct allocator *allocator, struct slab_folder *folder);
 /* No job may be under way when the store is released. */
 void store_release(struct store *store);
@@ -111,12 +113,14 @@ uint64_t store_end(const struct store *store);
 /* Closes the newest slab, so that the next record begins a new one. */
 void store_seal(struct store *store);
 
-/* Frees the slabs from this one on, which the index must not know, and seals the store. Waits for its jobs. */
+/* Frees the slabs from `first` on, and closes the newest remaining slab. The index must not refer
+ * to the freed ones. This waits for the store's jobs. */
 void store_truncate(struct store *store, uint32_t first);
 
 /* ---- gaps: slabs that get their records later, see store_gap.c ---- */
 
-#define STORE_GAP_SLAB_BYTES_MAX (UINT64_C(0xe0) << 24) /* offsets have 32 bits */
+/* A slab of a gap has at most this size, because offsets have 32 bits. */
+#define STORE_GAP_SLAB_BYTES_MAX (UINT64_C(0xe0) << 24)
 
 /* Reserves a gap: empty slabs that store_fill_gap() fills later with records of this revision. The
  * slabs get their numbers now, so records that are appended meanwhile come after them. Returns the
@@ -198,7 +202,8 @@ uint64_t store_seek(const struct store *store, int64_t revision);
 /* Marks the record as waste, because it is not needed any more. */
 void store_waste(struct store *store, uint64_t position);
 
-/* Returns false if the record, which a walk has returned, is known to be needed. */
+/* Returns false if the record at this position is known to be needed. The position must come from a
+ * walk over the store. */
 bool store_may_be_waste(const struct store *store, uint64_t position);
 
 /* The new copy of a slab, without its waste; see store_rewrite_begin(). */
@@ -220,7 +225,7 @@ uint64_t store_rewrite_copy(const struct store *store, struct rewrite *rewrite, 
 /* Replaces the slab by its copy. */
 void store_rewrite_end(struct store *store, struct rewrite *rewrite);
 
-/* Returns the first revision from first to last that has a slab for itself, or 0. */
+/* Returns the first revision from `first` to `last` whose records fill a whole slab, or 0. */
 int64_t store_next_large(const struct store *store, int64_t first, int64_t last);
 
 /* Reads the first record from *position on, and advances *position past it. Returns false at the

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* store_filed.c -- reads the slabs that are in files, and tracks their waste and damage; see
+/* store_filed.c -- reads the slabs that are in files, and tracks their discarded records and their damage; see
  * store_files.h.
  *
  * Every read checks the bytes that it returns, because a page that was whole once may be dropped and read again.
@@ -13,7 +13,8 @@
 /* A value is prefetched by itself only from this size on. A smaller one has so many neighbours that
  * some of them are needed soon anyway. */
 #define EXPECTED_VALUE_BYTES_MIN 1024u
-#define EXPECTED_BYTES 32768u   /* A disk reads this many bytes nearly as fast as one page. */
+/* A prefetch may cover this many bytes, because a disk reads them nearly as fast as one page. */
+#define EXPECTED_BYTES 32768u
 #define REPORTED_VALUES_MAX 16u /* At most this many damaged values of one slab are reported. */
 
 static size_t filed_size(uint32_t count)
@@ -95,8 +96,8 @@ static bool next_damaged(const struct filed_slab *filed, uint32_t *at, struct kv
     return false;
 }
 
-/* Clears a slab's damage when its last damaged value has become waste. Otherwise the slab would
- * still be reported as damaged, and would keep its file alive. */
+/* Clears a slab's damage when its last damaged value was discarded. Otherwise the slab would still
+ * be reported as damaged, and would keep its file alive. */
 static void forget_dead_damage(const struct store *store, const struct slab *slab,
                                const struct slab_item *dead)
 {
@@ -145,7 +146,7 @@ static void report_values(const struct slab_folder *folder, const struct filed_s
         folder->disk.report(folder->disk.context, &event);
         count++;
     }
-    if (count == 0) /* the disk has read it right this time */
+    if (count == 0) /* the disk has read the slab correctly this time */
         folder->disk.report(folder->disk.context, &event);
 }
 
@@ -188,8 +189,8 @@ void store_note_damage(const struct store *store, const struct slab *slab, enum 
     store_note_fault(store, slab, damage, 0);
 }
 
-/* Handles a failed check of the table. Returns only if the caller should repeat it, which it may do
- * once. */
+/* Reads a slab's table again after a check of it has failed. This returns only if the caller should
+ * repeat the check, which it may do once. Otherwise it ends the process. */
 static void store_reread_or_halt(const struct store *store, const struct slab *slab,
                                  bool *has_reread)
 {
@@ -273,9 +274,9 @@ void store_filed_expect(const struct store *store, const struct slab *slab, uint
     disk->prefetch(disk->context, file->mapped + begin, (size_t)(end - begin));
 }
 
-/* Finds the first live record from this name on. A damaged name may lead the search past a record.
- * So unless the name itself is found, the live record before the result is checked too. Returns
- * false if a check fails. */
+/* Finds the first live record from the offset `name` on. A damaged offset in the table may lead the
+ * search past a record. So unless `name` itself is found, the live record before the result is
+ * checked too. Returns false if a check fails. */
 static bool filed_find_next(const struct filed_slab *filed, uint32_t name,
                             struct slab_item *ret_item, bool *ret_is_found)
 {

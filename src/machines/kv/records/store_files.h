@@ -19,9 +19,9 @@
  */
 void store_move_slabs(struct store *store, uint32_t end);
 
-/* Call this when the newest slab has just been loaded, and these values in it are damaged. Only a
- * file has a sum for each record, so the slab moves to one at once, and counts as damaged there.
- * Waits for the disk. Returns false if that fails; then nobody may read the store. */
+/* Moves the newest slab, which has just been loaded with these damaged values, to a file at once.
+ * Only a file has a checksum for each record, so only there can the slab count as damaged. Waits
+ * for the disk. Returns false if that fails; then nobody may read the store. */
 bool store_file_lost_values(struct store *store, const struct lost_value *lost, size_t count);
 
 /* Moves the slabs of a finished rewrite to their new file. With may_begin, it starts the next
@@ -66,8 +66,9 @@ void store_note_damage(const struct store *store, const struct slab *slab, enum 
 void store_note_fault(const struct store *store, const struct slab *slab, enum slab_damage damage,
                       int read_error);
 
-/* These end the process at a damaged table. The first two read the record with this name, which must exist. The third reads
- * the first live one from this name on, and returns false if there is none. */
+/* These read from a slab in a file, and end the process if its table is damaged. The first two read
+ * the record at the offset `name`, which must exist. The third reads the first live record from
+ * that offset on, and returns false if no such record exists. */
 const uint8_t *store_filed_head(const struct store *store, const struct slab *slab, uint32_t name);
 uint32_t store_filed_item(const struct store *store, const struct slab *slab, uint32_t name,
                           struct slab_item *ret_item);

@@ -31,7 +31,7 @@ uint32_t store_add_gap(struct store *store, uint32_t slab_count, int64_t revisio
     for (uint32_t i = 0; i < slab_count; i++)
         (void)store_push_slab(store, &slab);
     store->gap_end = store->slab_count;
-    store->mark_count = 0; /* the marks belong to the slab before the gap */
+    store->mark_count = 0; /* store->marks belongs to the slab before the gap */
     return first;
 }
 

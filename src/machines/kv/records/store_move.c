@@ -17,16 +17,16 @@
  * mappings. */
 #define FILES_WANTED 4096u
 #define SMALL_FILES_MAX 32u /* Small files are merged when there are more than this. */
-/* The rewrites count as behind when the files exceed SPACE_FACTOR times their live bytes by this
- * many usual files. */
+/* Rewrites of files count as lagging when the files exceed SPACE_FACTOR times their live bytes by
+ * this many files of the usual size. */
 #define BEHIND_FILES 4u
 /* On a disk that is short of space, the slabs for this many files are written as one file. */
 #define TIGHT_FILES 16u
 /* A file's tables are read in advance only if they take at most 1 / WARM_PART of it. */
 #define WARM_PART 4u
 
-/* On a tight disk, a file is worth a rewrite if its waste exceeds its live bytes divided by this.
- */
+/* On a disk that is short of space, a file is worth a rewrite if its dead bytes exceed its live
+ * bytes divided by this. */
 #define TIGHT_WASTE_PART 8u
 
 /* ---- the end of a job that writes ---- */
@@ -37,7 +37,7 @@ static struct slab_job *store_new_write(struct store *store)
     return slab_folder_new_job(store->folder, SLAB_JOB_WRITE);
 }
 
-/* Returns the slab of a source, unless it has left its file meanwhile. */
+/* Returns the store's slab that a job has read, unless it has left its file meanwhile. */
 static struct slab *source_slab(const struct store *store, const struct slab_source *source)
 {
     struct slab *slab = &store->slabs[source->number];
@@ -48,8 +48,8 @@ static struct slab *source_slab(const struct store *store, const struct slab_sou
                : NULL;
 }
 
-/* Returns the records that have become waste since the job began: their offsets for a slab in
- * memory, or else their indexes in the new table. */
+/* Returns the records that were discarded since the job began: their offsets for a slab in memory,
+ * or else their indexes in the new table. */
 static uint32_t *source_late_waste(struct store *store, const struct slab_source *source,
                                    const struct slab *slab)
 {
@@ -198,9 +198,9 @@ static bool store_find_unwritten(struct store *store, uint32_t end)
     return false;
 }
 
-/* Returns how much a flush rests (slab_job.rests). It runs as slowly as the writers allow, because
- * the journal's syncs wait behind its bytes. The rests end when the slabs in memory reach 7/4 of
- * limits.held. */
+/* Returns how long the job that writes slabs to a file pauses (slab_job.rests). It runs as slowly
+ * as the writers allow, because the journal's syncs wait behind its bytes. The pauses end when the
+ * slabs in memory reach 7/4 of limits.held. */
 static uint32_t flush_rests(const struct store *store)
 {
     uint64_t held = store->folder->limits.held;
@@ -297,11 +297,12 @@ bool store_file_lost_values(struct store *store, const struct lost_value *lost, 
 
 struct file_survey {
     uint64_t small_bytes; /* A file with fewer live bytes counts as small. */
-    /* This is the space on the disk. Planned holes do not count, because making them may lag. */
+    /* The space that the files take on the disk. Planned holes do not count, because making them
+     * may lag. */
     uint64_t used_bytes;
     uint32_t small_count;
     const struct slab_file *sparsest;
-    bool is_behind; /* rewrites at their usual pace have not bounded the space */
+    bool is_behind; /* rewrites at their usual pace free too little space */
 };
 
 static struct slab_file *store_next_file(const struct store *store, const struct slab_file *after)
@@ -509,9 +510,9 @@ void store_check_unread(struct store *store)
     slab_folder_start_job(store->folder, job);
 }
 
-/* Updates a slab's damage from the result of a check. The damage ends if the damaged value has
- * become waste, or if the disk can read it again. A damaged table stays damaged, because its keys
- * get into the index only at a start. */
+/* Updates a slab's damage from the result of a check. The damage ends if the damaged value was
+ * discarded, or if the disk can read it again. A damaged table stays damaged, because its keys get
+ * into the index only at a start. */
 static void store_note_check(struct store *store, const struct slab *slab,
                              const struct slab_source *source)
 {

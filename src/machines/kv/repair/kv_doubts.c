@@ -30,7 +30,7 @@ static bool compare_is_doubtful(const struct kv_doubts *doubts,
            (is_of_revision && doubts_have_revision(doubts, compare->number));
 }
 
-/* Returns true if the op depends on a key or a revision that is in doubt. A read of the past fails
+/* Returns true if the op depends on a key or a revision that may be wrong. A read of the past fails
  * its txn if that revision is compacted, and a shift of revisions can move the compacted one. */
 static bool op_is_doubtful(const struct kv_doubts *doubts, const struct command *op)
 {
@@ -76,7 +76,7 @@ static void doubts_add_key(struct kv_doubts *doubts, struct kv_bytes key, struct
     doubts->name(doubts->context, key, range_end);
 }
 
-/* Puts all keys that the op can write in doubt. Returns true if there are any. */
+/* Marks all keys that the op can write as possibly wrong. Returns true if there are any. */
 static bool doubts_add_writes(struct kv_doubts *doubts, const struct command *op)
 {
     const struct command_txn_body *body = &op->u.txn_body;
@@ -106,8 +106,8 @@ static void doubts_note_shift(struct kv_doubts *doubts, const struct kv *kv)
         doubts->sure_revision = kv->revision;
 }
 
-/* Notes the effects of a doubtful command. A put outside a txn always takes one revision, whatever
- * its value, so it shifts no later revision. */
+/* Notes the effects of a command whose result may differ from its first one. A put outside a txn
+ * always takes one revision, whatever its value, so it shifts no later revision. */
 static void doubts_add_command(struct kv_doubts *doubts, const struct kv *kv,
                                const struct command *command)
 {

@@ -20,30 +20,33 @@
 
 /* The owner sets `name` and `context`, and zeroes the rest. */
 struct kv_doubts {
-    /* This is called once for each key in doubt. range_end is empty, or that of a deletion. */
+    /* This is called once for each key that may be wrong. range_end is empty, except for the
+     * deletion of a range. */
     void (*name)(void *context, struct kv_bytes key, struct kv_bytes range_end);
     void *context;
 
     struct allocator allocator;
     struct name_table keys; /* the keys that were reported; it owns their bytes */
     bool has_unknown_keys;  /* any other key may be wrong too */
-    int64_t sure_revision;  /* Later revisions may have shifted. This is 0 if none has. */
+    /* Revisions after this one may differ from those that clients have seen. It is 0 if no revision
+     * may. */
+    int64_t sure_revision;
 };
 
 /* Notes that records of unknown keys are lost, or that the next commands of the journal are. */
 void kv_doubts_note_loss(struct kv_doubts *doubts, const struct kv *kv);
 
-/* Works like kv_apply() on a complete store. A command that needs a damaged value returns
- * KV_DAMAGED, as there. */
+/* Works like kv_apply() on a complete store, and also reports the keys that the command may make
+ * wrong. A command that needs a damaged value returns KV_DAMAGED. */
 void kv_doubts_apply(struct kv_doubts *doubts, struct kv *kv, const uint8_t *data, size_t size,
                      struct kv_result *ret_result);
 
-/* Applies a command that has returned KV_DAMAGED anyway. Where the value's checksum does not reveal
- * the result, the damaged bytes count, and the command is doubtful. */
+/* Applies a command although it has returned KV_DAMAGED. Where the value's checksum does not reveal
+ * the result, the damaged bytes are used, and the keys that the command can write are reported. */
 void kv_doubts_apply_despite_damage(struct kv_doubts *doubts, struct kv *kv, const uint8_t *data,
                                     size_t size, struct kv_result *ret_result);
 
-/* Frees the memory, and forgets all doubts. The struct may be all zero. */
+/* Frees the memory, and forgets which keys may be wrong. The struct may be all zero. */
 void kv_doubts_release(struct kv_doubts *doubts);
 
 #endif

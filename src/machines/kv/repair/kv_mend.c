@@ -24,7 +24,7 @@ uint64_t kv_spoiled_reads(const struct kv *kv)
     return slab_folder_spoiled_reads(kv->store.folder);
 }
 
-/* If the count of spoiled reads has risen without a failed check, a mapped page has turned into
+/* If the count of damaged reads has risen without a failed check, a mapped page has turned into
  * zeros, which is a read error. */
 bool kv_is_unreadable(const struct kv *kv)
 {
@@ -131,7 +131,7 @@ struct choice {                  /* a record for the new slab */
     struct kv_bytes head, value; /* the record's bytes; `head` may have all of them */
     struct revision revision;
     uint64_t sum;
-    uint32_t name; /* its name in the old slab, unless is_guess */
+    uint32_t name; /* its offset in the old slab, unless is_guess is set */
     /* Another store has offered this record in place of a damaged item. */
     bool is_guess;
 };
@@ -178,8 +178,8 @@ static void choices_add(struct choices *choices, const struct choice *choice)
         choices->all[choices->count++] = *choice;
 }
 
-/* Parses the offered bytes, and adds their records to `offers` unless that is NULL. Returns the
- * size of the complete records. */
+/* Parses the bytes that other stores have sent, and adds their records to `offers` unless that is
+ * NULL. Returns the size of the complete records. */
 static size_t mender_read(const struct kv_mender *mender, struct choices *offers)
 {
     const struct byte_buffer *bytes = &mender->offered;
@@ -212,7 +212,7 @@ void kv_mender_next_giver(struct kv_mender *mender)
 
 struct chooser {
     struct choices offers, chosen;
-    size_t next; /* the index of the next offer */
+    size_t next; /* the index of the next record in `offers` */
 };
 
 static int compare_offers(const void *a, const void *b)
@@ -222,11 +222,12 @@ static int compare_offers(const void *a, const void *b)
 
     return order != 0                            ? order
            : (one->head.data > other->head.data) ? -1
-                                                 : 1; /* the offer of the later store comes first */
+                                                 /* the record from the later store comes first */
+                                                 : 1;
 }
 
-/* Skips the offers before the revision `end`. With `takes`, it chooses one offer for each of their
- * revisions. */
+/* Skips the records from other stores that are before the revision `end`. With `takes`, it chooses
+ * one of them for each of their revisions. */
 static void choose_before(struct chooser *chooser, struct revision end, bool takes)
 {
     const struct choice *offers = chooser->offers.all;
@@ -280,7 +281,8 @@ static void choose_all(struct chooser *chooser, const struct filed_slab *filed)
     choose_before(chooser, (struct revision){filed->last.main, filed->last.sub + 1}, has_gap);
 }
 
-/* Returns true if the records are those of the slab, perhaps after dropping all guesses but one. */
+/* Returns true if the chosen records match the slab's count and checksum. To make them match, it
+ * may drop all but one of those with is_guess. */
 static bool choices_settle(struct choices *chosen, const struct slab *slab)
 {
     size_t live = slab->record_count - slab->wasted_count, known = 0, kept = 0;
@@ -302,7 +304,8 @@ static bool choices_settle(struct choices *chosen, const struct slab *slab)
 
 /* ---- installing ---- */
 
-/* Finds where the index has the positions of the records. It reads keys from the old slab meanwhile. */
+/* Fills `marks` with the places in the index that point to the chosen records. It reads keys from
+ * the old slab meanwhile. */
 static void find_marks(struct kv *kv, uint32_t number, const struct choices *chosen,
                        uint64_t **marks)
 {
@@ -478,8 +481,8 @@ static size_t give_up_slab(struct kv *kv, uint32_t number, struct sifting *sifti
     return live - sifting->kept_count;
 }
 
-/* Reads the whole slab, and returns true if the disk fails on a part of it. The check at the start
- * cannot show that, because it stops at a table's first fault and reads no value. */
+/* Reads the whole slab, and returns true if the disk fails on a part of it. The check at the
+ * member's start cannot show that, because it stops at a table's first fault and reads no value. */
 static bool note_read_error(const struct store *store, const struct slab *slab)
 {
     const struct filed_slab *filed = slab->filed;

@@ -56,19 +56,20 @@ bool kv_is_complete(const struct kv *kv);
 /* Finds the first damaged slab whose number is at least `from`. Is quick if there is none. */
 bool kv_damage_next(const struct kv *kv, uint32_t from, struct kv_damage *ret_damage);
 
-/* Appends the undamaged records of the range (kv_record.h), until out has bytes_max or more, and
- * moves range->first behind them. Returns true if there may be more. The range is untrusted. */
+/* Appends the undamaged records of the range to `out` (kv_record.h), for another member's repair.
+ * It stops when `out` has bytes_max or more, and moves range->first behind them. Returns true if
+ * there may be more. The range is untrusted. */
 bool kv_mend_give(const struct kv *kv, struct revision_range *range, size_t bytes_max,
                   struct byte_buffer *out);
 
 enum kv_mend_result {
-    KV_MENDED = 1, /* or the slab is not damaged any more */
+    KV_MENDED = 1, /* the slab is repaired, or needs no repair now */
     KV_MEND_LACKS, /* records are missing; another store may have them */
     KV_MEND_WAITS  /* readers pin the store; call again */
 };
 
-/* A mender only collects records, so the store may change or be replaced meanwhile. Returns NULL
- * when out of memory. */
+/* A mender collects records from other stores, to repair one damaged slab. It only collects, so the
+ * store may change or be replaced meanwhile. kv_mender_new() returns NULL when out of memory. */
 struct kv_mender;
 struct kv_mender *kv_mender_new(const struct kv_damage *damage);
 void kv_mender_free(struct kv_mender *mender); /* NULL is fine */

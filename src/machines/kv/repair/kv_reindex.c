@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_reindex.c -- builds the index of a store that was loaded from a list. So the tables of the slabs are the only durable
- * form of the index, and no checkpoint writes a key twice.
+/* kv_reindex.c -- builds the index of a store that was loaded from a list of slab files. So the tables of the slabs are
+ * the only durable form of the index, and no checkpoint writes a key twice.
  *
  * The records are sorted by their keys (key_merge.h), and the tree is built from left to right, without a search. The work
  * begins when all tables are whole, and no slab is mended until it ends, because the sorted records keep their positions.
@@ -11,9 +11,11 @@
 #include "kv_inside.h"
 #include "store_files.h"
 
-/* A batch, or a slice of the merge, has this many times keys_per_step records. */
+/* Sorting takes this many times keys_per_step records in one batch, and merging in one slice. */
 #define RECORDS_PER_KEY_OF_STEP 32u
-#define LEAF_KEYS 56u /* Leaves are not filled completely, so the first new keys split no leaf. */
+/* A new leaf gets this many keys. It is not filled completely, so the first new keys split no
+ * leaf. */
+#define LEAF_KEYS 56u
 
 struct reindex {
     struct key_merge *merge;
@@ -63,7 +65,7 @@ static bool add_slab(struct kv *kv, uint32_t number)
     uint64_t first = (uint64_t)number << 32;
     struct slab_item item;
 
-    /* A slab that is in memory here was mended. */
+    /* A slab that is in memory at this point has been repaired. */
     for (uint32_t at = 0; slab->filed == NULL && at < slab->used;) {
         const uint8_t *next = kv_record_read(slab->bytes + at, &item.record);
 

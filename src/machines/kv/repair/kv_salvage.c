@@ -56,7 +56,8 @@ static struct kv *load_saved(const struct kv_salvage *salvage, const struct kv_o
     return kv;
 }
 
-/* Only an incomplete store can give up records, so this drops the index. kv_give_up_damage() builds it again. */
+/* Drops the index, because only an incomplete store can give up records. kv_give_up_damage() builds
+ * it again. */
 static void make_incomplete(struct kv *kv)
 {
     struct lease *lease;
@@ -261,7 +262,8 @@ static int64_t drop_later_records(struct rebuilding *rebuilding)
     return revision != 0 ? revision : 1;
 }
 
-/* Each revision above the compacted one must have a record, so each gap is a loss. */
+/* Notes the revisions that have no record as lost. Each revision above the compacted one must have
+ * a record. */
 static void note_missing_revisions(struct salvaged_records *records, int64_t compacted,
                                    int64_t revision)
 {

@@ -22,20 +22,19 @@
 
 struct kv_salvage {
     /* ---- the caller sets these, and zeroes the rest ---- */
-    struct kv_bytes saved; /* untrusted bytes; may be empty */
-    bool is_snapshot;      /* they were a snapshot (snapshot.h), and not an image */
+    struct kv_bytes saved; /* the checkpoint's saved state; untrusted, and may be empty */
+    bool is_snapshot;      /* `saved` is a snapshot (snapshot.h), and not an image */
     bool is_outdated; /* The snapshot is older than the slab files, so their later records count. */
-    /* A loss whose `file` is 0 may have no count. It is then only a range of revisions, in which
-     * records may be missing. */
+    /* This is called for records that are lost. If loss->file is 0, the count may be missing. The
+     * loss is then only a range of revisions, in which records may be missing. */
     void (*report_loss)(void *context, const struct kv_loss *loss);
     void (*report_doubt)(void *context, struct kv_bytes key);
     void *context;
 
     /* ---- results ---- */
     bool is_exact;
-    bool
-        lacks_users; /* there may have been more users and roles, and authentication may have been on */
-    bool lacks_list; /* nothing shows whether a slab file is missing */
+    bool lacks_users; /* Users and roles may be lost, and authentication may have been on. */
+    bool lacks_list;  /* The list of slab files is lost, so nothing shows whether one is missing. */
     uint64_t lost_leases;
     /* Says why no store was made. It is an errno, SLAB_NO_MEMORY, or SLAB_BAD_SOURCE if the disk
      * has failed to read a mapped page. */

@@ -17,7 +17,8 @@
 #define BLOCK_BYTES_MAX (UINT64_C(1) << 24)
 
 struct found_table {
-    /* table.values points to the beginning of the file until the place of the values is known. */
+    /* A table that was found. table.values points to the beginning of the file until the place of
+     * the values is known. */
     struct slab_table table;
     uint64_t value_bytes;
 };

@@ -142,7 +142,7 @@ const char *kv_build_loose_change(struct kv *kv, const struct kv_change *change)
 
     if (record.revision.main > kv->compacted)
         return kv_build_change(kv, change);
-    /* The compaction now has more to remove, so its notes are invalid. */
+    /* This change leaves the compaction more to remove, so the compaction_notes are invalid. */
     kv->note_count = 0;
     kv_move_slab(kv);
     if (!index_seek(&kv->index, record.key, &cursor))
@@ -157,7 +157,7 @@ const char *kv_build_loose_change(struct kv *kv, const struct kv_change *change)
 
 /* ---- records in bulk ---- */
 
-/* The merge carries one number with each record, in the field `lease`. Here it holds both the
+/* A key_merge carries one number with each record, in the field `lease`. Here that holds both the
  * create_revision and the version of a put. */
 #define VERSION_BITS 24u
 #define VERSION_END (INT64_C(1) << VERSION_BITS)

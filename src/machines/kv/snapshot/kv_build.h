@@ -18,7 +18,7 @@ void kv_build_begin(struct kv *kv, int64_t revision, int64_t compacted);
 /* Sets the revisions late, for a file whose revisions are known only at its end. */
 void kv_build_set_revisions(struct kv *kv, int64_t revision, uint64_t auth_revision);
 
-/* Applies a change of users or roles, without counting it in their revision. A new user gets
+/* Applies a change of users or roles, without raising the auth revision. A new user gets this
  * `since` (kv_auth.h). */
 enum kv_error kv_build_auth(struct kv *kv, const struct command_auth *change, uint64_t since);
 

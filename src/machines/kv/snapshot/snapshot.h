@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* snapshot.h -- the whole store as a run of bytes, written beside a store that goes on, and read
- * back.
+/* snapshot.h -- writes the whole store as a stream of bytes while the store stays in use, and reads such a
+ * stream back.
  *
  *     writer:  new -> measure ... measure -> bytes() -> read ... read -> free
  *     loader:  new -> add ... add -> finish -> a kv
- *     reader:  the same without a store: checks the bytes, and hands out what they tell
+ *     reader:  the same without a store: checks the bytes, and passes their entries to a visitor
  *
  * A snapshot shows the store as it was at snapshot_writer_new(). That call copies the leases, alarms, members
  * and users. The records up to its revision stay in the store, because compaction frees nothing until the last
@@ -49,7 +49,7 @@
  *     auth     4 bytes size, an auth command (command.h), 8 bytes: `since` of the user that it adds
  *              (kv_auth.h), else zero. The commands make the users anew: each role and its permissions,
  *              then each user and its roles, all sorted; then AUTH_ENABLE if authentication is on
- *     member   varint size, the command that told of it (command.h); in the order of first telling
+ *     member   varint size, the command that reported it (command.h); in the order of first reports
  *     alarm    8 bytes member, 1 byte type; in the order of raising
  *     lease    8 bytes id, 8 granted, 8 remaining, 8 stamp; by id
  *     record   1 byte   1 a tombstone, 2 sub is not 0, 4 it overwrites something, 8 it has a lease
@@ -70,7 +70,7 @@
 
 #include "kv.h"
 
-#define SNAPSHOT_UNIT 512u /* sizes are multiples of it */
+#define SNAPSHOT_UNIT 512u /* The size of a snapshot is a multiple of this. */
 #define SNAPSHOT_HEADER_BYTES 128u
 #define SNAPSHOT_CHUNK_BYTES (32u << 10)
 
@@ -78,19 +78,21 @@
 
 struct snapshot_writer;
 
-/* kv is borrowed until snapshot_writer_free(), and gives no memory back until then. Copies the
- * leases, which takes some 30 ns for each. NULL: no memory. */
+/* Begins a snapshot of the store as it is now. kv is borrowed until snapshot_writer_free(), and
+ * frees no memory until then. Copies the leases, which takes some 30 ns for each. Returns NULL when
+ * out of memory. */
 struct snapshot_writer *snapshot_writer_new(const struct kv *kv);
 void snapshot_writer_free(struct snapshot_writer *writer); /* NULL is fine */
 
-/* Before the first measure: leaves the keyless change out, so that releases before 0.3.0 can read the snapshot. */
+/* Leaves out the change without a key (see kv_keyless()), so that releases before 0.3.0 can read
+ * the snapshot. Call it before the first snapshot_writer_measure(). */
 void snapshot_writer_stay_released(struct snapshot_writer *writer);
 
 /* Does about a millisecond of the work of measuring the snapshot's size. Returns true if there is
  * more to do. */
 bool snapshot_writer_measure(struct snapshot_writer *writer);
 
-/* The bytes that are not yet read; once it is measured. */
+/* Returns the number of bytes that are not read yet. The snapshot must be measured. */
 uint64_t snapshot_writer_left(const struct snapshot_writer *writer);
 
 /* Writes the next bytes of a measured snapshot, up to size. Each call does a bounded amount of
@@ -114,7 +116,7 @@ struct snapshot_header {
     int64_t revision, compacted;
     uint64_t lease_stamp, leases_begun;
     uint64_t member_count, alarm_count, lease_count, record_count;
-    uint64_t auth_revision, auth_count; /* 1 and 0 in version 1 */
+    uint64_t auth_revision, auth_count; /* In version 1 of the format, these are 1 and 0. */
     int64_t keyless;
 };
 
@@ -138,12 +140,13 @@ struct snapshot_visitor {
 
 struct snapshot_reader;
 
-/* NULL: no memory. */
+/* Creates a reader, which checks a snapshot and passes its entries to the visitor. Returns NULL
+ * when out of memory. */
 struct snapshot_reader *snapshot_reader_new(const struct snapshot_visitor *visitor);
 void snapshot_reader_free(struct snapshot_reader *reader); /* NULL is fine */
 
-/* Takes in the next bytes, whatever they are. After an error nothing more is taken. Memory is asked
- * for only as bytes come. */
+/* Takes the next bytes, which are untrusted. After an error it takes no more. Memory is allocated
+ * only as bytes come. */
 enum snapshot_error snapshot_reader_add(struct snapshot_reader *reader, const uint8_t *data,
                                         size_t size);
 
@@ -159,7 +162,8 @@ const struct snapshot_header *snapshot_reader_header(const struct snapshot_reade
 
 struct snapshot_loader;
 
-/* A reader that makes a store of it, with these options; NULL: no memory. */
+/* Creates a loader, which builds a store with these options from a snapshot. Returns NULL when out
+ * of memory. */
 struct snapshot_loader *snapshot_loader_new(const struct kv_options *options);
 void snapshot_loader_free(struct snapshot_loader *loader); /* NULL is fine */
 enum snapshot_error snapshot_loader_add(struct snapshot_loader *loader, const uint8_t *data,

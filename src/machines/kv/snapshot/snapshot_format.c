@@ -207,7 +207,7 @@ void snapshot_record_write(struct writer *writer, const struct record *record, i
         write_sized_bytes(writer, record->value);
 }
 
-/* A number from least to most; anything else is a failure. */
+/* Reads a number from `least` to `most`. Any other number marks the reader as failed. */
 static int64_t read_number(struct reader *reader, int64_t least, int64_t most)
 {
     uint64_t number = read_varint(reader);

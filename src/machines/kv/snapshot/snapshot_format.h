@@ -14,7 +14,8 @@
 /* The entries of one chunk have at most this size: a chunk that is nearly full, and then one last
  * entry. */
 #define SNAPSHOT_ENTRIES_BYTES_MAX (SNAPSHOT_CHUNK_BYTES + 2ull * COMMAND_BYTES_MAX)
-#define SNAPSHOT_NUMBER_MAX ((int64_t)1 << 62) /* revisions go on from here without overflow */
+/* Larger numbers are refused, so that revisions can grow without overflow. */
+#define SNAPSHOT_NUMBER_MAX ((int64_t)1 << 62)
 
 enum snapshot_kind {
     SNAPSHOT_AUTH = 0, /* kinds come in the order of their numbers, and the end has 5 */
@@ -40,16 +41,17 @@ enum snapshot_error snapshot_header_read(const uint8_t *data, struct snapshot_he
 uint64_t snapshot_header_checksum(const uint8_t *data);
 uint64_t snapshot_chunk_checksum(const uint8_t *chunk, uint64_t seed);
 
-/* Sets the checksum too. */
+/* Writes the head of a chunk, with its checksum. */
 void snapshot_chunk_write(uint8_t *chunk, uint32_t bytes, uint32_t count, enum snapshot_kind kind,
                           uint64_t seed);
 /* Returns false if the bytes cannot be the head of a chunk. */
 bool snapshot_chunk_read(const uint8_t *chunk, struct chunk_head *ret_head);
 
-/* last_main is the main revision of the previous record. */
+/* These measure and write the entry of a record. last_main is the main revision of the previous
+ * record. */
 size_t snapshot_record_size(const struct record *record, int64_t last_main);
 void snapshot_record_write(struct writer *writer, const struct record *record, int64_t last_main);
-/* Marks the reader as failed if the bytes are no record. */
+/* Reads the entry of a record. Marks the reader as failed if the bytes are malformed. */
 struct record snapshot_record_read(struct reader *reader, int64_t last_main);
 
 void snapshot_lease_write(struct writer *writer, const struct snapshot_lease *lease);
@@ -61,15 +63,16 @@ struct snapshot_auth { /* all auth entries of a store */
     uint64_t count;
 };
 
-/* Returns false when out of memory. */
+/* Encodes the store's users and roles as entries. Returns false when out of memory. */
 bool snapshot_auth_copy(const struct kv *kv, struct snapshot_auth *ret_auth);
 size_t snapshot_auth_entry_size(const uint8_t *entry);
 
-/* Returns false if the entry cannot be one of a store with that auth revision. */
+/* Reads an entry of users and roles. Returns false if a store with this auth revision cannot have
+ * it. */
 bool snapshot_auth_read(struct reader *reader, uint64_t revision, struct command_auth *ret_change,
                         uint64_t *ret_since);
 
-/* The writer of a snapshot that has no records, for images. */
+/* Creates a writer for a snapshot without records, which becomes a part of an image. */
 struct snapshot_writer *snapshot_writer_new_bare(const struct kv *kv);
 
 /* Returns the size of the padding in the last chunk, if `bytes` bytes come before that chunk. */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* snapshot_read.c -- the reader: from bytes in any portions to whole chunks, and their entries.
+/* snapshot_read.c -- reads a snapshot. It assembles bytes in any portions into chunks, and parses
+ * their entries.
  *
  * A chunk is parsed when it is complete and its checksum is right. Its contents are still
  * untrusted, because a forged snapshot can have right checksums.
@@ -22,7 +23,7 @@ struct snapshot_reader {
     size_t size, capacity;
     uint64_t checksum; /* the checksum of the previous header or chunk */
 
-    enum snapshot_kind kind; /* of the last chunk */
+    enum snapshot_kind kind; /* the kind of the previous chunk */
     uint64_t counts[SNAPSHOT_END + 1];
     int64_t last_main, last_sub;
     int64_t last_lease;
@@ -248,7 +249,8 @@ static size_t piece_size(struct snapshot_reader *reader, struct chunk_head *ret_
     return SNAPSHOT_CHUNK_HEAD_BYTES + (size_t)ret_head->bytes;
 }
 
-/* Room for some of the piece: not for all that it claims to be, before that has come. */
+/* Makes room for the `coming` bytes of a header or chunk. It does not allocate the whole size that
+ * the chunk claims before those bytes have come. */
 static size_t make_room(struct snapshot_reader *reader, size_t wanted, size_t coming)
 {
     size_t needed = wanted - reader->size < coming ? wanted : reader->size + coming;
@@ -289,7 +291,8 @@ enum snapshot_error snapshot_reader_add(struct snapshot_reader *reader, const ui
         reader->size += part;
         data += part;
         size -= part;
-        /* A head that has just become complete may show that the piece is longer. */
+        /* If only the head of a chunk has become complete, piece_size() now includes its
+         * entries. */
         if (reader->error == SNAPSHOT_OK && reader->size == wanted &&
             piece_size(reader, &head) == wanted)
             finish_piece(reader, &head);

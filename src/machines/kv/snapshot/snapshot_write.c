@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* snapshot_write.c -- the writer: two walks over the records, the first to know the sizes.
+/* snapshot_write.c -- writes a snapshot. It walks over the records twice, the first time only to
+ * measure the size.
  *
  * Both walks make the same chunks; the first adds their sizes up, the second fills them in, one at a
  * time. Whether a record of before the compaction is needed is a question to the index. Each
@@ -17,8 +18,8 @@
 struct chunk {
     uint8_t *data; /* head and entries */
     size_t capacity;
-    size_t size, sent; /* with head; to be read */
-    uint64_t entries;  /* bytes; also while nothing but sizes is wanted */
+    size_t size, sent; /* the size with the head, and how much of it was read */
+    uint64_t entries;  /* the size of the entries; also counted while measuring */
     uint32_t count;
 };
 
@@ -26,21 +27,22 @@ struct snapshot_writer {
     const struct kv *kv;
     struct snapshot_header header;
     bool measured, failed;
-    bool is_bare;                  /* without records */
-    struct snapshot_lease *leases; /* a heap, once it is measured: the least id is first */
+    bool is_bare; /* the snapshot has no records */
+    /* A copy of the leases. After measuring it is a heap, with the least id first. */
+    struct snapshot_lease *leases;
     uint64_t lease_count, leases_unheaped;
     uint8_t *small; /* the entries of the members, then those of the alarms */
     size_t members_bytes, small_bytes;
     struct snapshot_auth auth;
-    size_t auth_added; /* bytes, in this walk */
+    size_t auth_added; /* the bytes of `auth` that this walk has added */
 
-    enum snapshot_kind kind; /* what comes next */
-    uint64_t position;       /* of the walk */
+    enum snapshot_kind kind; /* the kind of the next entries */
+    uint64_t position;       /* the position of the next record in the store */
     int64_t last_main;
     struct chunk chunk;
-    uint64_t checksum; /* of the chunk before */
-    uint64_t made;     /* bytes of all chunks so far, and the header */
-    uint64_t read;     /* bytes handed out */
+    uint64_t checksum; /* the checksum of the previous chunk */
+    uint64_t made;     /* the size of the header and of all chunks so far */
+    uint64_t read;     /* the bytes that snapshot_writer_read() has returned */
 };
 
 /* ---- what is copied at the beginning ---- */
@@ -89,7 +91,7 @@ static bool copy_leases(struct snapshot_writer *writer)
     return true;
 }
 
-/* Puts the leases in the order of a heap; part of measuring. */
+/* Does a slice of the work of making the leases a heap, while the snapshot is measured. */
 static void heap_some(struct snapshot_writer *writer, uint32_t *visits)
 {
     for (; writer->leases_unheaped > 0 && *visits > 0; --*visits)
@@ -333,8 +335,8 @@ static bool add_some(struct snapshot_writer *writer, uint32_t *visits)
     return false;
 }
 
-/* Goes on until the chunk is closed, or the visits are used up. False: that was the last chunk, or
- * there is no memory. */
+/* Adds entries until the chunk is closed, or *visits is used up. Returns false after the last
+ * chunk, or when out of memory. */
 static bool make_chunk(struct snapshot_writer *writer, uint32_t *visits)
 {
     uint64_t before = writer->made;

@@ -19,9 +19,10 @@ struct account_role {
 
 struct account {
     struct kv_bytes name;
-    /* The values are struct account_role. The role root has NULL, because it need not exist. */
+    /* The user's roles; the values are struct account_role. For the role root the value is NULL,
+     * because that role need not exist. */
     struct name_table roles;
-    uint64_t since; /* as in kv_user */
+    uint64_t since; /* the auth revision that has made the user, or has set its password */
     bool no_password;
     size_t hash_size;
     uint8_t hash[AUTH_HASH_BYTES_MAX];
@@ -30,11 +31,11 @@ struct account {
 
 struct accounts {
     struct allocator *allocator;
-    bool is_enabled; /* if so, the user root exists and has the role root */
+    bool is_enabled; /* While authentication is on, the user root exists and has the role root. */
     uint64_t revision;
     struct name_table users; /* the values are struct account */
     struct name_table roles; /* the values are struct account_role */
-    size_t grants_bytes;     /* as AUTH_GRANTS_BYTES_MAX counts them */
+    size_t grants_bytes;     /* the size of all grants, which AUTH_GRANTS_BYTES_MAX limits */
 };
 
 void accounts_init(struct accounts *accounts, struct allocator *allocator);

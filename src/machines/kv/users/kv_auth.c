@@ -126,7 +126,8 @@ static bool may_use_lease(const struct kv *kv, const struct account *user, enum 
     return true;
 }
 
-struct applicant { /* a user that is not root */
+/* A user whose rights are being checked. It does not have the role root. */
+struct applicant {
     const struct kv *kv;
     const struct account *user;
     const struct kv_lease_judge *leases; /* NULL if the store itself has the leases */
@@ -285,7 +286,7 @@ enum kv_error kv_judge_with_leases(const struct kv *kv, const struct command *co
     case COMMAND_LEASE_RENEWALS:
     case COMMAND_LEASE_QUESTION:
     case COMMAND_MEMBER:
-        return KV_OK; /* only servers make these */
+        return KV_OK; /* only servers make these commands */
     }
     return KV_MALFORMED;
 }

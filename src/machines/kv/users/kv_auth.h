@@ -38,7 +38,8 @@ struct kv_role {
 };
 
 bool kv_auth_is_enabled(const struct kv *kv);
-uint64_t kv_auth_revision(const struct kv *kv); /* as etcd counts it, from 1 */
+/* Returns the revision of users and roles. It counts from 1, as etcd's does. */
+uint64_t kv_auth_revision(const struct kv *kv);
 
 /* These find a user or a role by its name, or by its place in the order of names. They return false
  * if there is none. */
@@ -65,11 +66,11 @@ enum kv_error kv_permits_keys(const struct kv *kv, const struct command_caller *
 enum kv_error kv_permits_lease(const struct kv *kv, const struct command_caller *caller,
                                enum auth_access access, int64_t lease);
 
-/* Returns the verdict on the rights that kv_apply() or kv_query() would give an encoded command
- * now. */
+/* Checks the caller's rights for an encoded command, as kv_apply() or kv_query() would do now. */
 enum kv_error kv_permits_command(const struct kv *kv, const uint8_t *data, size_t size);
 
-struct kv_lease_judge { /* says whether the caller may use all keys of a lease; the id is not 0 */
+/* A callback that says whether the caller may use all keys of a lease. The lease's id is not 0. */
+struct kv_lease_judge {
     bool (*permits)(void *context, enum auth_access access, int64_t id);
     void *context;
 };

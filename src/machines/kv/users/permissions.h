@@ -26,7 +26,8 @@ struct key_intervals {
 struct permissions {             /* all zero: none */
     struct auth_permission *all; /* sorted by key, then by end */
     size_t count, capacity;
-    struct key_intervals readable, writable; /* their keys point into `all` */
+    /* The ranges that may be read and written. Their keys point into `all`. */
+    struct key_intervals readable, writable;
 };
 
 /* Returns true if a range_end means "from the key on". */
