@@ -12,8 +12,8 @@
 
 #include "fs_util.h"
 
-/* A write is extended with zeros only if it has at most FS_AHEAD_BYTES / AHEAD_PART bytes. For a
- * larger one the zeros do not pay. */
+/* A write is extended with zeros, to make later writes quicker (fs_direct.h), only if it has at
+ * most FS_AHEAD_BYTES / AHEAD_PART bytes. For a larger one the zeros do not pay. */
 #define AHEAD_PART 8u
 
 _Static_assert(FS_BEGIN_BYTES_MAX + 2 * FS_BLOCK_BYTES <= FS_AHEAD_BYTES,
@@ -86,7 +86,7 @@ static size_t appender_pad(struct fs_appender *appender, size_t first, size_t us
     return bytes - appender->skipped;
 }
 
-/* Call this when `used` bytes of the buffer are written. It keeps only the block in which they
+/* Moves the buffer on after `used` of its bytes were written. It keeps only the block in which they
  * end. */
 static void appender_advance(struct fs_appender *appender, size_t used)
 {

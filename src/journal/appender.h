@@ -7,7 +7,8 @@
 #include "fs_direct.h"
 
 struct appender_device {
-    /* Opens the file so that each write is durable when it ends. Sets file, unit and filled_end. */
+    /* Opens the file so that each write is durable when it ends. Sets the appender's `file`, `unit`
+     * and `filled_end`. */
     int (*open)(struct fs_appender *appender, const char *path);
     /* Begins to write this many bytes of the buffer, from `skipped` on. */
     int (*submit)(struct fs_appender *appender, size_t bytes, int event);
@@ -16,20 +17,22 @@ struct appender_device {
     ssize_t (*collect)(struct fs_appender *appender, bool wait);
 };
 
-/* The device's create() sets the fields up to buffer_bytes. */
+/* The state of direct writes to one file. The function create() of struct fs_direct_ops sets the
+ * fields up to buffer_bytes. */
 struct fs_appender {
     const struct appender_device *device;
     struct fs *fs;
-    int file; /* -1: none */
+    int file; /* -1 if no file is open */
     uint8_t *buffer;
     size_t buffer_bytes;    /* whole blocks, and at least FS_AHEAD_BYTES */
     uint64_t buffer_offset; /* the file offset of the buffer's first byte */
     size_t unit;            /* the smallest unit that the device can write, in bytes */
     /* The last write has left out this many bytes at the start of the buffer. */
     size_t skipped;
-    uint64_t end;        /* no write passes this offset */
-    uint64_t filled_end; /* From this offset on, the file is only reserved. */
-    uint64_t write_end;  /* the end of the last write, including its zeros */
+    uint64_t end; /* no write passes this offset */
+    /* From this offset on, the file's space is allocated, but was never written. */
+    uint64_t filled_end;
+    uint64_t write_end; /* the end of the last write, including its zeros */
     /* While a write is under way, this many bytes of the buffer are used. Otherwise it is 0. */
     size_t begun_bytes;
 };

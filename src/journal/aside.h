@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* aside.h -- the names of files that were set aside after damage.
+/* aside.h -- renames damaged files of a data directory to set them aside, and lists such files.
  *
  * NAME becomes NAME.SEQUENCE.aside. The sequence is decimal, and counts the files from 1 in the order in
  * which they were set aside. Their bytes do not change.
@@ -19,7 +19,8 @@ struct aside {
     uint64_t sequence;
 };
 
-struct aside_list { /* oldest first */
+/* The files that were set aside, oldest first. */
+struct aside_list {
     struct aside *files;
     size_t count, capacity;
 };

@@ -231,7 +231,7 @@ static int writer_sync(struct checkpoint_writer *writer, struct store_error *err
     return 0;
 }
 
-/* Drops the file from the page cache, which is needed for the data that clients read. */
+/* Drops the file from the page cache, to leave that memory to the data that clients read. */
 static void writer_uncache(const struct checkpoint_writer *writer, int file)
 {
     struct fs *fs = writer->place.fs;

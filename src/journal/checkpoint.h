@@ -24,8 +24,8 @@
  *     byte 72     pieces: 131072 bytes of the contents each, the last may be shorter; behind each the
  *                 checksum of these bytes, seeded with the 8 bytes before the piece
  *
- * So each piece can be checked alone, and equal contents have equal digests in all directories. Beside
- * that mark, the meaning of the contents is not the business of journal/.
+ * So each piece can be checked alone, and equal contents have equal digests in all directories. Except for that
+ * mark, the code in journal/ does not interpret the contents.
  *
  * A checkpoint gets its name when it is durable and was read back without an error. The rename is the
  * one step that makes it count.
@@ -72,11 +72,12 @@ void checkpoint_remove_unfinished(struct fs *fs, const char *directory);
 
 /* ---- reading ---- */
 
-struct checkpoint_reader { /* all zero: nothing is open */
+/* A reader of a checkpoint file. It is all zero while no file is open. */
+struct checkpoint_reader {
     struct fs *fs;
     bool is_open;
     int file;
-    char path[4096]; /* for errors */
+    char path[4096]; /* the file's path, for error messages */
     struct checkpoint_header header;
     uint8_t *piece; /* a buffer for one piece, with the checksums before and behind it */
 };
@@ -99,23 +100,25 @@ void checkpoint_reader_close(struct checkpoint_reader *reader);
 /* The stage says what a writer's next step does. */
 enum checkpoint_stage {
     CHECKPOINT_NONE = 0,
-    /* Contents can be added. The step writes the header, and syncs. */
+    /* Contents can be added in this stage. The next step writes the header, and syncs. */
     CHECKPOINT_COMPLETE,
     CHECKPOINT_CHECK, /* reads a part back */
     CHECKPOINT_NAME,
-    /* The file counts now. The step deletes the names of older ones. */
+    /* The file has its final name, so a start would load it. The next step deletes the names of
+     * older checkpoints. */
     CHECKPOINT_REMOVE,
     CHECKPOINT_FREE /* frees a part of the space of the previous checkpoint */
 };
 
-struct checkpoint_writer { /* all zero: nothing is being written */
+/* A writer of a checkpoint file. It is all zero while nothing is being written. */
+struct checkpoint_writer {
     struct checkpoint_place place;
     enum checkpoint_stage stage;
     int file;       /* the new file; from CHECKPOINT_FREE on, the previous one */
     uint8_t *piece; /* the next piece, and room for its checksum */
     size_t filled;
     uint64_t at;     /* where the next piece is written */
-    uint64_t cached; /* bytes that have not reached the disk */
+    uint64_t cached; /* the written bytes that are only in the page cache */
     struct checkpoint_header header;
     struct checkpoint_reader check;
     uint64_t checked; /* the number of pieces that were read back */
@@ -140,7 +143,8 @@ int checkpoint_writer_step(struct checkpoint_writer *writer, decree_lsn first_ls
 int checkpoint_writer_finish(struct checkpoint_writer *writer, decree_lsn first_lsn,
                              struct checkpoint_header *ret_header, struct store_error *ret_error);
 
-/* Ends the work, and deletes the file unless it has its name. Does nothing if there is none. */
+/* Abandons the checkpoint that is being written, if any. The file is deleted unless it has its
+ * final name. */
 void checkpoint_writer_abandon(struct checkpoint_writer *writer);
 
 #endif

@@ -24,14 +24,15 @@
 struct journal_sizes {
     uint64_t bytes;        /* the size of all segments in use */
     uint64_t replay_bytes; /* the size of the records that a restart would read */
-    /* This is replay_bytes without the records that were appended again for the last checkpoint. */
+    /* This is replay_bytes without the records that the last checkpoint could not replace, and that
+     * were appended again. */
     uint64_t grown_bytes;
-    bool replays_damage; /* a restart would read a segment in which a fetch has found damage */
+    bool replays_damage; /* a restart would read a segment that is known to be damaged */
 };
 
 struct journal_state {
     struct journal_sizes sizes;
-    bool is_permitted; /* the directory's identity permits checkpoints */
+    bool is_permitted; /* the file "identity" permits checkpoints */
     /* Segments are being deleted, so the sizes are about to change. */
     bool is_cutting;
     bool is_damaged; /* the latest checkpoint could not be read */
@@ -42,9 +43,9 @@ struct checkpoint_policy {
      * one. */
     uint64_t chosen_bytes;
     uint64_t weight; /* Each byte counts this many times. It is more than 1 in a simulation. */
-    struct journal_state state; /* the state that the owner has last heard of */
+    struct journal_state state; /* the state as last reported to the journal's owner */
     uint64_t checkpoint_bytes;  /* the size of the last checkpoint */
-    uint64_t rewritten_bytes;   /* the size of the records that were appended again for it */
+    uint64_t rewritten_bytes;   /* the size of the records appended again for that checkpoint */
     uint64_t state_bytes;       /* the size of a checkpoint that began now; 0 if unknown */
     /* After a failure, the next checkpoint waits until a restart would read more than this. */
     uint64_t after_bytes;
@@ -55,15 +56,15 @@ struct checkpoint_policy {
 };
 
 /* Returns true if the sizes call for a checkpoint, or if one is urgent. The time plays no part
- * here. For is_smaller, see wants_checkpoint() in journal.h. */
+ * here. For is_smaller, see wants_checkpoint() in base/port/journal.h. */
 bool checkpoint_policy_is_ripe(const struct checkpoint_policy *policy, bool is_smaller);
 
 /* Call this once checkpoint_policy_is_ripe() is true. Returns false while the checkpoint must wait
  * after a failure, or for the end of a burst of writes. */
 bool checkpoint_policy_is_due(struct checkpoint_policy *policy, bool is_smaller, uint64_t now_ns);
 
-/* Call this while a checkpoint is due but not permitted. It returns true once, when the operator
- * should learn why the journal grows. */
+/* Returns true once, when the operator should be warned that the journal grows because checkpoints
+ * are not permitted. Call it while a checkpoint is due but not permitted. */
 bool checkpoint_policy_warns(struct checkpoint_policy *policy, uint64_t now_ns);
 
 /* The first function notes that a checkpoint of this size is complete. The second notes that one
@@ -73,7 +74,7 @@ void checkpoint_policy_on_failure(struct checkpoint_policy *policy, uint64_t aga
 
 struct burst_sizes {
     uint64_t checkpoint; /* the size of the last checkpoint */
-    uint64_t grown;      /* the growth of the journal since then */
+    uint64_t grown;      /* the growth of the journal since the last checkpoint */
     uint64_t state;      /* the size of a checkpoint that began now; 0 if unknown */
     uint64_t due;        /* A checkpoint is worth writing if it frees this many bytes. */
 };

@@ -16,7 +16,8 @@
 #define ASIDE_ENDING ".aside"
 #define KEPT_ENDING ".kept"
 
-struct directory { /* all borrowed */
+/* A data directory, and where its errors are reported. All pointers are borrowed. */
+struct directory {
     struct fs *fs;
     const char *path;
     struct store_error *error;
@@ -32,12 +33,13 @@ int directory_list(const struct directory *directory, int (*entry)(void *context
 /* Finds the lowest number of a segment; 0 if there is no segment. */
 int directory_first_segment(const struct directory *directory, uint64_t *ret_number);
 
-/* Returns true for the name of a checkpoint, the end mark, or a file of a salvage or a recovery.
- * Only a member with data makes these. */
+/* Returns true for the name of a checkpoint, of the file "synced" (end_mark.h), or of a file of a
+ * salvage or a recovery. Only a member with data makes these. */
 bool directory_name_is_remains(const char *name);
 
-/* Both read at most bytes_max bytes into memory that the caller frees, and return NOT_FOUND if the file does not exist. The
- * first gives zeros for lost sectors (fs_read_around()), where the second fails. */
+/* Both read at most bytes_max bytes of a file into memory that the caller frees, and return
+ * NOT_FOUND if it does not exist. directory_read() gives zeros for unreadable sectors
+ * (fs_read_around()), while directory_read_all() fails. */
 int directory_read(const struct directory *directory, const char *name, size_t bytes_max,
                    uint8_t **ret_data, size_t *ret_size);
 int directory_read_all(const struct directory *directory, const char *name, size_t bytes_max,

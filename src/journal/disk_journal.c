@@ -26,7 +26,7 @@
 /* A frame has at most this size, unless a single record is larger. */
 #define FRAME_BYTES_MAX (UINT64_C(4) << 20)
 #define GROWTH 4u /* A segment has up to this many times the size of the one before. */
-/* The next segment is ordered when 1 / ORDER_PART of the current one is used. */
+/* Work on the next segment begins when 1 / ORDER_PART of the current one is used. */
 #define ORDER_PART 16u
 
 static int journal_fail(struct disk_journal *journal, int result, const char *what,
@@ -109,7 +109,8 @@ static uint64_t whole_units(uint64_t bytes)
     return (bytes + SEGMENT_UNIT - 1) & ~(uint64_t)(SEGMENT_UNIT - 1);
 }
 
-/* The smallest segment worth making when the disk is nearly full: room for a frame of any size. */
+/* Returns the size of the smallest segment worth making when the disk is nearly full. It has room
+ * for a frame of any usual size. */
 static uint64_t segment_bytes_min(const struct disk_journal *journal)
 {
     uint64_t frame = (uint64_t)journal->value_bytes_max + FRAME_HEADER_BYTES + RECORD_BYTES_MAX;
@@ -119,8 +120,9 @@ static uint64_t segment_bytes_min(const struct disk_journal *journal)
     return bytes < journal->segment_bytes ? bytes : journal->segment_bytes;
 }
 
-/* The next one is larger, up to the size asked for: a journal that is hardly used stays small. Only a
- * frame that does not fit into that size, of frame_bytes, gets more. */
+/* Fills in the order for the next segment. Each segment is larger than the one before, up to the
+ * configured size, so a journal that is hardly used stays small. A segment exceeds that size only
+ * if a frame of frame_bytes needs it. */
 static void journal_order(const struct disk_journal *journal, uint64_t frame_bytes,
                           struct segment_order *ret_order)
 {
@@ -179,8 +181,8 @@ bool disk_journal_needs_segment(const struct disk_journal *journal,
     return !journal_fits(journal, frame.bytes);
 }
 
-/* Goes on to the next segment, made now if nobody has made it before: then with room for a frame of
- * frame_bytes. */
+/* Continues the journal in the next segment. If that is not prepared, it is made now, with room for
+ * a frame of frame_bytes. */
 static int journal_roll(struct disk_journal *journal, uint64_t frame_bytes,
                         struct store_error *error)
 {
@@ -208,8 +210,8 @@ static int journal_roll(struct disk_journal *journal, uint64_t frame_bytes,
         fs->ops->close(fs, file);
         return fs_fail(error, result, "stat", path);
     }
-    /* The pages of the full segment then serve the one that is made next: to touch memory that was
-     * never used costs several times what writing to it does. */
+    /* Drop the full segment from the page cache, so that the next segment can reuse its pages.
+     * Touching memory that was never used costs several times as much as writing to it. */
     if (fs->ops->uncache != NULL)
         fs->ops->uncache(fs, journal->file);
     fs->ops->close(fs, journal->file);
@@ -247,7 +249,8 @@ void disk_journal_note_record(struct disk_journal *journal, const struct decree_
         journal->last_slot = record->pvalue.slot;
 }
 
-/* The frame is on its way to the disk: notes where its accepts are, and moves on. */
+/* Notes the positions of the accept records in a frame that was just written, and moves the
+ * journal's end past it. */
 static void journal_advance(struct disk_journal *journal, const struct decree_record *records,
                             uint64_t chain)
 {
@@ -282,7 +285,8 @@ static void journal_drop_appender(struct disk_journal *journal)
     journal->appender_segment = 0;
 }
 
-/* Returns true if the next frame can be written directly. */
+/* Attaches the appender for direct writes to the current segment, if necessary. Returns true if the
+ * next frame can be written directly. */
 static bool journal_attach(struct disk_journal *journal)
 {
     char path[FS_PATH_MAX];
@@ -328,7 +332,9 @@ static int journal_write_frame(struct disk_journal *journal, const struct decree
     }
     if (!is_direct) {
         journal->has_cached_frames = true;
-        if (frame->salt != 0) /* a whole page also saves the kernel from reading the old one */
+        /* In a reused segment, writing whole pages also saves the kernel from reading the old
+         * ones. */
+        if (frame->salt != 0)
             frame_pad(frame, journal->offset);
         result = fs_write_pieces(journal->fs, journal->file, frame->pieces, frame->piece_count,
                                  journal->offset);
@@ -340,8 +346,8 @@ static int journal_write_frame(struct disk_journal *journal, const struct decree
     return 0;
 }
 
-/* The frame that the kernel has refused is written again with the same bytes, so that any part of it
- * needs no repair. Returns the number of records for the next frame. */
+/* Returns the number of records for the next frame. A frame that the kernel has refused is written
+ * again with the same bytes, so that a partial write of it needs no repair. */
 static uint32_t journal_resume_refused(struct disk_journal *journal, uint32_t count)
 {
     bool is_refused = journal->frame_is_refused;
@@ -414,12 +420,14 @@ int disk_journal_end(struct disk_journal *journal, const struct decree_record *r
     *ret_count = 0;
     if (result == -EINPROGRESS)
         return 0;
-    /* These refuse only to write without waiting. The thread writes the same blocks again, from memory. */
+    /* These errors mean only that the kernel cannot write without waiting. The writer's thread then
+     * writes the same blocks again, from memory. */
     if (result == -EAGAIN || result == -EOPNOTSUPP) {
         journal->dirty_end = journal->offset + journal->frame.bytes;
         journal->frame_is_refused = true;
     } else if (result != 0) {
-        (void)journal_fail_write(journal, result, true, &unused); /* write() repeats it if fatal */
+        /* If the error is fatal, the next disk_journal_write() reports it. */
+        (void)journal_fail_write(journal, result, true, &unused);
     }
     if (result != 0)
         return DECREE_IO;

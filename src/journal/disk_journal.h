@@ -25,7 +25,8 @@ struct disk_journal;
 struct journal_sizes;
 struct segment_order;
 
-struct disk_journal_options {  /* strings are copied; 0 and NULL take the defaults */
+/* Strings are copied. Fields that are 0 or NULL take their defaults. */
+struct disk_journal_options {
     struct fs *fs;             /* default: fs_system() */
     const char *directory;     /* required; made if missing, its parent must exist */
     const char *cluster_token; /* default "decree" */
@@ -40,17 +41,18 @@ struct disk_journal_options {  /* strings are copied; 0 and NULL take the defaul
     /* This is the largest value of a usual record, 2 MiB by default. A segment must hold it. A
      * larger record gets a larger segment. */
     uint32_t value_bytes_max;
-    /* Set this for one of many journals. Opening and closing then do not sync the seal and the end
-     * mark, but leave them to the page cache, as a journal in use does. */
+    /* Set this if the process has many journals. Opening and closing then do not sync the marks
+     * that say how far the journal is durable (format.h, end_mark.h). They leave them to the page
+     * cache, as a journal in use does. */
     bool spares_syncs;
     /* disk_journal_recover() calls this after the last record, before it changes any file, and fails with its error. May be NULL. */
     int (*check)(void *context);
     void *check_context;
 };
 
-/* Locks the directory and checks its identity; a new directory gets its first segment and its
- * identity here. Errors, with a sentence: INVALID, NOMEM, IO, LOCKED, IDENTITY, VERSION, CORRUPT
- * (of the identity). */
+/* Locks the directory, and checks its file "identity". A new directory gets its first segment and
+ * its identity here. Errors, each with a text: INVALID, NOMEM, IO, LOCKED, IDENTITY, VERSION;
+ * CORRUPT if the identity is damaged. */
 int disk_journal_open(struct disk_journal **ret_journal, const struct disk_journal_options *options,
                       struct store_error *ret_error);
 
@@ -60,9 +62,10 @@ uint64_t disk_journal_folder_id(const struct disk_journal *journal);
 /* Returns true if this open has made the directory's identity. */
 bool disk_journal_is_new(const struct disk_journal *journal);
 
-/* Deletes the identity, the segments, the members and the end mark of a closed directory that has never
- * voted. After a crash the next open finds the directory unchanged, or makes it new. fs may be NULL.
- * Errors: IO; INVALID if the directory has a checkpoint. */
+/* Makes the closed directory of a member that has never voted new again. It deletes the segments
+ * and the files "identity", "members" and "synced". After a crash the next open finds the directory
+ * unchanged, or makes it new. fs may be NULL. Errors: IO; INVALID if the directory has a
+ * checkpoint. */
 int disk_journal_erase(struct fs *fs, const char *directory, struct store_error *ret_error);
 
 /* Takes in the next bytes of a checkpoint whose whole size is `bytes`. A result other than 0 ends
@@ -76,7 +79,7 @@ typedef int disk_journal_load(void *context, const uint8_t *data, size_t size, u
 int disk_journal_load_checkpoint(struct disk_journal *journal, disk_journal_load *load,
                                  void *context, uint64_t *ret_bytes, struct store_error *ret_error);
 
-/* Takes in one record while recovering. The record and its value are borrowed for the call; to keep
+/* Receives one record during recovery. The record and its value are borrowed for the call; to keep
  * the value, take a reference. A result other than 0 ends the recovery with that code. */
 typedef int disk_journal_restore(void *context, const struct decree_record *record);
 
@@ -106,10 +109,10 @@ bool disk_journal_is_direct(const struct disk_journal *journal);
  * an empty text. */
 const char *disk_journal_file_system(const struct disk_journal *journal);
 
-/* Begins to write and sync all records, without waiting; when the write ends, the kernel adds 1 to the
- * eventfd. Until end() has reported it, no other function may be called. After an error, use write()
- * for the same records. Errors: FULL (the batch is large, or the journal has other work first), IO (the
- * kernel refuses). */
+/* Begins to write and sync all records, without waiting. When the write ends, the kernel adds 1 to
+ * the eventfd `event`. Until disk_journal_end() has reported that, no other function may be called.
+ * After an error, use disk_journal_write() for the same records. Errors: FULL (the batch is large,
+ * or the journal has other work first), IO (the kernel refuses). */
 int disk_journal_begin(struct disk_journal *journal, const struct decree_record *records,
                        uint32_t count, int event);
 
@@ -153,8 +156,8 @@ int disk_journal_fetch(struct disk_journal *journal, decree_slot first, decree_s
                        struct decree_pvalue *pvalues, uint32_t pvalues_max, uint32_t *ret_count,
                        struct store_error *ret_error);
 
-/* Returns the newest segment in which a fetch has found damage, or 0. Nothing more is written to
- * it, and a cut deletes it as soon as a checkpoint replaces it. */
+/* Returns the newest segment in which disk_journal_fetch() has found damage, or 0. Nothing more is
+ * written to it, and disk_journal_cut() deletes it as soon as a checkpoint replaces it. */
 uint64_t disk_journal_damaged_segment(const struct disk_journal *journal);
 
 /* These functions make the next segment before it is needed. order_segment() says whether one is
@@ -166,8 +169,9 @@ bool disk_journal_wants_segment(const struct disk_journal *journal);
 bool disk_journal_order_segment(struct disk_journal *journal, struct segment_order *ret_order);
 void disk_journal_order_done(struct disk_journal *journal, bool made);
 
-/* Lets an order from disk_journal_order_segment() reuse the file of the oldest segment. That needs
- * a file of the right size, which a cut would delete if it kept tail_bytes and no spares. */
+/* Changes an order from disk_journal_order_segment() to reuse the file of the oldest segment, if
+ * possible. The file must have the right size, and must be one that disk_journal_cut() would delete
+ * if it kept tail_bytes and no spares. */
 void disk_journal_reuse_segment(struct disk_journal *journal, uint64_t tail_bytes,
                                 struct segment_order *order);
 
@@ -180,7 +184,7 @@ bool disk_journal_needs_segment(const struct disk_journal *journal,
 int disk_journal_permit_checkpoints(struct disk_journal *journal, struct store_error *ret_error);
 bool disk_journal_permits_checkpoints(const struct disk_journal *journal);
 
-/* The function below returns where this journal's checkpoints are written. */
+/* disk_journal_checkpoint_place() returns where this journal's checkpoints are written. */
 struct checkpoint_place;
 void disk_journal_checkpoint_place(const struct disk_journal *journal,
                                    struct checkpoint_place *ret_place);
@@ -192,8 +196,8 @@ void disk_journal_checkpoint_place(const struct disk_journal *journal,
  * previous value. */
 uint64_t disk_journal_cut(struct disk_journal *journal, decree_lsn needed_lsn, uint64_t tail_bytes);
 
-/* Makes later cuts keep this many bytes in addition to their tail, in segments that can be
- * reused. */
+/* Makes disk_journal_cut() keep this many bytes of replaced segments for reuse, in addition to
+ * tail_bytes. */
 void disk_journal_keep_spares(struct disk_journal *journal, uint64_t bytes);
 
 /* Returns whether there is a checkpoint, so that old slots may be missing. */
@@ -203,8 +207,8 @@ uint64_t disk_journal_checkpoint_bytes(const struct disk_journal *journal);
 /* Returns the first lsn that no checkpoint replaces, which is 1 before any cut. */
 decree_lsn disk_journal_needed_lsn(const struct disk_journal *journal);
 
-/* Notes that about this many bytes of the records that outlive the next cut were appended again for
- * it. */
+/* Notes that about this many bytes of records were appended again, because the next checkpoint does
+ * not replace them and they must outlive their old segments. */
 void disk_journal_appended_again(struct disk_journal *journal, uint64_t bytes);
 
 void disk_journal_measure(const struct disk_journal *journal, struct journal_sizes *ret_sizes);
@@ -213,7 +217,8 @@ void disk_journal_measure(const struct disk_journal *journal, struct journal_siz
  * error, and closing writes nothing. */
 void disk_journal_abandon(struct disk_journal *journal, const struct store_error *error);
 
-/* Syncs and seals what was written, if it can, and drops the lock. NULL is fine. */
+/* Closes the journal. It syncs what was written, marks that as durable if it can, and unlocks the
+ * directory. NULL is allowed. */
 void disk_journal_close(struct disk_journal *journal);
 
 #endif

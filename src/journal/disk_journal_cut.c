@@ -99,8 +99,8 @@ static bool first_may_go(const struct disk_journal *journal, uint64_t tail_bytes
                        segments->first <= journal->damaged_segment);
 }
 
-/* Returns true if the oldest segment's file can be reused. It grows by its edges then (format.h),
- * and must stay within the largest size. */
+/* Returns true if the oldest segment's file can be reused. Reuse appends a table to the file (the
+ * edges in format.h), and the file must still stay within the largest size. */
 static bool first_is_reusable(const struct disk_journal *journal)
 {
     return journal->segments.entries[0].bytes == journal->segment_bytes &&

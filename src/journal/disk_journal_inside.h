@@ -19,7 +19,8 @@
 
 #define FILE_NONE (-1)
 
-/* What fetch() has read last: bytes [offset, offset + size) of a segment. */
+/* A buffer with the bytes of a segment that disk_journal_fetch() has read last, from `offset`
+ * on. */
 struct fetch_window {
     int file;
     uint64_t segment; /* 0: no file is open */
@@ -44,28 +45,30 @@ struct disk_journal {
     uint64_t dropped_bytes;   /* the size of the torn tail that recovery has dropped */
 
     int file;              /* the segment that is written to */
-    uint64_t segment;      /* its number */
-    uint64_t segment_size; /* its length, without the edges of a reused file (format.h) */
+    uint64_t segment;      /* the number of that segment */
+    uint64_t segment_size; /* its length, without the table at the end of a reused file */
     uint64_t offset;       /* where its next frame begins */
     /* After a failed write, the bytes from `offset` up to here may not be zero. Otherwise this is
      * 0. */
     uint64_t dirty_end;
     uint64_t chain;  /* the checksum that ends the last frame */
-    uint64_t synced; /* position up to which all is durable */
-    uint64_t sealed; /* the synced position that the last seal has recorded */
+    uint64_t synced; /* the position up to which the journal is durable */
+    uint64_t sealed; /* the value of `synced` that the seal (format.h) on disk has */
     decree_lsn written_lsn, synced_lsn;
     uint64_t segment_last;         /* highest number of a segment that is made */
     struct segment_table segments; /* all segments up to the one that is written to */
     uint64_t checkpoint;           /* number of the latest checkpoint; 0: none */
     uint64_t checkpoint_bytes;     /* the size of the checkpoint that was loaded */
     bool checkpoint_loaded, checkpoint_is_damaged;
-    decree_lsn needed_lsn; /* records before it are replaced by the checkpoint; 1 without one */
-    /* About this many bytes of records were appended again for the next cut. */
+    /* The checkpoint replaces the records before this one. It is 1 without a checkpoint. */
+    decree_lsn needed_lsn;
+    /* About this many bytes of records were appended again, so that they outlive the segments that
+     * the next checkpoint replaces. */
     uint64_t again_bytes;
-    /* This estimates the bytes that outlived the last cut: its again_bytes, and the rest of the
-     * first segment. */
+    /* This estimates the bytes that the last checkpoint has not freed: the records that were
+     * appended again, and the rest of the first segment. */
     uint64_t outlived_bytes;
-    /* Cuts keep this many bytes of old segments for reuse. */
+    /* disk_journal_cut() keeps this many bytes of old segments for reuse. */
     uint64_t spare_bytes;
     bool ordered; /* The segment segment_last + 1 is being made. */
 
@@ -75,9 +78,10 @@ struct disk_journal {
 
     struct end_mark_file end_mark;
     struct frame frame;
-    uint64_t frame_chain;   /* the checksum that ends that frame */
-    bool frame_is_refused;  /* The frame was begun, but the kernel has not written all of it. */
-    bool has_cached_frames; /* the page cache has frames that are not synced */
+    uint64_t frame_chain; /* the checksum that ends `frame` */
+    /* A write of `frame` was begun, but the kernel has not written all of it. */
+    bool frame_is_refused;
+    bool has_cached_frames;       /* the page cache has frames that are not synced */
     struct fs_appender *appender; /* NULL: frames go through the page cache */
     uint64_t appender_segment;    /* the segment to which the appender is attached, or 0 */
     bool has_written_directly; /* A direct write has succeeded, so the file system supports them. */
@@ -106,7 +110,8 @@ static inline struct directory disk_journal_directory(const struct disk_journal 
     return (struct directory){journal->fs, journal->directory, error};
 }
 
-/* Returns the salt of a segment that is in the table. */
+/* Returns the number that a segment's record checksums are seeded with; see segment_salt(). The
+ * segment must be in journal->segments. */
 static inline uint64_t disk_journal_salt(const struct disk_journal *journal, uint64_t segment)
 {
     const struct segment_table *segments = &journal->segments;
@@ -129,7 +134,8 @@ void disk_journal_note_record(struct disk_journal *journal, const struct decree_
 /* Syncs the current file; a failure is fatal. recovery.c uses it too. */
 int disk_journal_sync_file(struct disk_journal *journal, struct store_error *error);
 
-/* Writes the seal for what is synced, if it lies in the current segment. */
+/* Writes the seal (format.h), which records how far the journal is synced, if that position lies in
+ * the current segment. */
 int disk_journal_write_seal(struct disk_journal *journal);
 
 void fetch_window_release(struct fetch_window *window, struct fs *fs);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* disk_journal_open.c -- opening a data directory: lock, identity, and what makes a new directory
- * whole.
+/* disk_journal_open.c -- opens a data directory: locks it, checks its identity, and creates the
+ * files of a new one.
  *
  * Order of a new directory: the directory itself, the lock, the first segment, the identity; each
  * durable before the next. So an identity without segments means that segments were lost, and
@@ -43,7 +43,7 @@ static int erase_segments(const struct directory *directory)
 /* Completes an interrupted disk_journal_erase(), if any, in a directory without an identity. */
 static int finish_erasing(const struct directory *directory)
 {
-    /* The identity is gone already; that must be durable before anything else is deleted. */
+    /* The removal of the identity must be durable before anything else is deleted. */
     static const char *const names[] = {IDENTITY_NAME, IDENTITY_NAME ".new", MEMBERS_NAME,
                                         MEMBERS_NAME ".new", END_MARK_NAME};
     bool erasing;
@@ -101,7 +101,8 @@ static int lock_directory(struct disk_journal *journal, struct store_error *erro
     return fs_fail(error, result, "lock", path);
 }
 
-/* True if the first segment holds nothing: no seal, and zeros where a first frame would be. */
+/* Sets *ret_unused if the first segment holds nothing: it has no seal, and zeros where a first
+ * frame would be. */
 static int first_segment_unused(struct disk_journal *journal, bool *ret_unused,
                                 struct store_error *error)
 {
@@ -136,7 +137,8 @@ static int note_remains(void *context, const char *name)
     return 0;
 }
 
-/* There is no identity: makes the directory whole, if it is a new one. */
+/* Creates the first segment and the identity in a directory that has no identity, unless its files
+ * show that it was used. */
 static int make_new(struct disk_journal *journal, struct store_error *error)
 {
     struct fs *fs = journal->fs;
@@ -193,7 +195,7 @@ static int check_identity(struct disk_journal *journal, struct store_error *erro
     return 0;
 }
 
-/* Takes in sizes and checks them. */
+/* Copies the sizes from the options, and checks them. */
 static int check_sizes(struct disk_journal *journal, const struct disk_journal_options *options,
                        struct store_error *error)
 {

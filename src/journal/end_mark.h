@@ -26,23 +26,24 @@ struct end_mark {
     decree_slot last_slot;
 };
 
-struct end_mark_file { /* all zero: not open; writes then do nothing */
+/* The open file "synced". If the struct is all zero, no file is open, and writes do nothing. */
+struct end_mark_file {
     struct fs *fs;
     int file;
     uint64_t incarnation;
-    uint64_t durable_segment; /* the segment of the last mark that was written to both places */
+    uint64_t durable_segment; /* the segment of the last mark that was written to both copies */
 };
 
-/* Returns the later of the whole marks in a file, or zeros. Errors: IO, NOMEM. */
+/* Reads the file's two marks, and returns the later intact one, or zeros. Errors: IO, NOMEM. */
 int end_mark_read(const struct directory *directory, const char *name, uint64_t incarnation,
                   struct end_mark *ret_mark);
 
-/* Makes the file if it is missing. The caller syncs the directory. */
+/* Opens the file "synced", and makes it if it is missing. The caller syncs the directory. */
 void end_mark_open(struct end_mark_file *file, struct fs *fs, const char *directory,
                    uint64_t incarnation);
 
-/* The first function writes the mark, and syncs it if it is the first one since the open or in its
- * segment. The second writes it to both places of the file. */
+/* end_mark_write() writes the mark, and syncs it if it is the first one since the open or in its
+ * segment. end_mark_write_both() writes both copies of the mark. */
 void end_mark_write(struct end_mark_file *file, struct end_mark mark);
 void end_mark_write_both(struct end_mark_file *file, struct end_mark mark, bool syncs);
 

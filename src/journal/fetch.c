@@ -32,7 +32,7 @@ void fetch_window_release(struct fetch_window *window, struct fs *fs)
     *window = (struct fetch_window){.segment = 0};
 }
 
-/* The next checkpoint then replaces the segment. */
+/* Notes that a segment is damaged, so that the next checkpoint replaces it. */
 static void give_up_segment(struct disk_journal *journal, uint64_t segment)
 {
     if (segment > journal->damaged_segment)
@@ -81,8 +81,8 @@ static int window_open(struct disk_journal *journal, uint64_t segment, struct st
     return 0;
 }
 
-/* Makes size bytes from offset present in the window, and more if that costs no further read; what
- * is not there because the file ends is left out. */
+/* Reads `size` bytes from `offset` into the window, unless it has them, and more if that costs no
+ * further read. It gets fewer if the file ends earlier. */
 static int window_ensure(struct disk_journal *journal, uint64_t offset, size_t size,
                          struct store_error *error)
 {
@@ -184,7 +184,8 @@ int disk_journal_fetch(struct disk_journal *journal, decree_slot first, decree_s
 
     assert(journal->recovered);
     assert(pvalues_max > 0);
-    journal->window.size = 0; /* the segment may have grown since */
+    /* Empty the buffer, because the segment may have grown since it was read. */
+    journal->window.size = 0;
     for (decree_slot slot = first; slot <= last && count < pvalues_max && bytes < FETCH_BYTES_MAX;
          slot++) {
         uint64_t position = slot_index_get(&journal->index, slot);

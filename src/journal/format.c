@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* format.c -- segment header, seal and frame header to bytes and back, as format.h says. */
+/* format.c -- encodes and decodes segment headers, seals and frame headers; see format.h. */
 #include "format.h"
 
 #include <assert.h>

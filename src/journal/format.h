@@ -54,7 +54,7 @@
  *
  *     1 byte   type: 1 boot, 2 promise, 3 accept, 4 decide, 5 foreign (enum decree_record_type);
  *              a foreign record has a value and no other field. Journals written before there were
- *              foreign records are read as ever; who does not know them refuses to run
+ *              foreign records are read as ever; a release that does not know them refuses to run
  *     1 byte   which fields follow: 1 ballot, 2 slot, 4 command, 8 value; the others are zero
  *     varints  ballot: round, node
  *              slot
@@ -130,12 +130,13 @@
 #define FORMAT_VERSION 1u
 #define FORMAT_VERSION_REUSED 2u
 
-#define SEGMENT_UNIT 4096u /* lengths are a multiple of this */
+#define SEGMENT_UNIT 4096u /* The length of a segment is a multiple of this. */
 #define SEGMENT_HEADER_BYTES 48u
 #define SEGMENT_SEAL_AT 4096u
 #define SEGMENT_SEAL_BYTES 24u
 #define SEGMENT_FRAMES_AT 8192u
-#define SEGMENT_EDGE_UNIT 512u /* a sector */
+/* A reused segment stores one old byte (an edge) for each sector of this size. */
+#define SEGMENT_EDGE_UNIT 512u
 #define SEGMENT_EDGE_COUNT_BYTES 4u
 #define SEGMENT_NUMBER_MAX UINT32_MAX
 #define SEGMENT_BYTES_MAX (UINT64_C(1) << 30)
@@ -149,9 +150,12 @@
 #define RECORD_FIELD_COMMAND 4u
 #define RECORD_FIELD_VALUE 8u
 #define RECORD_CHECKSUM_BYTES 8u
-#define RECORD_BYTES_MIN (2u + RECORD_CHECKSUM_BYTES) /* without any field */
-#define RECORD_HEADER_BYTES_MAX 57u /* type, fields, and varints: 4 of 64 bits and 3 of 32 */
-#define RECORD_BYTES_MAX (RECORD_HEADER_BYTES_MAX + RECORD_CHECKSUM_BYTES) /* without the value */
+#define RECORD_BYTES_MIN (2u + RECORD_CHECKSUM_BYTES) /* the size of a record without any field */
+/* The largest header of a record has its type, a byte of flags, and varints: 4 of 64 bits and 3 of
+ * 32. */
+#define RECORD_HEADER_BYTES_MAX 57u
+/* The largest size of a record, without its value. */
+#define RECORD_BYTES_MAX (RECORD_HEADER_BYTES_MAX + RECORD_CHECKSUM_BYTES)
 
 struct segment_header {
     uint32_t version;
@@ -183,7 +187,7 @@ static inline uint64_t position_offset(uint64_t position)
     return position & UINT32_MAX;
 }
 
-/* The size of the edges behind a reused segment. */
+/* Returns the size of the table at the end of a reused segment; see REUSED SEGMENT above. */
 static inline uint64_t segment_edges_bytes(uint64_t bytes)
 {
     return bytes / SEGMENT_EDGE_UNIT + SEGMENT_EDGE_COUNT_BYTES;
@@ -194,7 +198,8 @@ static inline bool segment_is_reused(uint64_t file_bytes)
     return file_bytes % FRAME_ALIGNMENT == SEGMENT_EDGE_COUNT_BYTES;
 }
 
-/* The length that the header of such a file names. */
+/* Returns the length that the header names in a segment file of this size. It leaves out the table
+ * at the end of a reused one. */
 static inline uint64_t segment_bytes_of(uint64_t file_bytes)
 {
     return segment_is_reused(file_bytes) ? (file_bytes - SEGMENT_EDGE_COUNT_BYTES) /
@@ -202,7 +207,8 @@ static inline uint64_t segment_bytes_of(uint64_t file_bytes)
                                          : file_bytes;
 }
 
-/* The seeds of a segment's records are XORed with this. */
+/* Returns the number that the checksum seeds of a segment's records are XORed with, so that old
+ * records in a reused file fail their check. */
 static inline uint64_t segment_salt(uint64_t number, bool is_reused)
 {
     return is_reused ? position_make(number, 0) : 0;
@@ -221,7 +227,7 @@ bool segment_header_decode(const uint8_t *data, struct segment_header *ret_heade
 void seal_encode(uint64_t incarnation, uint64_t segment, uint64_t synced, uint8_t *data);
 bool seal_decode(uint64_t incarnation, uint64_t segment, const uint8_t *data, uint64_t *ret_synced);
 
-/* Returns the header's checksum, with which the chain goes on. */
+/* Encodes a frame's header. Returns its checksum, which is the seed for the first record. */
 uint64_t frame_header_encode(const struct frame_header *header, uint64_t incarnation,
                              uint64_t position, uint8_t *data);
 bool frame_header_decode(const uint8_t *data, uint64_t incarnation, uint64_t position,

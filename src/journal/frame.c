@@ -14,7 +14,7 @@
 
 /* Values up to this size are copied. */
 #define COPIED_VALUE_MAX 1024u
-/* The plan prefetches the value of the record that is this far ahead. */
+/* frame_plan() prefetches the value of the record that is this far ahead. */
 #define AHEAD_RECORDS 16u
 
 void frame_release(struct frame *frame)
@@ -35,7 +35,7 @@ void frame_plan(struct frame *frame, const struct decree_record *records, uint32
     for (; planned < count; planned++) {
         uint64_t size = record_size(&records[planned]);
 
-        /* Another thread has made the values, so they are not in this cache. */
+        /* Another thread has made the values, so they are not in this processor's cache. */
         if (count - planned > AHEAD_RECORDS)
             __builtin_prefetch(records[planned + AHEAD_RECORDS].pvalue.command.value);
         if (planned > 0 && bytes + size > bytes_max)
@@ -47,7 +47,8 @@ void frame_plan(struct frame *frame, const struct decree_record *records, uint32
     frame->bytes = bytes;
 }
 
-/* Makes room for count things of that size, at least doubling; what was there may be lost. */
+/* Makes room for `count` elements of `size` bytes. The capacity at least doubles, and the old
+ * contents may be lost. */
 static void *memory_ensure(void *memory, size_t *capacity, size_t count, size_t size)
 {
     size_t wanted = count > 2 * *capacity ? count : 2 * *capacity;
@@ -71,7 +72,7 @@ static bool is_copied(const struct decree_value *value)
 static bool frame_reserve(struct frame *frame, const struct decree_record *records)
 {
     size_t buffer_bytes = FRAME_HEADER_BYTES + (size_t)frame->record_count * RECORD_BYTES_MAX;
-    size_t piece_count = 2; /* the last one, and that of frame_pad() */
+    size_t piece_count = 2; /* one for the frame's end, and one for frame_pad() */
     void *memory;
 
     for (uint32_t i = 0; i < frame->record_count; i++) {

@@ -15,10 +15,11 @@
 
 #include "format.h"
 
-struct frame { /* zeroed: empty */
+/* A batch of records for one write. All zero is an empty frame. */
+struct frame {
     uint32_t record_count;
     uint64_t bytes; /* the size of the frame, including its header */
-    uint64_t salt;  /* the salt of the segment, which the caller sets */
+    uint64_t salt;  /* segment_salt() of its segment; the caller sets it */
 
     uint8_t *buffer;
     struct iovec *pieces;
@@ -29,13 +30,14 @@ struct frame { /* zeroed: empty */
 
 void frame_release(struct frame *frame);
 
-/* Sets record_count (at least 1) and bytes so that bytes_max is not exceeded, unless by a single
- * record. */
+/* Decides how many records go into the frame, and sets record_count and `bytes`. It takes at least
+ * one record, and otherwise stays within bytes_max. */
 void frame_plan(struct frame *frame, const struct decree_record *records, uint32_t count,
                 uint64_t bytes_max);
 
-/* Fills in the pieces as planned. header has first_lsn, synced and previous set. The checksum that
- * ends the frame is ret_chain. Error: NOMEM. */
+/* Encodes the frame that frame_plan() has planned, and fills in its pieces. `header` must have
+ * first_lsn, synced and previous set. *ret_chain gets the checksum that ends the frame. Error:
+ * NOMEM. */
 int frame_build(struct frame *frame, const struct decree_record *records,
                 struct frame_header header, uint64_t incarnation, uint64_t position,
                 uint64_t *ret_chain);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* fs.c -- the operating system's files as a table; fs_direct.c has the writes past the page
- * cache. */
+/* fs.c -- implements fs.h with the operating system's files. fs_direct.c has the writes that bypass
+ * the page cache. */
 #include "fs.h"
 
 #include <assert.h>

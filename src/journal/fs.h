@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* fs.h -- the few file operations that the journal needs, as a table.
+/* fs.h -- the file operations that the journal needs, as a table of functions.
  *
  * fs_system() is the real one; in decree only fs.c and fs_direct.c write or sync files. The
  * simulator gives its own: a disk that forgets, tears, stalls and fills up.
@@ -46,8 +46,8 @@ struct fs_ops {
     ssize_t (*write)(struct fs *fs, int file, const struct iovec *pieces, int count,
                      uint64_t offset);
 
-    /* Claims space for that many bytes in one go where the file system can. If that makes the file
-     * longer, the new bytes are zeros. -EOPNOTSUPP is no failure. */
+    /* Allocates disk space for this many bytes at once. If that makes the file longer, the new
+     * bytes are zeros. A file system that cannot do it returns -EOPNOTSUPP, which is no failure. */
     int (*reserve)(struct fs *fs, int file, uint64_t bytes);
 
     /* Contents and size are on stable storage when this returns 0. After a failure nothing that was
@@ -61,8 +61,8 @@ struct fs_ops {
     /* Hints that the cached pages of the file will not be needed soon. May be NULL. */
     void (*uncache)(struct fs *fs, int file);
 
-    /* A reader that needs each byte once, in order, has come to offset. So the cache can drop the pages
-     * before it, and read further ahead. A hint; may be NULL. */
+    /* Hints that a reader needs each byte once, in order, and has come to `offset`. So the cache
+     * can drop the pages before it, and read further ahead. May be NULL. */
     void (*read_once)(struct fs *fs, int file, uint64_t offset);
 
     /* Cuts the file off after so many bytes, to free its space in steps. May be NULL. */
@@ -82,7 +82,7 @@ struct fs_ops {
      * process. Returns -EWOULDBLOCK if another holds the lock. */
     int (*lock)(struct fs *fs, const char *path, int *ret_file);
 
-    uint64_t (*random)(struct fs *fs); /* for the name of a new data directory */
+    uint64_t (*random)(struct fs *fs); /* returns a random number for a new data directory */
 
     const struct fs_direct_ops *direct; /* see fs_direct.h; may be NULL */
 };

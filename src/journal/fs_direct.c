@@ -11,9 +11,9 @@
 #include "fs_util.h"
 #include "os.h"
 
-/* The buffer is large enough that a usual frame needs only one write. Pages that no write reaches
- * take no memory. Behind the part for small writes it has huge pages, because the kernel and the
- * disk handle each page of a write on its own. */
+/* The write buffer is large enough that a usual frame needs only one write. Pages that no write
+ * reaches take no memory. Its first part is for small writes. The rest has huge pages, because the
+ * kernel and the disk handle each page of a write on its own. */
 #define HUGE_PAGE_BYTES ((size_t)2 << 20)
 #define SMALL_PART_BYTES ((size_t)FS_AHEAD_BYTES)
 #define BUFFER_BYTES (SMALL_PART_BYTES + 2 * HUGE_PAGE_BYTES)

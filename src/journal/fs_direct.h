@@ -42,7 +42,7 @@ struct fs_direct_ops {
 
     /* Returns an appender without a file, or NULL. */
     struct fs_appender *(*create)(struct fs *fs);
-    /* No write may be under way. */
+    /* Frees an appender. No write may be under way. */
     void (*destroy)(struct fs_appender *appender);
 
     /* Closes the present file, and prepares to append to this one from offset up to end, which is a

@@ -13,7 +13,7 @@ static struct fs_split *split_of(struct fs *fs)
     return (struct fs_split *)fs;
 }
 
-/* Also returns true for a segment that is being prepared, or was set aside. */
+/* Returns true for the name of a segment, also of one that is being prepared or was set aside. */
 static bool is_segment_name(const char *name)
 {
     return strstr(name, SEGMENT_ENDING) != NULL || strcmp(name, SEGMENT_NEW_NAME) == 0;

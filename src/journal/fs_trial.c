@@ -26,7 +26,7 @@ struct trial_write {
 struct trial_file {
     struct trial_file *next;
     char *path;   /* NULL: it was deleted or replaced */
-    char *origin; /* the path of the real file; NULL: the trial has made it */
+    char *origin; /* the path of the real file; NULL if it exists only in memory */
     uint64_t size;
     struct trial_write *writes, **writes_end;
 };
@@ -62,7 +62,8 @@ static int trial_leave(struct fs_trial *trial, int result)
 
 /* ---- names ---- */
 
-/* Returns true if the trial decides what this path means, and the real file system does not. */
+/* Returns true if this file system has its own entry for the path, so that the real one must not be
+ * asked. */
 static bool trial_knows(const struct fs_trial *trial, const char *path,
                         struct trial_file **ret_file)
 {
@@ -244,8 +245,8 @@ static int trial_open(struct fs *fs, const char *path, enum fs_open_mode mode, i
     return trial_leave(trial, result != 0 ? result : trial_hand_out(trial, file, real, ret_handle));
 }
 
-/* A missing lock file counts as locked by this trial. Nobody else can hold it, and a real lock
- * would create the file. */
+/* A missing lock file counts as locked without a real lock. Nobody else can hold it, and a real
+ * lock would create the file. */
 static int trial_lock(struct fs *fs, const char *path, int *ret_handle)
 {
     struct fs_trial *trial = trial_enter(fs);

@@ -10,10 +10,11 @@
 
 #include "fs.h"
 
-/* inner is borrowed. The trial makes no directories, so those that it uses must exist. Returns NULL when out of memory. */
+/* Creates a file system that shows the files of `inner`, which is borrowed. It makes no
+ * directories, so those that it uses must exist. Returns NULL when out of memory. */
 struct fs *fs_trial_new(struct fs *inner);
 
-/* Forgets all changes. No file may be open. */
+/* Frees the file system, and forgets all changes. No file may be open. */
 void fs_trial_free(struct fs *fs);
 
 #endif

@@ -34,7 +34,8 @@ ssize_t fs_read_all(struct fs *fs, int file, void *data, size_t size, uint64_t o
     return (ssize_t)done;
 }
 
-/* Returns true if a read that returned result has met a lost sector. data is overwritten. */
+/* Returns true if a read that returned `result` has failed because of an unreadable sector; see
+ * fs_read_around(). `data` is overwritten. */
 static bool meets_lost_sector(struct fs *fs, int file, ssize_t result, void *data, size_t size,
                               uint64_t offset)
 {

@@ -65,7 +65,7 @@ int identity_init(struct identity *identity, const char *cluster_token, const ch
     return 0;
 }
 
-/* The lines before the checksum's; returns their length. */
+/* Writes all lines of the file but the last, which has the checksum. Returns their length. */
 static size_t identity_format(const struct identity *identity, char *text)
 {
     int length = snprintf(text, IDENTITY_FILE_MAX,
@@ -79,8 +79,8 @@ static size_t identity_format(const struct identity *identity, char *text)
     return (size_t)length;
 }
 
-/* Copies what follows key on the line at *at, and moves *at to the next line. False: it is not such
- * a line. */
+/* Copies the text after `key` on the line at *at, and moves *at to the next line. Returns false if
+ * the line does not have that form. */
 static bool line_take(const char **at, const char *key, char *value, size_t value_size)
 {
     size_t key_length = strlen(key);
@@ -95,7 +95,8 @@ static bool line_take(const char **at, const char *key, char *value, size_t valu
     return true;
 }
 
-/* text ends in a zero byte. False: damaged. The version is set if it can be. */
+/* Parses the file's text, which ends in a zero byte. Returns false if it is damaged. *version is
+ * set even then, if it can be read. */
 static bool identity_parse(const char *text, struct identity *identity, unsigned long *version)
 {
     const char *at = text;

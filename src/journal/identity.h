@@ -8,7 +8,7 @@
 #include "fs.h"
 #include "store_error.h"
 
-#define IDENTITY_TEXT_MAX 255u /* bytes of a token or a name */
+#define IDENTITY_TEXT_MAX 255u /* the longest cluster token or member name, in bytes */
 
 /* The version of a directory is 1 plus the sum of its features, so a program refuses a directory with a
  * feature that it does not know. Commit 19582cf is the first that writes version 2, and 90d2e17 the first
@@ -18,7 +18,7 @@
 
 enum identity_feature {
     IDENTITY_CHECKPOINTS = 1, /* the journal may begin after a checkpoint; see checkpoint.h */
-    IDENTITY_MEMBERS = 2      /* the file "members" is binding; see members_file.h */
+    IDENTITY_MEMBERS = 2      /* the directory must have the file "members"; see members_file.h */
 };
 
 struct identity {
@@ -29,15 +29,16 @@ struct identity {
     uint64_t incarnation; /* a random number that names this directory */
 };
 
-/* Fills in all but the incarnation. INVALID: too long, empty, or with control characters. */
+/* Fills in all fields but the incarnation. Returns INVALID if a text is too long, is empty, or has
+ * control characters. */
 int identity_init(struct identity *identity, const char *cluster_token, const char *member_name,
                   decree_node_id member_id, struct store_error *ret_error);
 
-/* Reads the identity of a directory. NOT_FOUND: it has none. Errors: IO, CORRUPT, VERSION. */
+/* Reads the identity of a directory. Errors: NOT_FOUND if it has none; IO, CORRUPT, VERSION. */
 int identity_read(struct fs *fs, const char *directory, struct identity *ret_identity,
                   struct store_error *ret_error);
 
-/* Makes it durable, under its name. Error: IO. */
+/* Writes the file "identity" durably. Error: IO. */
 int identity_write(struct fs *fs, const char *directory, const struct identity *identity,
                    struct store_error *ret_error);
 

@@ -66,8 +66,8 @@ static void collect_from_writer(struct journal_driver *driver, const struct job 
 #define FULL_DISK_HINT \
     " hint=\"free space on the disk or enlarge it, or stop the member and move its folder to a larger one\""
 
-/* Logs that the journal is stuck, or writes again. Only the writer's jobs change that, so the
- * writer reads it without the lock. */
+/* Logs that writes to the journal fail, or succeed again. Only the writer's jobs change that state,
+ * so the writer reads it without the lock. */
 static void log_trouble(const struct journal_driver *driver)
 {
     const struct store_error *error = &driver->schedule.trouble.error;
@@ -121,7 +121,7 @@ static void lack_memory(struct journal_driver *driver)
     driver_unlock(driver);
 }
 
-/* Returns false without memory. */
+/* Makes room in driver->held for `count` more values. Returns false without memory. */
 static bool held_reserve(struct journal_driver *driver, uint32_t count)
 {
     size_t capacity = 2 * (driver->held_count + count);
@@ -319,7 +319,8 @@ static bool port_has_kept_members(struct journal *journal)
 
 /* ---- delivering results to the owner ---- */
 
-/* Returns true if the owner's write has ended; the caller then has the lock. */
+/* Checks whether the direct write that the owner has begun is over. If so, it returns true with the
+ * lock held. */
 static bool end_direct(struct journal_driver *driver, bool wait)
 {
     struct job *job = &driver->schedule.workers[WORKER_OWNER].job;
@@ -424,8 +425,8 @@ void driver_init(struct journal_driver *driver, const struct journal_executor *e
     schedule_init(&driver->schedule, limits, &start);
     driver->answers_end = &driver->answers;
     driver->delivered = start.lsn;
-    /* The buckets for times are those that etcd has for its disk. Those for counts are powers of
-     * two. */
+    /* The histograms of times have the buckets that etcd has for its disk. The buckets for counts
+     * are powers of two. */
     histogram_init(&driver->metrics.sync_ns, MS_NS, 2, 14);
     histogram_init(&driver->metrics.batch_ns, MS_NS, 2, 14);
     histogram_init(&driver->metrics.batch_records, 1, 2, 14);

@@ -21,8 +21,8 @@ struct journal_executor {
     void (*lock)(struct journal_driver *driver);
     void (*unlock)(struct journal_driver *driver);
     uint64_t (*now_ns)(struct journal_driver *driver);
-    /* The driver calls this without the lock. A woken owner calls driver_poll(), and any other
-     * worker calls schedule_next(). */
+    /* Wakes a worker. The driver calls this without the lock. A woken owner calls driver_poll(),
+     * and any other worker calls schedule_next(). */
     void (*wake)(struct journal_driver *driver, enum worker worker);
 };
 
@@ -42,9 +42,9 @@ struct journal_driver {
     /* The lock protects these fields. */
     struct journal_schedule schedule;
     struct journal_answer *answers, **answers_end;
-    struct journal_metrics metrics; /* its sizes are not filled in */
+    struct journal_metrics metrics; /* its fields for sizes are not kept up to date */
 
-    /* Only the owner uses these fields. */
+    /* Only the thread that appends to the journal (the owner) uses these fields. */
     struct held_value *held;
     size_t held_count, held_capacity;
     uint64_t held_bytes;
@@ -63,8 +63,8 @@ void driver_init(struct journal_driver *driver, const struct journal_executor *e
  * meanwhile. Returns the present time. */
 uint64_t driver_work(struct journal_driver *driver, enum worker worker);
 
-/* The owner calls this to deliver what has happened to its sink. Returns true if the owner has to
- * take a turn for it. */
+/* Delivers finished writes, fetches and errors to the owner's callbacks. The owner calls it.
+ * Returns true if the owner's event loop has to run a turn for them. */
 bool driver_poll(struct journal_driver *driver);
 
 /* The owner calls this to delete the segments that stay only for peers or for reuse. */

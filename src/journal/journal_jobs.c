@@ -289,7 +289,7 @@ static int run_fill(struct journal_jobs *jobs, struct job *job)
 }
 
 /* Writes a piece of a checkpoint, or does a step of finishing it. After an error or a
- * JOB_DROP_CHECKPOINT, it fails until the first piece of another file comes. */
+ * JOB_DROP_CHECKPOINT, this fails until the first piece of another checkpoint comes. */
 static int run_checkpoint(struct journal_jobs *jobs, struct job *job)
 {
     const struct checkpoint_order *order = &job->u.checkpoint;

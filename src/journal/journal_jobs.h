@@ -9,11 +9,12 @@
 #include "journal_thread.h"
 #include "segment.h"
 
-/* An answer for a peer. It holds the only reference to each of its values. */
+/* The slots, or the piece of a checkpoint, that were read for a peer. It holds the only reference
+ * to each of its values. */
 struct journal_answer {
     struct journal_answer *next;
     decree_node_id to;
-    struct journal_piece piece; /* If its value is NULL, this is the answer to a fetch. */
+    struct journal_piece piece; /* If piece.value is NULL, the answer has slots instead. */
     uint32_t count;
     struct decree_pvalue pvalues[];
 };
@@ -24,19 +25,21 @@ struct journal_jobs {
     struct segment_maker segment;
     struct checkpoint_writer checkpoint;
 
-    /* These fields belong to the writer. During a JOB_DIRECT, the owner uses the disk instead. */
+    /* These fields belong to the writer's thread. During a JOB_DIRECT, the journal's owner uses the
+     * disk instead. */
     struct disk_journal *disk;
     struct checkpoint_reader sending;
     struct journal_answer *answer; /* the answer of the last job, which the caller takes, or NULL */
-    uint64_t cut_bytes;            /* the size of the segments that a cut has deleted so far */
-    bool is_direct, members_fail;  /* the state that was last logged */
+    uint64_t cut_bytes;            /* the size of the segments that JOB_CUT has deleted so far */
+    /* the states that were logged last, so that only changes are logged */
+    bool is_direct, members_fail;
 };
 
 /* Takes over the disk, which is open and recovered. */
 void jobs_init(struct journal_jobs *jobs, struct disk_journal *disk,
                const struct journal_thread_options *options, struct schedule_start *ret_start);
 
-/* Drops what is unfinished. The disk belongs to the caller again. */
+/* Abandons unfinished segments and checkpoints. The disk belongs to the caller again. */
 void jobs_release(struct journal_jobs *jobs);
 
 /* Carries out any job but JOB_DIRECT, and fills in its outcome. */

@@ -23,11 +23,11 @@
 
 /* The worker that makes segments pauses for at least this long between two steps. */
 #define REST_MIN_NS MS_NS
-/* A new segment gets this many steps of zeros before its progress is compared with the journal's,
- * because a single large batch proves nothing. */
+/* A new segment gets this many steps of zeros before segment_hurries() compares its progress with
+ * the journal's, because a single large batch proves nothing. */
 #define COMPARED_STEPS_MIN 2u
-/* The journal counts as busy if it writes more than 1 / BUSY_PART of the bytes that a new segment
- * gets meanwhile. */
+/* The journal counts as busy if it writes more than 1 / BUSY_PART of the zeros that a new segment
+ * gets in the same time. */
 #define BUSY_PART 4u
 
 static bool is_lent(const struct journal_schedule *schedule)
@@ -327,8 +327,8 @@ static void done_write(struct journal_schedule *schedule, const struct job *job,
  * A file system may still make the owner wait, for example to update the times of a file. So the disk must have
  * finished a write in the last idle_ns, and after one long wait the writer takes over for a while. */
 
-/* Returns true if the owner may write directly now. The journal must be unsealed, because the
- * writer then wakes soon, and seals the owner's writes too. */
+/* Returns true if the owner's thread may write directly now. The last sync must not be sealed yet
+ * (format.h), because the writer then wakes soon, and seals the owner's writes too. */
 static bool may_borrow(const struct journal_schedule *schedule, uint64_t now_ns)
 {
     return schedule->is_direct && schedule->workers[WORKER_WRITER].asleep_until_ns != 0 &&
@@ -377,7 +377,8 @@ static void done_direct(struct journal_schedule *schedule, const struct job *job
     }
     if (job->outcome.result == DECREE_IO && ++schedule->direct_refusals >= REFUSALS_MAX)
         schedule->direct_ns = now_ns + DIRECT_AGAIN_SECONDS * schedule->limits.second_ns;
-    /* This way, records that arrive until the writer wakes join the batch. */
+    /* Put the records back into the queue, so that those that arrive until the writer wakes join
+     * the same batch. */
     if (schedule->queued.count == 0)
         swap_lists(schedule);
     wake(schedule, WORKER_WRITER);
@@ -432,7 +433,8 @@ static void done_fill(struct journal_schedule *schedule, const struct job *job, 
 
 /* ---- the file "members" ---- */
 
-/* Drops earlier contents that were never written. Their flags pass to the later contents. */
+/* Drops contents for the file "members" that were never written. Their flags pass to the later
+ * contents. */
 static void members_supersede(struct journal_members *later, const struct journal_members *earlier)
 {
     decree_value_unref(earlier->contents);
@@ -490,11 +492,11 @@ static uint64_t job_due_ns(const struct journal_schedule *schedule, enum job_typ
         return write_due_ns(schedule);
     case JOB_SYNC:
         return sync_due_ns(schedule);
-    case JOB_MEMBERS: /* rule 4 */
+    case JOB_MEMBERS: /* rule 4 in journal_schedule.h */
         return due_if(schedule->members.members.contents != NULL &&
                           schedule->members.after <= schedule->synced,
                       schedule->members_ns);
-    case JOB_FETCH: /* rule 4 */
+    case JOB_FETCH: /* rule 4 in journal_schedule.h */
         return due_if(schedule->fetch_count > 0 && schedule->fetches[0].after <= schedule->written,
                       0);
     case JOB_SEND:

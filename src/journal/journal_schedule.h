@@ -46,7 +46,8 @@
 struct schedule_limits {
     uint64_t idle_ns;   /* records that nobody waits for are written after this time */
     uint64_t second_ns; /* the unit of the pauses after failures */
-    uint64_t hold_ns;   /* A checkpoint stays open until its peer has been silent for this long. */
+    /* A checkpoint that is being sent stays open until the peer has been silent for this long. */
+    uint64_t hold_ns;
     /* A checkpoint is due at this size of the journal. With 0, that depends on the size of the last
      * one. */
     uint64_t checkpoint_bytes;
@@ -57,9 +58,9 @@ struct schedule_limits {
     /* This many more bytes of replaced segments are kept until they are reused. With 0, no segment
      * is reused. */
     uint64_t spare_bytes;
-    uint64_t fill_bytes; /* One step writes this many zeros into a new segment. */
-    /* If this many records arrive within idle_ns, new segments get no zeros. 0 turns this rule
-     * off. */
+    uint64_t fill_bytes; /* One step of preparing a new segment writes this many zeros. */
+    /* If this many records arrive within idle_ns, new segments are only allocated, and not filled
+     * with zeros. 0 turns this rule off. */
     uint32_t hasty_records;
     uint32_t fetch_slots; /* One answer to a fetch has at most this many slots. */
     /* An earlier release must be able to open the directory; see journal_thread.h. */
@@ -70,17 +71,18 @@ enum worker { WORKER_OWNER = 1, WORKER_WRITER, WORKER_SEGMENTS, WORKER_CHECKPOIN
 
 enum job_type {
     JOB_NONE = 0,
-    JOB_DIRECT, /* The owner writes and syncs a small batch without waiting. */
+    /* The owner's thread itself begins to write and sync a small batch, without waiting. */
+    JOB_DIRECT,
     /* These are the writer's jobs, in the order in which it looks for them. */
     JOB_FAIL,         /* closes the journal to all writes, and logs why */
     JOB_MAKE_ROOM,    /* deletes all segments that a checkpoint has replaced */
-    JOB_TAKE_SEGMENT, /* takes over the segment that was being made */
+    JOB_TAKE_SEGMENT, /* takes over the next segment from the worker that made it */
     JOB_WRITE,        /* writes one frame */
     JOB_SYNC,
     JOB_MEMBERS,
     JOB_FETCH,
     JOB_SEND,        /* reads a piece of a checkpoint for a peer */
-    JOB_END_SENDING, /* closes that checkpoint */
+    JOB_END_SENDING, /* closes the checkpoint that was being sent */
     JOB_PERMIT,      /* notes in the identity that checkpoints are permitted */
     JOB_CUT,         /* deletes a few of the replaced segments */
     JOB_SEAL,
@@ -102,17 +104,17 @@ struct fetch_order {
 struct send_order {
     decree_node_id to;
     uint64_t digest, offset;
-    bool reopens; /* The latest checkpoint replaces the open one. */
+    bool reopens; /* Close the checkpoint that is open for sending, and open the latest one. */
 };
 
 struct members_order {
-    /* Its contents are NULL if nothing is to be written. */
+    /* members.contents is NULL if nothing is to be written. */
     struct journal_members members;
     decree_lsn after; /* records up to this one must be durable first */
 };
 
 struct cut_order {
-    decree_lsn first_lsn; /* 0 keeps the value of the previous cut */
+    decree_lsn first_lsn; /* the first record that is needed; 0 keeps the previous value */
     uint64_t again_bytes, tail_bytes, spare_bytes;
 };
 
@@ -121,7 +123,7 @@ struct checkpoint_order {
      * checkpoint is to be finished. */
     const struct decree_value *piece;
     bool first;           /* the piece begins a file */
-    struct cut_order cut; /* the cut that follows the finished checkpoint */
+    struct cut_order cut; /* the segments to delete when the checkpoint is finished */
     /* An older checkpoint that a reader has open; see checkpoint_writer_step(). */
     uint64_t read_number;
 };
@@ -136,10 +138,12 @@ struct job_outcome {
     bool lacks_segment;            /* the frame needs the segment that is being made */
     /* The segment or the checkpoint is complete, or JOB_ORDER_SEGMENT has ordered a segment. */
     bool is_complete;
-    bool is_named;              /* The checkpoint has its name, so it counts. */
-    bool has_flushed;           /* the step has kept the disk busy */
-    bool is_damaged;            /* The checkpoint that is being sent is damaged. */
-    uint64_t number, digest;    /* These name that checkpoint. They are 0 if none is open. */
+    bool is_named;    /* The checkpoint has its final name, so a start would load it. */
+    bool has_flushed; /* the step has kept the disk busy */
+    bool is_damaged;  /* The checkpoint that is being sent is damaged. */
+    /* The number and the digest of the checkpoint that is being sent. They are 0 if none is
+     * open. */
+    uint64_t number, digest;
     struct journal_sizes sizes; /* the journal's sizes after a sync, a fetch or a cut */
 };
 
@@ -153,7 +157,7 @@ struct job {
             bool has_order; /* a segment is being made */
         } write;
         struct {
-            /* The time at which the first write began, and the number of records. */
+            /* The time at which the batch's first write began, and the number of its records. */
             uint64_t batch_ns, count;
         } sync;
         struct {
@@ -196,7 +200,8 @@ struct journal_schedule {
     unsigned wakes; /* a bit for each worker that has to be woken; the caller clears them */
     struct journal_state state;
     bool is_direct, is_stopping, is_dead;
-    struct store_error failure; /* This is written once. Its code is 0 until the journal fails. */
+    /* Why the journal has failed. This is written once, and its code is 0 until then. */
+    struct store_error failure;
 
     struct record_list queued, batch;
     uint32_t batch_written; /* the number of the batch's records that are written */
@@ -221,9 +226,10 @@ struct journal_schedule {
     struct {
         enum segment_state state;
         bool is_awaited;
-        bool is_missed;  /* The start has found no prepared segment. */
-        uint64_t due_ns; /* when the next step is due; after a failure, the next order */
-        /* Since this segment was ordered, `filled` bytes were written into it, and `journal_bytes`
+        bool is_missed; /* No prepared segment existed when the journal was opened. */
+        /* When the next step is due. After a failure, this is when a segment is ordered again. */
+        uint64_t due_ns;
+        /* Since work on this segment began, `filled` bytes were written into it, and journal_bytes
          * to the journal. */
         uint64_t filled, journal_bytes;
     } segment;
@@ -238,7 +244,8 @@ struct journal_schedule {
             error; /* the error to report to the owner; its code is 0 if there was none */
     } checkpoint;
     struct {
-        uint64_t number, bytes, asked_ns; /* number 0: no checkpoint is open */
+        /* `number` is 0 while no checkpoint is open for sending. */
+        uint64_t number, bytes, asked_ns;
         decree_node_id to; /* the last peer that has asked for more of that checkpoint */
     } sending;
     struct fetch_order fetches[SCHEDULE_FETCHES_MAX];
@@ -251,11 +258,13 @@ struct journal_schedule {
     uint64_t kept_bytes;
     bool wants_permit;
     bool may_have_spares;
-    bool is_upgraded; /* Earlier releases cannot read the last checkpoint that was begun. */
+    /* The last checkpoint that was begun has a format that earlier releases cannot read. */
+    bool is_upgraded;
     /* The earliest times of JOB_MEMBERS, JOB_PERMIT and JOB_CUT. */
     uint64_t members_ns, permit_ns, cut_ns;
 
-    /* Only the owner changes these fields and its job, so it reads them without a lock. */
+    /* Only the owner's thread changes the following fields and the job of WORKER_OWNER, so it reads
+     * them without a lock. */
     bool is_flushed;   /* the owner calls flush(); see journal_thread.h */
     bool flush_is_due; /* a sync is wanted, and the writer was not woken */
     uint32_t direct_refusals;
@@ -318,8 +327,9 @@ void schedule_lack_memory(struct journal_schedule *schedule);
  * unfinished. */
 void schedule_stop(struct journal_schedule *schedule);
 
-/* The owner calls this if flush_is_due is set and it has no job. Returns a JOB_DIRECT, or else
- * leaves the records to the writer. */
+/* Starts the sync that the owner has asked for. Call it if flush_is_due is set and the owner has no
+ * job. Returns a JOB_DIRECT for the owner, or NULL if nothing needs a sync or the writer's thread
+ * gets the records. */
 struct job *schedule_flush(struct journal_schedule *schedule, uint64_t now_ns);
 
 /* Notes how long a JOB_DIRECT has blocked the owner. Returns true if that was so long that the

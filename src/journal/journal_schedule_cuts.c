@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* journal_schedule_cuts.c -- schedules checkpoints, the cuts that follow them, and the reads for
- * peers, which a cut must respect. Comments name the numbered rules of journal_schedule.h. */
+/* journal_schedule_cuts.c -- schedules checkpoints, the deletion of the segments that they replace
+ * (a cut), and the reads for peers, which a cut must respect. Comments name the numbered rules of
+ * journal_schedule.h. */
 #include "journal_schedule_inside.h"
 
 #include <assert.h>
@@ -11,7 +12,7 @@
 #define CHECKPOINT_AGAIN_SECONDS 30u
 /* Spare segments are deleted when the journal has not synced for this long. */
 #define SPARE_SECONDS 10u
-/* A cut pauses for this long between its steps. */
+/* The deletion of old segments pauses for this long between its steps. */
 #define CUT_AGAIN_NS (20 * MS_NS)
 /* A checkpoint that is being sent stays open this much longer for each of its bytes, because the
  * peer checks its copy before it asks for the slots that follow. */
@@ -73,7 +74,7 @@ void schedule_done_send(struct journal_schedule *schedule, const struct job *job
         schedule->sending.to = order->to;
     if (order->to == schedule->sending.to)
         schedule->sending.asked_ns = now_ns;
-    if (job->outcome.is_damaged) /* the next start would fail, so another one is due */
+    if (job->outcome.is_damaged) /* The next start would fail, so another checkpoint is due. */
         schedule->state.is_damaged = true;
     wake_owner(schedule);
 }
@@ -88,7 +89,7 @@ void schedule_done_fetch(struct journal_schedule *schedule, const struct job *jo
 
 /* ---- checkpoints and cuts ---- */
 
-/* The owner asks again in each turn until it is permitted. */
+/* The owner calls this in each turn until checkpoints are permitted. */
 void schedule_permit(struct journal_schedule *schedule)
 {
     if (schedule->wants_permit || schedule->state.is_permitted)
@@ -113,11 +114,12 @@ static bool has_new_head(const struct decree_value *piece)
            (memcmp(piece->data, "DSUM", 4) == 0 || memcmp(piece->data, "DLOC", 4) == 0);
 }
 
-/* A peer's state comes without a first_lsn, because it replaces no records of this node. */
+/* A checkpoint with a peer's state comes without a first_lsn, because it replaces no records of
+ * this node. */
 void schedule_checkpoint(struct journal_schedule *schedule, const struct checkpoint_order *order)
 {
     assert(schedule->checkpoint.type == JOB_NONE && !schedule->checkpoint.is_news);
-    assert(order->cut.first_lsn <= schedule->synced); /* rule 5 */
+    assert(order->cut.first_lsn <= schedule->synced); /* rule 5 in journal_schedule.h */
     schedule->checkpoint.order = *order;
     schedule->checkpoint.type = order->piece != NULL ? JOB_PIECE : JOB_FINISH;
     if (order->first) {
@@ -164,8 +166,8 @@ void schedule_done_checkpoint(struct journal_schedule *schedule, const struct jo
     wake_owner(schedule);
 }
 
-/* Reports the result of a checkpoint job to the owner. The cut begins only now, so no fetch misses
- * slots before the owner knows of the checkpoint (rule 6). */
+/* Reports the result of a checkpoint job to the owner. Old segments are deleted only from now on,
+ * so no fetch misses slots before the owner knows of the checkpoint (rule 6). */
 void schedule_take_report(struct journal_schedule *schedule, struct schedule_news *news)
 {
     schedule->checkpoint.is_news = false;

@@ -9,7 +9,8 @@
 #include "journal_driver.h"
 #include "thread_util.h"
 
-/* This many bytes of segments are kept for reuse. A sustained load writes less between two cuts. */
+/* This many bytes of segments are kept for reuse. A sustained load writes less than that between
+ * two checkpoints. */
 #define SPARE_BYTES (4 * CHECKPOINT_DUE_BYTES)
 #define SECOND_NS UINT64_C(1000000000)
 /* Without threads, the writer does at most this many jobs at a time. The other workers have longer
@@ -137,7 +138,8 @@ int journal_thread_start(struct journal_thread **ret_thread, struct disk_journal
         .tail_bytes = chosen != 0 && chosen < CHECKPOINT_DUE_BYTES ? chosen : CHECKPOINT_DUE_BYTES,
         .spare_bytes = chosen != 0 && chosen < SPARE_BYTES / 2 ? 2 * chosen : SPARE_BYTES,
         .fill_bytes = SEGMENT_STEP_BYTES,
-        /* The records are counted per idle_ns, which is 20 ms, so this means 75,000 in a second. */
+        /* Records are counted for idle_ns, which is 20 ms. So 1500 of them are 75,000 in a
+         * second. */
         .hasty_records = 1500,
         .fetch_slots = 4096,
         .may_go_back = options->may_go_back};

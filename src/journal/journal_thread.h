@@ -28,8 +28,9 @@ struct journal_thread_options {
      * may call it. Like uv_async_send(), it must not block or call back into the journal. */
     void (*wake)(void *context);
     void *wake_context;
-    /* If this is set, the owner calls the port's flush() after its appends, and polls when the
-     * eventfd wake_descriptor is readable. It then begins small direct writes itself. */
+    /* If this is set, the owner calls the journal's flush() after its appends, and polls when the
+     * eventfd wake_descriptor is readable. The owner's thread then begins small direct writes
+     * itself. */
     bool is_flushed;
     int wake_descriptor;
     /* This is called once, on the journal's thread, when the journal has failed. It is for an owner
@@ -64,7 +65,7 @@ struct journal_metrics {
     uint64_t direct_batches;        /* batches that did not need the writer's thread */
     uint64_t written_bytes;         /* the size of all frames since the start */
     uint64_t journal_bytes;         /* the size of all segments in use */
-    uint64_t replay_bytes;          /* the part of these that a restart reads */
+    uint64_t replay_bytes;          /* the size of the records that a restart would read */
     /* the size of the latest checkpoint that was written or loaded since the start */
     uint64_t checkpoint_bytes;
 };

@@ -49,8 +49,8 @@ static int members_decode(const struct directory *directory, const uint8_t *data
     return 0;
 }
 
-/* Call this when no half of the file has a right checksum. Returns the read error if a sector is
- * lost, and otherwise CORRUPT. */
+/* Finds out why neither half of the file has a right checksum. Returns the read error if a sector
+ * is unreadable, and otherwise CORRUPT. */
 static int members_find_cause(const struct directory *directory, const char *name)
 {
     uint8_t *data;

@@ -32,7 +32,7 @@ int members_file_read_named(const struct directory *directory, const char *name,
                             struct decree_value **ret_contents);
 
 /* Replaces the contents durably, at any time after disk_journal_open(), and then does what the
- * flags of members ask for. Only the flag `recovered` acts first, so that no start after a crash
+ * flags in `members` ask for. Only the flag `recovered` acts first, so that no start after a crash
  * deletes the files that were set aside. Errors: IO, NOMEM. */
 int members_file_write(struct disk_journal *journal, const struct journal_members *members,
                        struct store_error *ret_error);

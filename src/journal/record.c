@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* record.c -- one journal record to bytes and back. Fields that are zero are left out. */
+/* record.c -- encodes and decodes one record of the journal. Fields that are zero are left out. */
 #include "record.h"
 
 #include <assert.h>
@@ -59,7 +59,8 @@ static inline uint8_t *put_varint(uint8_t *at, uint64_t number)
     return at + 1;
 }
 
-/* header has room for RECORD_HEADER_BYTES_MAX. Returns the size. */
+/* Writes a record's header, and returns its size. `header` must have room for
+ * RECORD_HEADER_BYTES_MAX bytes. */
 static size_t record_put_header(uint8_t *restrict header, const struct decree_record *record)
 {
     const struct decree_pvalue *pvalue = &record->pvalue;
@@ -116,7 +117,7 @@ uint64_t record_checksum(const uint8_t *header, size_t header_size,
                                  value->size, chain);
 }
 
-/* A number that must fit into 32 bits. */
+/* Reads a varint that must fit into 32 bits. */
 static uint32_t read_varint32(struct reader *reader)
 {
     uint64_t number = read_varint(reader);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* record.h -- one journal record to bytes and back; format.h has the layout. */
+/* record.h -- encodes and decodes one record of the journal; format.h has the layout. */
 #ifndef DECREE_STORE_RECORD_H
 #define DECREE_STORE_RECORD_H
 
@@ -24,12 +24,12 @@ uint64_t record_size(const struct decree_record *record);
  * bytes. */
 void record_write_header(struct writer *writer, const struct decree_record *record);
 
-/* The checksum that follows the record. header is what record_write_header() wrote; value may be
- * NULL. */
+/* Returns the checksum that follows a record. `header` is what record_write_header() wrote, and
+ * `value` may be NULL. */
 uint64_t record_checksum(const uint8_t *header, size_t header_size,
                          const struct decree_value *value, uint64_t chain);
 
-/* The same for a value in a buffer; value is NULL if the record has none. */
+/* Works like record_checksum(), for a value in a buffer. `value` is NULL if the record has none. */
 uint64_t record_checksum_bytes(const uint8_t *header, size_t header_size, const uint8_t *value,
                                size_t value_size, uint64_t chain);
 
@@ -41,8 +41,8 @@ bool record_read_header(struct reader *reader, struct record_image *ret_image);
  * it is the record's own. Returns false if the record is damaged or cut off. */
 bool record_read(struct reader *reader, uint64_t *chain, struct record_image *ret_image);
 
-/* True if this version knows the type and all fields. Only for a record that record_read() has
- * checked. */
+/* Returns true if this release knows the record's type and all its fields. record_read() must have
+ * checked the record. */
 bool record_known(const struct record_image *image);
 
 #endif

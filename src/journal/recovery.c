@@ -31,14 +31,14 @@ struct recovery {
     disk_journal_restore *restore;
     void *context;
     struct store_error *error;
-    struct segment_scan scan; /* the segment at hand; number 0: none */
-    uint8_t *data;            /* its bytes */
+    struct segment_scan scan; /* the loaded segment; its number is 0 if none is loaded */
+    uint8_t *data;            /* the bytes of the loaded segment */
     uint64_t file_bytes, capacity;
     uint64_t first; /* the number of the segment at which recovery begins */
     uint64_t end;   /* the position at which the chain of valid frames ends */
     uint64_t chain; /* the checksum that ends the last valid frame */
     decree_lsn next_lsn;
-    uint64_t mark; /* the highest position that any mark reports as synced */
+    uint64_t mark; /* the highest position that the disk records as synced */
     enum frame_state end_state;
     /* The position after the last byte beyond `end` that is not zero, or 0 if there is none. */
     uint64_t junk_end;
@@ -328,9 +328,10 @@ static int note_slab_file(void *context, const char *name)
     return 0;
 }
 
-/* Refuses a directory that has lost its end mark, and has slab files but no checkpoint. Without the
- * mark, a journal that has lost its later segments looks whole. But slab files show that the member
- * has come far, and the start would delete them, because no checkpoint names them. */
+/* Refuses a directory that has lost the file "synced" (end_mark.h), and has slab files but no
+ * checkpoint. Without that file, a journal that has lost its later segments looks whole. But slab
+ * files show that the member had much data, and the start would delete them, because no checkpoint
+ * names them. */
 static int check_no_later_state(struct recovery *recovery, const struct directory *directory)
 {
     bool has_slab_files = false;
@@ -420,8 +421,8 @@ static int mend_unused(struct recovery *recovery, uint64_t number)
     return result;
 }
 
-/* Writes the frames that no mark reports as synced once more, and turns the bytes behind the end
- * into zeros again. */
+/* Writes the last frames again if nothing on disk records them as synced, and puts zeros behind the
+ * journal's end. */
 static int mend_last(struct recovery *recovery)
 {
     struct disk_journal *journal = recovery->journal;
@@ -498,8 +499,8 @@ static int mend(struct recovery *recovery)
     return journal->spares_syncs ? 0 : disk_journal_sync_file(journal, recovery->error);
 }
 
-/* Reads the header of a segment's first frame. Returns NOT_FOUND, without a text, if there is none: the segment is not in
- * use, is damaged or missing. */
+/* Reads the header of a segment's first frame. Returns NOT_FOUND, without a text, if the segment is
+ * unused, damaged or missing. */
 static int read_first_frame(const struct recovery *recovery, uint64_t number,
                             struct frame_header *ret_header)
 {
@@ -527,11 +528,12 @@ static int read_first_frame(const struct recovery *recovery, uint64_t number,
     return result;
 }
 
-/* After this many numbers, the search asks the directory for the next one that exists. */
+/* After trying this many segment numbers, find_first() asks the directory for the next one that
+ * exists. */
 #define FIND_TRIES 1024u
 
-/* Finds the segment with the first record that is needed. Its first frame says how the chain and the numbers continue
- * from the one before, which may be gone. */
+/* Finds the segment with the first record that is needed. Its first frame says at which checksum
+ * and lsn the journal continues, because the segment before it may be gone. */
 static int find_first(struct recovery *recovery, uint64_t highest)
 {
     const struct disk_journal *journal = recovery->journal;

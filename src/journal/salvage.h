@@ -21,8 +21,8 @@
 int salvage_set_aside(struct disk_journal *journal, struct store_error *ret_error);
 
 /* Works like salvage_set_aside(), but sets all checkpoints aside too. It is for a directory whose
- * files are intact but wrong. Call it right after disk_journal_open(). Note the need in the file
- * "members" before this call, and repeat it until it has succeeded. */
+ * files are intact but wrong. Call it right after disk_journal_open(). Before this call, note in
+ * the file "members" that it is needed. Repeat the call until it has succeeded. */
 int salvage_set_all_aside(struct disk_journal *journal, struct store_error *ret_error);
 
 struct salvage_summary {

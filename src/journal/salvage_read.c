@@ -27,7 +27,7 @@
 #include "salvage.h"
 #include "segment_scan.h"
 
-/* A chain is given up after this many records in a row with a wrong checksum. */
+/* A search along consecutive records stops after this many in a row with a wrong checksum. */
 #define UNPROVEN_MAX 16u
 /* A backward search computes checksums over at most this many times the bytes of its range, so that
  * its time stays linear. */
@@ -40,8 +40,8 @@ struct salvage_scan { /* the caller sets the first three fields, and zeros the o
     void *context;
     int result;
     struct segment_scan segment;
-    struct frame_header next; /* first_lsn, previous and synced, as the last frame left them */
-    uint64_t last_end;        /* position after that frame */
+    struct frame_header next; /* first_lsn, previous and synced that the next frame should have */
+    uint64_t last_end;        /* the position after the last frame */
 };
 
 struct run { /* records without gaps, at bytes [start, end) of the segment */
@@ -49,7 +49,8 @@ struct run { /* records without gaps, at bytes [start, end) of the segment */
     uint32_t count;
 };
 
-struct candidate { /* bytes that have the form of a record */
+/* Bytes that have the form of a record, whose checksum may be wrong. */
+struct candidate {
     uint64_t start, end;
     struct record_image image;
 };
@@ -157,7 +158,8 @@ static bool lengths_add_up(const struct salvage_scan *scan, struct run gap)
     return record.end == gap.end && count == gap.count;
 }
 
-/* Delivers the intact records between two chains, if their lengths add up (rule 3 above). */
+/* Delivers the intact records between two damaged places, if their lengths add up (rule 3
+ * above). */
 static void scan_gap(struct salvage_scan *scan, struct run gap)
 {
     struct run run = {.end = gap.start};
@@ -233,7 +235,8 @@ static uint64_t scan_with_header(struct salvage_scan *scan, uint64_t at,
     return frame_align(end);
 }
 
-/* Guesses the header at this place; the checksum of the first record shows if the guess is right. */
+/* Rebuilds a lost frame header from the frame before, and returns the intact records after it. The
+ * checksum of the first record shows if the header is right. */
 static struct run run_with_rebuilt_header(const struct salvage_scan *scan, uint64_t at,
                                           uint64_t limit, uint64_t synced)
 {
@@ -253,9 +256,9 @@ static struct run run_with_rebuilt_header(const struct salvage_scan *scan, uint6
                        frame_header_encode(&header, scan->segment.incarnation, position, data));
 }
 
-/* Returns the intact records after a damaged frame header. It tries each seed that the header may
- * have had. The stored one does not depend on the position, so it counts only where a frame is
- * known to begin. */
+/* Returns the intact records after a damaged frame header. It tries each checksum that the header
+ * may have had, as their seed. The stored checksum does not depend on the position, so it counts
+ * only where a frame is known to begin. */
 static struct run run_after_damaged_header(const struct salvage_scan *scan, uint64_t at,
                                            uint64_t limit, bool is_frame)
 {
@@ -291,7 +294,8 @@ static uint64_t scan_without_headers(struct salvage_scan *scan, uint64_t start, 
     return done;
 }
 
-/* Scans from a damaged header to the next place where a frame is known to end, and returns that. */
+/* Scans from a damaged header to the next place where a frame is known to end, and returns that
+ * place. */
 static uint64_t scan_to_next_frame(struct salvage_scan *scan, uint64_t start, uint64_t known_end)
 {
     const struct segment_scan *segment = &scan->segment;

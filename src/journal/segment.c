@@ -198,8 +198,8 @@ static int reuse_read_edges(struct segment_maker *maker, uint64_t bytes, struct 
     return 0;
 }
 
-/* Writes the edges (format.h) behind a reused file. The file must end up with exactly the length of
- * a reused one. */
+/* Appends the last byte of each old sector (the edges in format.h) to a reused file. The file must
+ * end up with exactly the length of a reused one. */
 static int reuse_complete(struct segment_maker *maker, struct store_error *error)
 {
     size_t size = (size_t)segment_edges_bytes(maker->bytes);

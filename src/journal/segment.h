@@ -23,8 +23,8 @@ struct segment_order {
     uint64_t bytes_min;
     /* The zeros are written with direct I/O, which the file system must support. */
     bool is_direct;
-    /* SEGMENT_NEW_NAME is the file of an old segment of this size. Only segment_step() supports
-     * this. */
+    /* The file SEGMENT_NEW_NAME is an old segment of this size, which is to be reused. Only
+     * segment_step() supports this. */
     bool reuses;
 };
 
@@ -33,11 +33,11 @@ struct segment_maker {
     struct segment_order order;
     bool is_open, is_reserved, is_complete;
     int file;
-    /* The file's length, and how much of it was filled with zeros, or read for its edges
-     * (format.h). */
+    /* The file's length, and how much of it was filled with zeros. In a reused file, `filled`
+     * counts the bytes that were read instead. */
     uint64_t bytes, filled;
-    /* While a reused file is open, this has its edges (format.h), followed by a buffer for
-     * reading. */
+    /* While a reused file is open, this has the last byte of each of its sectors (the edges in
+     * format.h), followed by a buffer for reading. */
     uint8_t *edges;
 };
 

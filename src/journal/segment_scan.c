@@ -124,7 +124,8 @@ void segment_scan_rest(const struct segment_scan *scan, uint64_t offset, uint64_
     uint64_t used_end = offset, mark = 0;
     uint8_t magic[4];
     struct writer writer;
-    bool is_old = false; /* a sector in which the chain ends was written */
+    /* the sector in which the valid frames end was written, so it is not old */
+    bool is_old = false;
 
     writer_init(&writer, magic, sizeof(magic));
     write_u32(&writer, FRAME_MAGIC);

@@ -13,18 +13,19 @@
 
 struct segment_scan {
     const uint8_t *data; /* the whole segment */
-    uint64_t bytes;      /* a multiple of 8 */
+    uint64_t bytes;      /* the size of `data`, a multiple of 8 */
     uint64_t incarnation;
     uint64_t number;
     uint64_t salt;        /* see segment_salt() */
-    const uint8_t *edges; /* the edges of a reused segment; otherwise NULL */
+    const uint8_t *edges; /* the last byte of each old sector in a reused segment; else NULL */
 };
 
 enum frame_state {
-    FRAME_GOOD = 1, /* continues the chain, every record checks */
-    FRAME_NONE,    /* nothing, or a write that was cut off; or, rarely, damage that looks like it */
+    FRAME_GOOD = 1, /* The frame follows the previous one, and all its checksums are right. */
+    /* Nothing is written here, or a write was cut off. Rarely, damage looks like that. */
+    FRAME_NONE,
     FRAME_ROTTEN,  /* written in full, and changed since */
-    FRAME_FOREIGN, /* whole, but does not continue the chain */
+    FRAME_FOREIGN, /* The frame is intact, but does not follow the previous one. */
     FRAME_UNKNOWN  /* holds a type of record that this version does not know */
 };
 
@@ -35,18 +36,20 @@ struct frame_found {
     uint64_t chain;   /* the checksum that ends it */
 };
 
-/* Looks at the place of a frame. ret_found is set if GOOD. */
+/* Checks the frame that should begin at this offset. *ret_found is set if the result is
+ * FRAME_GOOD. */
 enum frame_state segment_scan_frame(const struct segment_scan *scan, uint64_t offset,
                                     uint64_t chain, decree_lsn first_lsn,
                                     struct frame_found *ret_found);
 
-/* Returns true if a frame header at this offset continues the chain, whatever its records are. */
+/* Returns true if a frame header at this offset continues the journal after this checksum and at
+ * this lsn. Its records are not checked. */
 bool segment_scan_continues(const struct segment_scan *scan, uint64_t offset, uint64_t chain,
                             decree_lsn first_lsn);
 
 /* Scans everything from offset on. ret_used_end is the offset past the last byte that is neither
- * zero nor old, or `offset` if no such byte exists. ret_mark is the highest synced position that a
- * frame there reports, or 0. */
+ * zero nor left from before the segment's reuse, or `offset` if no such byte exists. ret_mark is
+ * the highest synced position that a frame there reports, or 0. */
 void segment_scan_rest(const struct segment_scan *scan, uint64_t offset, uint64_t *ret_used_end,
                        uint64_t *ret_mark);
 

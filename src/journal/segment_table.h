@@ -7,7 +7,7 @@
 
 struct segment_entry {
     decree_lsn first_lsn; /* the lsn of its first record, even if that is not written yet */
-    uint64_t bytes;       /* the file's size, without the edges of a reused one */
+    uint64_t bytes;       /* the file's size, without the table at the end of a reused one */
     bool is_reused;
 };
 

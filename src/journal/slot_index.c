@@ -114,7 +114,8 @@ void slot_index_cut(struct slot_index *index, uint64_t position)
         last--;
     while (gone < last && chunk_is_cut(index->chunks[gone], chunk_slots(index, gone), position))
         free(index->chunks[gone++]);
-    if (gone == last) { /* the next slots may be far ahead, after a loaded snapshot */
+    /* The next slots may be far ahead, after a peer's state was loaded. */
+    if (gone == last) {
         free(index->chunks);
         *index = (struct slot_index){.lowest = position};
         return;

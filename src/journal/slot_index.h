@@ -20,7 +20,7 @@ struct slot_index {
     uint64_t first_chunk; /* slots before it are not found */
     uint64_t chunk_count;
     uint64_t lowest;    /* positions before it are not found */
-    uint32_t low_slots; /* the chunk of the lowest slots has room for so many */
+    uint32_t low_slots; /* the room in the chunk that begins at slot 0 */
 };
 
 /* Frees the index. A zeroed struct is an empty index. */

@@ -8,16 +8,17 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Monotonic time. */
+/* Returns the time of the monotonic clock. */
 uint64_t thread_now_ns(void);
 
-/* A condition variable whose deadlines are in monotonic time. */
+/* Initializes a condition variable whose deadlines are in monotonic time. */
 void thread_condition_init(pthread_cond_t *condition);
 
-/* Returns false if the deadline has passed. With UINT64_MAX, it waits without a deadline. */
+/* Waits on the condition variable. Returns false if the deadline has passed. UINT64_MAX means no
+ * deadline. */
 bool thread_wait(pthread_cond_t *condition, pthread_mutex_t *mutex, uint64_t deadline_ns);
 
-/* Starts a thread that no signal is delivered to. 0 or an errno. */
+/* Starts a thread to which no signal is delivered. Returns 0 or an errno. */
 int thread_start(pthread_t *thread, const char *name, void *(*run)(void *argument), void *argument);
 
 #endif
