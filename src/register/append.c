@@ -86,7 +86,7 @@ static void append_hold_key(struct decree_registers *registers, struct operation
     round_prepare(registers, operation->cell, &operation->round, 0);
 }
 
-/* Returns the number of appends that are proposed now: those of an earlier run (run.h) that are
+/* Returns how many appends are proposed together now (run.h): those of an earlier proposal that are
  * still open, and sets that fit behind them. */
 static uint32_t append_count_run(const struct decree_registers *registers,
                                  const struct operation *first)
@@ -105,7 +105,7 @@ static uint32_t append_count_run(const struct decree_registers *registers,
     return count;
 }
 
-/* Returns the proposal of an append at this place behind the latest version. */
+/* Returns an append's proposal for the version that is `place` + 1 above the latest one. */
 static struct round_vote append_try(struct operation *operation, uint32_t place)
 {
     const struct cell *cell = operation->cell;
@@ -213,8 +213,8 @@ static void append_begin(struct decree_registers *registers, struct operation *o
 
 /* --- outcomes --- */
 
-/* Returns the chosen vote at the version that an append has tried. It is borrowed, and has no value
- * if it is unknown. `best` and `run` come from the round that has just ended. */
+/* Returns the chosen vote at the version where an append has proposed its value. It is borrowed,
+ * and has no value if it is unknown. `best` and `run` come from the round that has just ended. */
 static struct round_vote append_find_chosen(const struct operation *operation,
                                             const struct round_vote *best, struct run *run)
 {
@@ -237,8 +237,8 @@ static struct round_vote append_find_chosen(const struct operation *operation,
                                .value = known->value};
 }
 
-/* Queues an append again whose value has lost at the version where it was tried. It waits before
- * the appends that were not tried. */
+/* Queues an append again after another value was chosen at the version where it was proposed. It
+ * waits before the appends that were not proposed yet. */
 static void append_try_elsewhere(struct decree_registers *registers, struct operation *operation,
                                  struct operation *untried)
 {
@@ -265,7 +265,7 @@ static bool append_is_in_doubt(const struct operation *operation, const struct r
            (chosen->mark.node == 0 && operation_has_bytes(operation, chosen->value));
 }
 
-/* Completes an append that was tried, or queues it again, if its outcome is known. */
+/* Answers an append whose value was proposed, or queues it again, if its outcome is known. */
 static void append_judge(struct decree_registers *registers, struct operation *operation,
                          const struct round_vote *chosen, struct operation *untried)
 {
@@ -281,8 +281,8 @@ static void append_judge(struct decree_registers *registers, struct operation *o
         append_try_elsewhere(registers, operation, untried);
 }
 
-/* Call this when the first append's round has ended. It settles all appends that were tried up to
- * the latest version, and continues with the one that is then first. */
+/* Continues after the round of the key's first append has ended. It settles all appends that were
+ * proposed up to the latest version, and goes on with the one that is then first. */
 static void append_go_on(struct decree_registers *registers, struct operation *first)
 {
     struct cell *cell = first->cell;
@@ -307,7 +307,7 @@ static void append_go_on(struct decree_registers *registers, struct operation *f
         operation_begin_in_turn(registers, cell->appends.head);
 }
 
-/* Call this when a prepare quorum has promised the ballot for the whole key. The round has
+/* Continues after a prepare quorum has promised the ballot for the whole key. The round has
  * completed the latest version, if there is one. */
 static void append_on_held(struct decree_registers *registers, struct operation *operation)
 {
@@ -338,7 +338,8 @@ static void append_prepare_tried(struct decree_registers *registers, struct oper
     round_prepare(registers, operation->cell, &operation->round, operation->tried);
 }
 
-/* Continues after a query or a prepare of the tried version; see HOLES above. */
+/* Continues after a query or a prepare of the version at which the value was proposed; see HOLES
+ * above. */
 static void append_on_looked(struct decree_registers *registers, struct operation *operation)
 {
     if (round_vote_is_filled(&operation->round.best))
@@ -418,7 +419,8 @@ static void append_on_outcome(struct decree_registers *registers, struct operati
         if (looks)
             append_prepare_tried(registers, operation);
         else if (operation->round.trips == 0)
-            append_begin(registers, operation); /* it has waited for the start of this node */
+            /* the append has only waited for this node's start */
+            append_begin(registers, operation);
         else
             append_hold_key(registers, operation);
         return;
@@ -426,7 +428,7 @@ static void append_on_outcome(struct decree_registers *registers, struct operati
     case ROUND_GOES_ON:
         break;
     }
-    assert(false); /* these rounds have no such outcome */
+    assert(false); /* an append's rounds never end this way */
 }
 
 /* --- deadlines --- */
@@ -444,8 +446,8 @@ static void append_drop(struct decree_registers *registers, struct operation *op
 static void append_give_up(struct decree_registers *registers, struct operation *operation)
 {
     assert(operation->askers == NULL);
-    /* The append counts as open in place of its request, because it may need a round and a
-     * timer. */
+    /* No request waits for the append now, but it still counts in registers->open, because it may
+     * need a round and a timer. */
     registers->open++;
     if (operation->tried != 0 && append_was_tried(operation->next))
         return;

@@ -39,7 +39,7 @@
 
 #define CATCH_UP_NOTE 4u
 #define CATCH_UP_LIST_VERSIONS_MAX 4096u
-/* This many gets run at a time. Each may hold a value from every member. */
+/* The catch-up runs at most this many gets at a time. Each may hold a value from every member. */
 #define CATCH_UP_FETCHES_MAX 16u
 /* A member counts as late when it has been behind for this many retransmission intervals. */
 #define CATCH_UP_LATE_RETRIES 10u
@@ -54,37 +54,37 @@ struct catch_up_stretch {
     struct decree_ballot chosen_in; /* all zero if the versions are undecided */
 };
 
-/* The lists that this node sends to one peer. */
+/* The state of the lists of versions that this node sends to one peer. */
 struct catch_up_outgoing {
     bool scans;                /* This node is listing all its versions. */
-    struct cell *cell;         /* the key at which that scan is; a cursor */
-    uint64_t version;          /* the version at which the scan is */
-    uint64_t scan_left;        /* about how many versions the scan has left */
-    uint64_t position;         /* the first change that is not listed yet */
-    bool has_more;             /* the last list has announced another one */
-    struct decree_value *list; /* the open list; NULL if the peer has confirmed all lists */
+    struct cell *cell;         /* the key that the listing of all versions has reached */
+    uint64_t version;          /* the version that it has reached in that key */
+    uint64_t scan_left;        /* about how many versions it has left to list */
+    uint64_t position;         /* the position of the first change that is not listed yet */
+    bool has_more;             /* the last list has said that another one follows */
+    struct decree_value *list; /* the list that the peer has not confirmed yet, or NULL */
     uint64_t number, listed;   /* the number of that list, and its count of versions */
     uint64_t due_ns;           /* when the list is sent next */
     uint32_t sendings;
-    uint64_t since_ns; /* when the peer last had nothing to confirm */
-    /* The peer's latest request for a confirmation has this number, and arrived when changes.end
-     * had this value. */
+    uint64_t since_ns; /* when the peer had last confirmed all lists */
+    /* The peer has last asked whether it has all versions of this node. `question` is the number of
+     * that request, and question_position the value of changes.end when it arrived. */
     uint64_t question, question_position;
     bool owes_answer;
 };
 
-/* The lists that this node receives from one peer. */
+/* The state of the lists of versions that this node receives from one peer. */
 struct catch_up_incoming {
-    struct decree_value *list; /* the stretches of the open list; NULL if all lists are done */
+    struct decree_value *list; /* the body of the list that is not processed yet, or NULL */
     uint64_t number, listed, later;
     uint64_t since_ns; /* when the first list of the present series arrived */
     bool owes_done;
-    /* The peer has answered this node's requests for a confirmation up to this number. ask_ns is
-     * the time to ask again. */
+    /* The peer has answered the requests of catch_up_ask() up to this number. ask_ns is the time to
+     * ask again. */
     uint64_t answered, ask_ns;
 };
 
-/* An entry of all zeros is not in use. */
+/* The state of the catch-up with one peer. An entry of all zeros is not in use. */
 struct catch_up_peer {
     decree_node_id id;
     uint64_t run;
@@ -94,7 +94,7 @@ struct catch_up_peer {
 
 struct decree_registers;
 
-/* This struct is all zeros before anything has begun. */
+/* The state of the catch-up with all peers. It starts as all zeros. */
 struct catch_up {
     struct catch_up_peer peers[DECREE_MEMBERS_MAX];
     uint32_t places; /* Only this many entries of `peers` have ever been in use. */
@@ -102,26 +102,25 @@ struct catch_up {
      * changes at sampled_ns, and is the next value of `ripe`. */
     uint64_t ripe, sampled, sampled_ns;
     bool has_notes; /* catch_up_next_note() may return a note before the next tick. */
-    /* The number of this node's latest request for a confirmation, and when it stops repeating
-     * it. */
+    /* The number of the latest request of catch_up_ask(), and when this node stops repeating it. */
     uint64_t question, asks_until_ns;
 
-    uint32_t waiting; /* the indexes of the peers whose lists wait for their turn, as a set */
+    uint32_t waiting; /* a bit for each entry of `peers` whose list waits to be processed */
     struct catch_up_peer *peer; /* the peer whose list is being processed, or NULL */
-    uint32_t turn;              /* the index of the last such peer */
-    size_t at;                  /* the place of the next stretch in that list */
+    uint32_t turn;              /* the index of the peer whose list was begun last */
+    size_t at;                  /* the offset of the next catch_up_stretch in that peer's list */
     /* This counts the finished versions of the stretch (struct catch_up_stretch) at `at`. */
     uint64_t passed;
     bool compacts;    /* The second pass over the list, which compacts, is under way. */
-    bool has_fetched; /* The first pass has begun a get. */
-    /* After such a get, the second pass waits until this record is durable. */
+    bool has_fetched; /* The first pass over the list has begun a get. */
+    /* If has_fetched is set, the second pass waits until this journal record is durable. */
     uint64_t record;
     uint64_t due_ns;
     uint32_t fetch_count;
 };
 
 struct catch_up_progress {
-    uint64_t behind; /* versions that the member has not confirmed; it may have them */
+    uint64_t behind; /* the versions that the member has not confirmed; it may have them */
     bool is_late;    /* The member has been behind for too long to blame only recent writes. */
 };
 

@@ -75,7 +75,7 @@ void catch_up_on_list(struct decree_registers *registers, struct catch_up_peer *
     catch_up->waiting |= list_bit(catch_up, peer);
 }
 
-/* Fetches that have begun continue. */
+/* Gets that have already begun for the list are not stopped. */
 void catch_up_drop_list(struct catch_up *catch_up, struct catch_up_peer *peer)
 {
     decree_value_unref(peer->in.list);
@@ -152,8 +152,8 @@ static int fetch_version(struct decree_registers *registers, struct cell *cell, 
     return 0;
 }
 
-/* Fetches the versions of a stretch, or compacts its key in the second pass. Errors: FULL if
- * fetches must end first; NOMEM. */
+/* Fetches a range of versions of one key, or compacts that key in the second pass over the list.
+ * Errors: FULL if fetches must end first; NOMEM. */
 static int fetch_stretch(struct decree_registers *registers, struct cell *cell,
                          const struct catch_up_stretch *stretch)
 {

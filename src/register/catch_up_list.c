@@ -9,7 +9,7 @@
 /* The node keeps at most this many recent changes. A peer that needs older ones gets a list of all
  * versions. */
 #define CHANGES_MAX (1u << 17)
-#define LIST_BYTES 4096u /* a list ends with the first stretch beyond this size */
+#define LIST_BYTES 4096u /* A list ends with the first entry that passes this size. */
 #define HEAD_BYTES_MAX (4u * VARINT_BYTES_MAX)
 #define STRETCH_BYTES_MAX (DECREE_REGISTER_KEY_BYTES_MAX + 6u * VARINT_BYTES_MAX)
 /* The time between two sendings of a list doubles at most this many times. */
@@ -35,7 +35,7 @@ static void peer_forget(struct decree_registers *registers, struct catch_up_peer
     *peer = (struct catch_up_peer){.id = 0};
 }
 
-/* Returns DECREE_MEMBERS_MAX if the table does not have this id. */
+/* Returns the peer's index in catch_up->peers, or DECREE_MEMBERS_MAX if it has no entry. */
 static uint32_t peer_index(const struct catch_up *catch_up, decree_node_id id)
 {
     uint32_t index = 0;
@@ -105,7 +105,8 @@ void catch_up_tick(struct decree_registers *registers, uint64_t now_ns)
 struct draft {
     uint8_t bytes[HEAD_BYTES_MAX + LIST_BYTES + 2 * STRETCH_BYTES_MAX];
     struct writer writer;
-    /* The stretch that is not written yet. Its count is 0 if there is none. */
+    /* The range of versions that is being collected, and is not written yet. Its count is 0 if
+     * there is none. */
     struct catch_up_stretch open;
     uint32_t steps, listed, bytes_max;
 };
@@ -185,7 +186,8 @@ static void draft_change(struct decree_registers *registers, struct catch_up_out
     draft_add(draft, cell, cell == NULL ? NULL : cell_find(cell, change->version));
 }
 
-/* Returns the number of versions that are not listed yet, up to a position of the changes. */
+/* Returns the number of versions that are not listed yet, counting the recent changes up to the
+ * position `end`. */
 static uint64_t list_left(const struct catch_up_outgoing *out, uint64_t end)
 {
     uint64_t scan_left = out->scan_left > 0 ? out->scan_left : 1;
@@ -251,8 +253,9 @@ static struct decree_value *note_with_number(enum catch_up_note_type type, uint6
     return decree_value_copy(bytes, (uint32_t)(writer.at - bytes));
 }
 
-/* Returns the answer to a peer's request for a confirmation, or this node's own request, if one is
- * due. A node in doubt confirms nothing, because it may have lost versions. */
+/* Returns a message that confirms that the peer has all versions of this node, or that asks the
+ * peer for such a confirmation, if one is due. A node that may have lost records confirms
+ * nothing. */
 static struct decree_value *note_of_confirmation(const struct decree_registers *registers,
                                                  struct catch_up_peer *peer)
 {

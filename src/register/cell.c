@@ -13,7 +13,8 @@
  * same on all platforms, because they decide when a simulated node takes a checkpoint. */
 #define CELL_BYTES 384u
 #define ENTRY_BYTES 96u
-#define VOTE_BYTES 48u /* a vote also counts its key, which its record repeats */
+/* A vote counts this much, plus the size of its key, which its record repeats. */
+#define VOTE_BYTES 48u
 
 static uint64_t cell_vote_bytes(const struct cell *cell, const struct decree_value *value)
 {
@@ -70,7 +71,8 @@ bool cell_is_empty(const struct cell *cell)
            cell->cursors == 0;
 }
 
-/* How many entries are below version. In a history without holes the first guess is right. */
+/* Returns how many entries are below `version`. In a history without holes the first guess is
+ * right. */
 static uint32_t cell_rank(const struct cell *cell, uint64_t version)
 {
     const struct cell_version *versions;
@@ -125,7 +127,8 @@ const struct cell_version *cell_below(const struct cell *cell, uint64_t version)
     return rank == 0 ? NULL : cell->versions + cell->start + rank - 1;
 }
 
-/* Room for one more behind the last. The front is given back when half of the room is unused. */
+/* Makes room for one more entry behind the last. The entries move to the front if half of the array
+ * is unused. */
 static bool cell_make_room(struct cell *cell)
 {
     if (cell->start + cell->count < cell->room)
@@ -218,7 +221,7 @@ void cell_decide(struct cell *cell, struct cell_version *version)
         cell->chosen = version->version;
 }
 
-/* Gives memory back when three quarters of the room are unused. */
+/* Shrinks the array of versions when three quarters of it are unused. */
 static void cell_shrink(struct cell *cell)
 {
     struct cell_version *versions;

@@ -29,14 +29,15 @@ struct cell_version {
     bool decided; /* value is chosen */
     /* A member that this node copies from has a vote for this version; see copy.c. */
     bool reported;
-    /* That vote is part of a run, and depends on the version below (run.h). */
+    /* The vote that was reported is part of a run, and depends on the version below (run.h). */
     bool reported_in_run;
     bool was_chosen; /* a damaged journal has the decision without the value; see copy.c */
 };
 
 struct operation;
 
-struct operation_list { /* in the order of arrival */
+/* A list of operations, in the order of their arrival. */
+struct operation_list {
     struct operation *head, *tail;
 };
 
@@ -44,8 +45,8 @@ struct cell {
     struct hash_entry entry;      /* This must be the first field. */
     struct cell *next, *previous; /* in the list of all cells, the newest first */
     struct decree_value *name;
-    /* This points to the total of all cells, which estimates their memory and is no less than the
-     * size of their records. */
+    /* This points to a counter that all cells share. It estimates their memory, and is no less than
+     * the size of their records. */
     uint64_t *kept_bytes;
 
     struct decree_ballot promised; /* the promise for every version of the key */
@@ -53,36 +54,37 @@ struct cell {
     uint64_t forgotten;            /* versions below it stay compacted after a restart */
     /* The versions below this one are compacted once `chosen` has reached it. 0 means none. */
     uint64_t first_wanted;
-    uint64_t latest; /* the highest version with a vote that is no blank; 0: none */
+    uint64_t latest; /* the highest version with a vote, not counting blanks (mark.h), or 0 */
     /* No version above this one has had a vote from a set that named its version (mark.h). */
     uint64_t named;
     uint64_t chosen; /* the highest version known to be chosen; 0: none */
     /* an array of `room` entries, of which [start, start + count) are in use */
     struct cell_version *versions;
     uint32_t start, count, room;
-    uint32_t cursors; /* the number of cursors that point to this cell */
-    uint64_t record;  /* the last record that replies about this key must wait for */
+    uint32_t cursors; /* the number of walks that are at this cell, and keep it from being freed */
+    uint64_t record;  /* the last journal record that replies about this key must wait for */
 
     /* The following fields belong to the proposer. */
     uint64_t counter;             /* the round of the last ballot since this node started, or 0 */
     struct decree_ballot highest; /* the highest ballot that a refusal has named */
     struct decree_ballot hold;    /* A prepare quorum has promised this ballot for every version. */
-    uint64_t hold_latest;         /* the latest version when that promise was made */
-    struct decree_ballot hold_chosen; /* the ballot in which that version was chosen */
-    uint64_t hold_named;              /* the highest named version that the quorum reported then */
-    bool hold_deleted;                /* The latest version is a deletion. */
-    bool holds; /* No other proposer has been seen to compete since that promise. */
+    uint64_t hold_latest;         /* the latest version when `hold` was promised */
+    struct decree_ballot hold_chosen; /* the ballot in which hold_latest was chosen */
+    uint64_t hold_named; /* the highest `named` that the quorum reported with its promise */
+    bool hold_deleted;   /* The latest version is a deletion. */
+    bool holds;          /* No other proposer has been seen to compete since `hold` was promised. */
     /* The operations on this key. The first append is under way, together with those that are
      * proposed with it. */
     struct operation_list appends, others;
     /* These are gets of the latest version: the one under way, and the one that begins after it. */
     struct operation *getting, *get_next;
-    /* These operations may retry while others wait, or are NULL; see CONTENDERS in operation.h. */
+    /* After many refusals, only these two operations retry, while the others wait. Each may be
+     * NULL; see CONTENDERS in operation.h. */
     struct operation *contender, *repair_contender;
     uint64_t unannounced; /* a chosen version that the other members do not know of yet, or 0 */
     struct decree_ballot unannounced_ballot; /* the ballot in which that version was chosen */
-    /* When this timer expires, a separate message announces the version, unless an accept has done
-     * so. */
+    /* When this timer expires, `unannounced` is sent to the other members, unless an accept has
+     * carried it. */
     struct timer_node announce_timer;
 };
 
@@ -92,7 +94,8 @@ static inline bool cell_version_is_filled(const struct cell_version *version)
     return version != NULL && version->value != NULL && !mark_is_blank(version->mark);
 }
 
-/* Returns NULL if memory runs out. kept_bytes is borrowed until the cell is freed. */
+/* Creates the state of a key. Returns NULL if memory runs out. kept_bytes is borrowed until the
+ * cell is freed. */
 struct cell *cell_new(struct decree_register_key key, uint64_t hash, uint64_t *kept_bytes);
 void cell_free(struct cell *cell); /* NULL is fine */
 

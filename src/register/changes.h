@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* changes.h -- the versions that this node has recently voted for or learned, oldest first.
  *
- * Each change has a position, which counts from 0 in each run. The oldest changes are dropped when all peers
- * have confirmed them, or for lack of room. A peer that needs a dropped change gets a list of all versions
- * instead (catch_up.h).
+ * Each change has a position, which counts from 0 at each start. The oldest changes are dropped when all
+ * peers have confirmed them, or for lack of room. A peer that needs a dropped change gets a list of all
+ * versions instead (catch_up.h).
  */
 #ifndef DECREE_REGISTER_CHANGES_H
 #define DECREE_REGISTER_CHANGES_H
@@ -15,7 +15,7 @@ struct change {
     uint64_t version;
 };
 
-/* If this struct is all zeros, it only counts changes. */
+/* The recent changes. If this struct is all zeros, it stores no changes and only counts them. */
 struct changes {
     struct change *ring;
     uint32_t room, room_max; /* powers of two, or 0 */

@@ -65,7 +65,8 @@
 
 /* --- resolutions --- */
 
-/* Returns true if a new resolution of the same key would disturb this one; see ORDER above. */
+/* Returns true if a new round for another version of the same key would disturb this operation; see
+ * ORDER above. */
 static bool copy_must_wait_for(const struct operation *resolution)
 {
     return resolution->version > resolution->cell->chosen || resolution->in_run ||

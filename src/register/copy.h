@@ -13,15 +13,15 @@
 enum copy_stage {
     COPY_IDLE = 1,
     COPY_PULL,
-    COPY_RESOLVE_LAST, /* decides the last version of each key */
+    COPY_RESOLVE_LAST, /* runs Paxos for the last version of each key */
     COPY_RESOLVE_ALL,
     COPY_COMPLETE
 };
 
-/* The state of the copy from one source. It is all zeros before that has begun. */
+/* The state of the copy from one member. It is all zeros before that has begun. */
 struct copy_pull {
     uint64_t number;
-    uint64_t name;             /* the name of the source's stream */
+    uint64_t name;             /* the number that identifies that member's stream of pages */
     uint64_t page;             /* the next page to ask for */
     uint64_t due_ns;           /* when the next request is due */
     uint32_t sendings;         /* how often the request for that page was sent */
@@ -32,19 +32,19 @@ struct copy {
     enum copy_stage stage;
     bool repairs;
     uint64_t due_ns;                            /* when the next copy_work() is due */
-    struct copy_pull pulls[DECREE_MEMBERS_MAX]; /* by the index of the source */
-    uint32_t greeted, pulled; /* the sets of sources that have sent page 0, and their last page */
-    struct cell *cell;        /* the key at which the search for undecided versions is; a cursor */
+    struct copy_pull pulls[DECREE_MEMBERS_MAX]; /* indexed by the member that is copied from */
+    uint32_t greeted, pulled; /* The sets of members that have sent page 0, and their last page. */
+    struct cell *cell;        /* the key that the search for undecided versions has reached */
     uint64_t below;           /* The search continues below this version. */
     struct operation *resolutions[COPY_RESOLUTIONS_MAX];
     uint32_t resolution_count;
-    uint64_t record; /* the last record of a complete copy */
+    uint64_t record; /* the last journal record of the copy, once it is complete */
 };
 
 void copy_init(struct copy *copy, bool repairs);
 /* Begins the copy, or begins it again. */
 void copy_begin(struct decree_registers *registers, struct copy *copy);
-/* Frees all that the copy holds. Adopted state stays. */
+/* Stops the copy, and frees all that it holds. The state that was copied so far stays. */
 void copy_stop(struct decree_registers *registers, struct copy *copy);
 
 /* Does a bounded amount of work. Returns false if none was due. */

@@ -52,7 +52,8 @@ static void pull_send(struct decree_registers *registers, struct copy *copy, uin
 void copy_pull_ask(struct decree_registers *registers, struct copy *copy)
 {
     uint32_t sources = pull_sources(registers, copy);
-    bool greets = copy->repairs && copy->greeted != sources; /* see REPAIR in copy.c */
+    /* A repair first needs page 0 from all members; see REPAIR in copy.c. */
+    bool greets = copy->repairs && copy->greeted != sources;
     uint32_t left = sources & ~(greets ? copy->greeted : copy->pulled);
 
     for (uint32_t i = 0; i < registers->outbox.members.count; i++) {

@@ -156,7 +156,9 @@ void copy_source_on_pull(struct decree_registers *registers,
         source->number = pull->number;
         source->name = registers_new_number(registers);
         if (repairs)
-            round_restart_all(registers); /* that member may have forgotten its answers to them */
+            /* Restart all rounds, because the member under repair may have forgotten its answers to
+             * them. */
+            round_restart_all(registers);
     } else if (pull->version == source->page + 1 && !source_make_page(registers, source)) {
         source_stop(registers, source);
         return;

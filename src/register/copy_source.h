@@ -11,13 +11,14 @@
 #include "cell.h"
 #include "copy_stream.h"
 
-struct copy_source {            /* all zero: not in use */
+/* The state for one member that copies from this node. It is all zero if it is not in use. */
+struct copy_source {
     uint64_t number;            /* the number in the requests of the member that copies */
     uint64_t name;              /* a number that identifies the stream */
     uint64_t page;              /* the last page that was made */
     struct decree_value *bytes; /* the bytes of that page, or NULL */
     struct copy_stream stream;  /* bytes for later pages */
-    struct cell *cell;          /* the key at which the stream is; a cursor */
+    struct cell *cell;          /* the key that the stream has reached */
     uint64_t version;           /* the next version of that key; 0 if the key has not begun */
     /* The cell's first, chosen and last version when the stream reached it. */
     uint64_t first, chosen, last;

@@ -23,7 +23,7 @@
 #include "register_outbox.h"
 #include "register_record.h"
 
-/* No member has larger values, whatever limit this member has itself. */
+/* No member has values above this size, whatever its own limit is. */
 #define COPY_VALUE_BYTES_MAX (64u << 20)
 
 struct copy_stream { /* all zero: empty */
@@ -38,7 +38,8 @@ void copy_stream_release(struct copy_stream *stream);
 bool copy_stream_put_bytes(struct copy_stream *stream, const uint8_t *data, size_t size);
 bool copy_stream_put_record(struct copy_stream *stream, const struct register_record *record);
 
-/* Takes bytes from a stream that has some. Returns NULL if memory runs out. */
+/* Removes up to bytes_max bytes from a stream that is not empty, and returns them as a page.
+ * Returns NULL if memory runs out. */
 struct decree_value *copy_stream_take_page(struct copy_stream *stream, uint32_t bytes_max);
 
 /* Takes a record, which is borrowed until the next put. Errors: NOT_FOUND if it is not whole yet;
@@ -46,7 +47,8 @@ struct decree_value *copy_stream_take_page(struct copy_stream *stream, uint32_t 
 int copy_stream_take_record(struct copy_stream *stream, uint32_t value_bytes_max,
                             struct register_record *ret_record);
 
-/* Sends a pull or a page when all records so far are durable. Without room or memory it is lost. */
+/* Sends a request for a page, or a page, once all records so far are durable. The message is lost
+ * if the outbox is full or memory runs out. */
 void copy_stream_send(struct register_outbox *outbox,
                       const struct decree_register_message *message);
 

@@ -5,7 +5,8 @@
 #include "ballot.h"
 #include "registers_core.h"
 
-/* A sweep visits all cells, so it waits until the floor could replace one in this many of them. */
+/* floor_sweep() visits all cells, so it waits until the floor could replace one in this many of
+ * them. */
 #define SWEEP_PARTS 8u
 
 static struct decree_register_key floor_key(void)

@@ -20,7 +20,7 @@
 
 #define FLOOR_KEY "\0floor of promises"
 #define FLOOR_ROUNDS (UINT64_C(1) << 24)
-/* A sweep replaces promises by the floor only if it finds at least this many. */
+/* floor_sweep() replaces promises by the floor only if it finds at least this many. */
 #define FLOOR_CELLS_MIN 1024u
 
 struct decree_registers;

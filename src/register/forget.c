@@ -44,7 +44,7 @@ static void forget_on_outcome(struct decree_registers *registers, struct operati
     case ROUND_GOES_ON:
         break;
     }
-    assert(false); /* these rounds have no such outcome */
+    assert(false); /* a forget's rounds never end this way */
 }
 
 const struct operation_rules forget_rules = {.begin = forget_begin,

@@ -77,7 +77,7 @@ void hash_table_remove(struct hash_table *table, struct hash_entry *entry)
     size_t slot = (size_t)entry->hash & (table->slot_count - 1);
 
     while (table->slots[slot] != entry) {
-        assert(table->slots[slot] != NULL); /* the entry is missing */
+        assert(table->slots[slot] != NULL); /* the entry must be in the table */
         slot = hash_table_after(table, slot);
     }
     table->slots[slot] = NULL;

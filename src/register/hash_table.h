@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* hash_table.h -- pointers by hash: open addressing, linear probing, no tombstones.
+/* hash_table.h -- a hash table of pointers. It uses open addressing and linear probing, without
+ * tombstones.
  *
  *     slots:  [ . | a | b | . | c | . | . | d ]     a to d: structs that begin with a hash_entry
  *
@@ -31,7 +32,7 @@ void hash_table_release(struct hash_table *table);
  * changed. */
 bool hash_table_reserve(struct hash_table *table, size_t count);
 
-/* Room must have been reserved. */
+/* Adds an entry. Room must have been reserved with hash_table_reserve(). */
 void hash_table_insert(struct hash_table *table, struct hash_entry *entry);
 void hash_table_remove(struct hash_table *table, struct hash_entry *entry);
 

@@ -63,7 +63,7 @@ static void get_on_outcome(struct decree_registers *registers, struct operation 
     case ROUND_GOES_ON:
         break;
     }
-    assert(false); /* these rounds have no such outcome */
+    assert(false); /* a get's rounds never end this way */
 }
 
 /* --- history --- */
@@ -75,7 +75,8 @@ static uint32_t history_limit(const struct operation *operation)
     return operation->limit;
 }
 
-/* Returns false if there is no room for the version, so that the history ends before it. */
+/* Adds a version to the result of a history. Returns false if it does not fit, so that the history
+ * ends before it. */
 static bool history_add(struct operation *operation, uint64_t version, struct decree_value *value)
 {
     if (operation->found_count == history_limit(operation) ||
@@ -217,7 +218,7 @@ static void history_on_outcome(struct decree_registers *registers, struct operat
     case ROUND_GOES_ON:
         break;
     }
-    assert(false); /* these rounds have no such outcome */
+    assert(false); /* a history's rounds never end this way */
 }
 
 const struct operation_rules get_rules = {.begin = get_begin, .on_outcome = get_on_outcome};

@@ -29,8 +29,8 @@ enum mark_kind {
     /* The key is deleted, with all lower versions; see DELETION in round.h. */
     MARK_DELETION,
     MARK_LOSS, /* the chosen value is damaged at all members; see LOSS in copy.c */
-    /* A vote for no value, at a version where an append was tried in vain; see HOLES in
-     * append.c. */
+    /* A vote for no value, at a version where an append has proposed its value in vain; see HOLES
+     * in append.c. */
     MARK_SEAL,
     /* A vote for no value, at the first version that a set jumps over; see set_version.c. */
     MARK_SKIP

@@ -100,8 +100,8 @@ static struct operation **operation_contender(const struct operation *operation)
                                     : &operation->cell->contender;
 }
 
-/* Call this when the operation's pause is over. Returns false if it must wait, because another
- * operation of the key retries now. */
+/* Returns true if an operation whose pause is over may retry now, and false if it must wait because
+ * another operation of the key retries. */
 static bool operation_contend(struct operation *operation)
 {
     struct operation **contender = operation_contender(operation);
@@ -151,8 +151,8 @@ static bool operation_is_its_turn(const struct operation *operation)
     return operation != operation->cell->get_next;
 }
 
-/* A node asks nothing before its incarnation is durable. Until then the operation pauses and tries
- * again. */
+/* A node begins no round before the record of its incarnation is durable. Until then the operation
+ * pauses and tries again. */
 void operation_begin_in_turn(struct decree_registers *registers, struct operation *operation)
 {
     if (operation->round.phase != ROUND_IDLE || !operation_is_its_turn(operation))
@@ -407,7 +407,8 @@ static void operation_on_deadline(struct decree_registers *registers, struct ask
 static struct operation *operation_of_timer(struct timer_node *timer)
 {
     if (timer->kind == REGISTER_TIMER_DEADLINE)
-        return ((struct asker *)(void *)timer)->operation; /* it is the first member */
+        /* the timer is the first field of struct asker */
+        return ((struct asker *)(void *)timer)->operation;
     assert(timer->kind == REGISTER_TIMER_ROUND);
     return (struct operation *)(void *)((char *)timer - offsetof(struct operation, round) -
                                         offsetof(struct round, timer));

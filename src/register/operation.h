@@ -35,14 +35,14 @@ struct asker { /* a request that waits for the operation's answer */
 };
 
 enum operation_step {
-    /* This is the first question. An append asks for a promise for every version. */
+    /* The operation's first round. In it, an append asks for a promise for every version. */
     STEP_FIRST = 1,
     STEP_PEEK, /* An append asks whether the key exists. */
-    /* An append asks whether its tried value was chosen. A history asks for one version after the
-     * other. A set of a given version asks which version is the latest. */
+    /* An append asks whether the value that it has proposed was chosen. A history asks for one
+     * version after the other. A set of a given version asks which version is the latest. */
     STEP_LOOK,
-    /* An append prepares the tried version, and proposes a blank (mark.h) there. A set of a given
-     * version proposes a blank. */
+    /* An append prepares the version where it has proposed in vain, and proposes a blank (mark.h)
+     * there. A set of a given version proposes a blank. */
     STEP_SEAL,
     STEP_PROPOSE, /* The operation proposes its own value. */
     /* A forget has the acceptors drop the old versions. An operation of a copy (resolve.c) asks for
@@ -52,7 +52,7 @@ enum operation_step {
 
 /* The functions of one kind of operation. */
 struct operation_rules {
-    /* Asks the first question. */
+    /* Begins the operation's first round. */
     void (*begin)(struct decree_registers *registers, struct operation *operation);
     /* Decides what follows from the outcome of its round. */
     void (*on_outcome)(struct decree_registers *registers, struct operation *operation,
@@ -80,17 +80,17 @@ struct operation {
     struct decree_register_mark mark;
     /* An append has proposed its value at this version, or nowhere if it is 0. */
     uint64_t tried;
-    /* If an append was tried in a ballot that is older than its request, this is that ballot.
-     * Otherwise it is all zero. */
+    /* If an append has proposed its value in a ballot that is older than its request, this is that
+     * ballot. Otherwise it is all zero. */
     struct decree_ballot held;
-    /* An append was tried together with others, or a resolution has met a vote inside a run
-     * (run.h). */
+    /* An append was proposed together with others, or an operation of a copy has met a vote that
+     * was (run.h). */
     bool in_run;
     /* An append has found that the key exists. */
     bool peeked;
     /* The operation's pause is over, but another one of this key retries first. */
     bool waits;
-    /* For an append: the key's promise comes from this operation's own round. */
+    /* For an append: it has got the promise for the whole key in a round of its own. */
     bool fresh;
     struct round_vote seen; /* the latest version that was found */
     uint64_t at;            /* the next version to add to a history */
@@ -114,7 +114,8 @@ struct operation *operation_add_resolution(struct decree_registers *registers, s
 /* Returns true if a value has the same bytes as the operation's. */
 bool operation_has_bytes(const struct operation *operation, const struct decree_value *value);
 
-/* Returns 0 for a vote with a value, COMPACTED for a deletion, and CORRUPT for a loss. */
+/* Returns the error for a reader of a chosen vote: 0 if it has a value, COMPACTED if it is a
+ * deletion, and CORRUPT if the value is lost. */
 int operation_error_of(const struct round_vote *chosen);
 
 /* Passes the outcome of its round to the operation. */
@@ -150,17 +151,19 @@ void operation_free(struct decree_registers *registers, struct operation *operat
 
 enum { REGISTER_TIMER_ROUND = 1, REGISTER_TIMER_DEADLINE, REGISTER_TIMER_ANNOUNCE };
 
-/* The rules are in append.c, set_version.c and forget.c; the last two are in lookup.c. */
+/* The functions of each kind of operation. They are in append.c, set_version.c and forget.c, and
+ * those for get and history in lookup.c. */
 extern const struct operation_rules append_rules, set_rules, forget_rules, get_rules, history_rules;
 
 /* Begins a get. It is in lookup.c. */
 void get_begin(struct decree_registers *registers, struct operation *operation);
 
-/* These rules and the following functions are in resolve.c. */
+/* resolve.c has these rules and the following functions, for operations that settle an undecided
+ * version during a copy. */
 extern const struct operation_rules resolve_rules;
 /* Passes the chosen value to this node's acceptor. If memory runs out, the version stays undecided. */
 void resolve_learn(struct decree_registers *registers, struct operation *operation);
-/* Frees a resolution. */
+/* Frees an operation from operation_add_resolution(). */
 void resolve_end(struct decree_registers *registers, struct operation *operation);
 
 #endif

@@ -27,8 +27,8 @@ static struct decree_register_message register_report(const struct cell *cell, u
                                                                   : cell->named,
                                              .ballot = cell_promised(cell, version)};
 
-    /* A proposer outside the cluster knows no blanks (mark.h). It may ignore a skip, but must not
-     * complete a vote below a seal. */
+    /* A proposer outside the cluster knows no votes without a value (mark.h). So a MARK_SKIP is
+     * hidden from it. A MARK_SEAL is shown, because it must not complete a vote below that. */
     if (found != NULL && found->value != NULL &&
         (asked->from != 0 || !mark_is(found->mark, MARK_SKIP))) {
         answer.voted = found->voted;
@@ -248,7 +248,7 @@ static int register_on_decided(const struct register_acceptor *acceptor, struct 
     if (message->version < cell->first || (version != NULL && version->decided))
         return 0; /* nothing new */
     if (mark_is_blank(message->mark))
-        return 0; /* no member sends this */
+        return 0; /* no member reports a blank (mark.h) as decided */
     if (message->value == NULL &&
         (version == NULL || !ballot_equal(version->voted, message->ballot)))
         return 0; /* the message names a ballot only, and this node has no vote in it */
@@ -426,7 +426,7 @@ int register_acceptor_on_message(struct register_acceptor *acceptor, struct cell
     case DECREE_REGISTER_MESSAGE_TYPES:
         break;
     }
-    assert(false); /* these go to the proposer */
+    assert(false); /* these messages go to the proposer */
     return 0;
 }
 
@@ -575,11 +575,13 @@ int register_acceptor_restore(struct register_acceptor *acceptor, struct cell *c
         if (record->kind == REGISTER_VOTE)
             cell_promise(cell, NULL, true, record->ballot);
         if (record->kind == REGISTER_COMPACT && record->version > cell->forgotten)
-            cell->forgotten = record->version; /* peers that keep more learn it from this node */
+            /* peers that keep more versions learn of the compaction from this node */
+            cell->forgotten = record->version;
         return 0;
     }
     if (acceptor->in_doubt && record->kind == REGISTER_COMPACT)
-        register_want_first(cell, record->version); /* the decision before it may be lost */
+        /* The decision that preceded this record may be lost. */
+        register_want_first(cell, record->version);
     if (acceptor->in_doubt && register_lacks_value(cell, record))
         return register_note_vote(cell, record);
     if (register_contradicts(cell, record))
@@ -604,7 +606,7 @@ int register_acceptor_restore(struct register_acceptor *acceptor, struct cell *c
     case REGISTER_BOOT:
     case REGISTER_FENCE:
     case REGISTER_SALVAGE:
-        assert(false); /* these have no key */
+        assert(false); /* these records have no key */
     }
     if (error == 0)
         register_keep_few(acceptor, cell);

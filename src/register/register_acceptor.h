@@ -39,8 +39,8 @@ struct register_acceptor {
     struct changes *changes;
     uint64_t *losses; /* counts the versions that this node has found to be lost since its start */
     uint64_t keep_versions; /* how many versions of each key are kept; 0 keeps all */
-    /* The journal was cut, so its first records may refer to deleted ones. They have no effect: what they
-     * changed comes again in a later record. */
+    /* The beginning of the journal was deleted, so its first records may refer to deleted ones.
+     * Those records have no effect: what they changed comes again in a later record. */
     bool was_cut;
     bool in_doubt; /* any of this node's records may be lost; see copy.c */
 };
@@ -49,13 +49,13 @@ struct register_acceptor {
 struct register_record register_record_of(const struct cell *cell, enum register_record_kind kind,
                                           uint64_t version, struct decree_ballot ballot);
 
-/* Takes in one of the messages above, from a member, from this node, or from an outsider (node 0).
- * Errors: NOMEM, and then nothing has changed. */
+/* Handles a query, prepare, accept, decision or compaction. It comes from a member, from this node,
+ * or from a proposer outside the cluster (node 0). Errors: NOMEM, and then nothing has changed. */
 int register_acceptor_on_message(struct register_acceptor *acceptor, struct cell *cell,
                                  const struct decree_register_message *message);
 
-/* Restores a record of an earlier run, oldest first. Errors: NOMEM; CORRUPT if it contradicts the
- * records before. */
+/* Restores a record from the journal at a start, oldest first. Errors: NOMEM; CORRUPT if it
+ * contradicts the records before. */
 int register_acceptor_restore(struct register_acceptor *acceptor, struct cell *cell,
                               const struct register_record *record);
 
@@ -64,8 +64,8 @@ int register_acceptor_restore(struct register_acceptor *acceptor, struct cell *c
 int register_acceptor_adopt(struct register_acceptor *acceptor, struct cell *cell,
                             const struct register_record *record);
 
-/* Drops the versions below first, and below cell->first_wanted, if a later one is known to be chosen.
- * Versions that were dropped by count get a record too. Errors: NOMEM. */
+/* Drops the versions below `first`, and below cell->first_wanted, if a later one is known to be
+ * chosen. Versions that were dropped because of keep_versions get a record too. Errors: NOMEM. */
 int register_acceptor_compact(struct register_acceptor *acceptor, struct cell *cell,
                               uint64_t first);
 

@@ -69,7 +69,8 @@ void registers_set_upgraded(struct decree_registers *registers, bool upgraded)
     registers->upgraded = upgraded;
 }
 
-/* A copy appends no records for state that the node has, so salvaged state must be durable too. */
+/* A copy appends no records for state that the node already has. So what it has salvaged from a
+ * damaged journal must be durable too. */
 bool registers_have_moved(const struct decree_registers *registers)
 {
     return copy_is_durable(registers, &registers->move) &&
@@ -93,7 +94,7 @@ int registers_salvage(struct decree_registers *registers, struct decree_value *r
     assert(registers->acceptor.in_doubt);
     assert(!registers->started);
     if (record == NULL || !register_record_decode(record, &fields))
-        return 0; /* the record counts as lost, like others */
+        return 0; /* an unreadable record counts as lost */
     return registers_restore_record(registers, &fields);
 }
 
@@ -123,7 +124,8 @@ void registers_end_doubt(struct decree_registers *registers, uint64_t now_ns)
     registers_begin_step(registers, now_ns);
     registers->acceptor.in_doubt = false;
     copy_stop(registers, &registers->repair);
-    /* This node may be the source that its own copy still lacks. */
+    /* Continue the copy for a change of voters at once, because this node may be the source that it
+     * still lacks. */
     registers->move.due_ns = 0;
     round_restart_all(registers); /* The rounds then ask this node's acceptor at once. */
     registers_end_step(registers);

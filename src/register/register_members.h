@@ -17,8 +17,8 @@
 struct register_members {
     /* If this node is not among these members, it answers nothing, and requests wait. */
     struct membership now;
-    /* This rises when a move (copy.c) begins, as after a change of voters. It is 0 before the
-     * first. */
+    /* This rises whenever the voters begin to copy the registers (a move in copy.c), as after a
+     * change of voters. It is 0 before the first move. */
     uint64_t era;
     /* During a change of voters, this set has the previous voters, by their indexes in `now`. Some
      * of them may have left. It is 0 when the registers are settled. */
@@ -47,16 +47,16 @@ uint64_t registers_kept_bytes(const struct decree_registers *registers);
  * durable. */
 bool registers_have_moved(const struct decree_registers *registers);
 
-/* Puts this node in doubt because it has lost records, so that it counts in no ordinary quorum. Its
- * next incarnation is at least the given one. Call it before any record is passed in. */
+/* Notes that this node has lost records, so that it counts in no ordinary quorum. Its next
+ * incarnation is at least the given one. Call it before any record is passed in. */
 void registers_doubt(struct decree_registers *registers, uint64_t incarnation);
 
 /* Takes in an intact record of the damaged journal, oldest first. Any other records may be missing.
  * Call it after registers_doubt() and before RESTORE. Errors: NOMEM. */
 int registers_salvage(struct decree_registers *registers, struct decree_value *record);
 
-/* Makes a node in doubt begin to copy from all other members. The node must have the latest
- * configuration. This counts as a step, and does nothing if the copy has begun. */
+/* Makes a node that has lost records begin to copy from all other members. The node must have the
+ * latest configuration. This counts as a step, and does nothing if the copy has begun. */
 void registers_begin_repair(struct decree_registers *registers, uint64_t now_ns);
 
 /* Returns true if the salvaged records are durable in the new journal. */
@@ -67,8 +67,8 @@ bool registers_are_salvaged(const struct decree_registers *registers);
 bool registers_are_repaired(const struct decree_registers *registers);
 
 /* Makes this node count in quorums again. This counts as a step. The registers must be repaired; or
- * they must be salvaged, and a whole move (copy.c) must have begun and settled since the doubt
- * began. */
+ * they must be salvaged, and a whole move (copy.c) must have begun and settled since
+ * registers_doubt(). */
 void registers_end_doubt(struct decree_registers *registers, uint64_t now_ns);
 
 #endif

@@ -24,13 +24,13 @@
  * step. */
 void registers_extend_numbers(struct decree_registers *registers);
 
-/* Returns a round for a ballot of this start, above the given one. */
+/* Returns a round above the given one, for a new ballot of this start. */
 uint64_t registers_next_round(const struct decree_registers *registers, uint64_t above);
 
 /* ---- for the engine ---- */
 
-/* Makes this start leave out this many sequences of marks, and this many numbers of requests. Call
- * it before START. requests must be less than 2^40. */
+/* Makes this start skip this many sequence numbers of marks (mark.h), and this many numbers of
+ * requests. Call it before START. `requests` must be less than 2^40. */
 void registers_skip_numbers(struct decree_registers *registers, uint64_t sequences,
                             uint64_t requests);
 

@@ -10,8 +10,8 @@
 #include "array.h"
 
 #define ROOM_MIN 16u
-/* One unit of work adds at most this much: an outcome that is sent to all members, and two new
- * rounds. */
+/* One message or timer adds at most this much to the outbox: an outcome that is sent to all
+ * members, and two new rounds. */
 #define UNIT_MESSAGES (4u * DECREE_MEMBERS_MAX)
 #define UNIT_QUEUED 8u
 #define UNIT_RECORDS 4u
@@ -181,7 +181,7 @@ static struct queued_message queued_message_make(struct decree_value *name,
     return queued;
 }
 
-/* Adds a queued message to those that the next take returns, and takes over its references. */
+/* Adds a queued message to the output for the owner, and takes over its references. */
 static void register_outbox_post(struct register_outbox *outbox,
                                  const struct queued_message *queued)
 {

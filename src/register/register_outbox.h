@@ -29,8 +29,8 @@
 struct queued_message { /* holds references on its key and value */
     struct decree_register_message message;
     struct decree_value *name;
-    uint64_t record; /* must be durable before the message leaves */
-    uint64_t bytes;  /* size of all records up to that one */
+    uint64_t record; /* the journal record that must be durable before the message leaves */
+    uint64_t bytes;  /* the size of all records up to that one */
 };
 
 struct message_queue { /* first in, first out */
@@ -40,7 +40,8 @@ struct message_queue { /* first in, first out */
 
 struct register_outbox_answer {
     struct decree_register_version one;
-    /* If this is not NULL, it replaces `one`. It comes from malloc(). */
+    /* The versions of an answer that has several, from malloc(). If this is not NULL, it replaces
+     * `one`. */
     struct decree_register_version *many;
 };
 
@@ -56,7 +57,7 @@ struct register_outbox {
     struct register_outbox_answer *answer_values;
     uint32_t record_count, message_count, answer_count;
     uint32_t record_room, message_room, name_room, answer_room, answer_value_room;
-    uint64_t appended, persisted; /* record numbers */
+    uint64_t appended, persisted; /* the numbers of the last appended and the last durable record */
     uint64_t appended_bytes, durable_bytes;
     uint64_t wanted; /* the last record that a held reply or a copy waits for */
     bool taken;
@@ -67,7 +68,7 @@ void register_outbox_release(struct register_outbox *outbox);
 /* Frees the room for messages, as far as it is empty. The next unit of work reserves it again. */
 void register_outbox_rest(struct register_outbox *outbox);
 
-/* Drops what the last take has returned. Call it before a step. */
+/* Drops the output that the owner has taken last. Call it before a step. */
 void register_outbox_begin(struct register_outbox *outbox);
 
 /* Makes room for one unit of work: all that a single message or timer can add. Returns false if
@@ -105,8 +106,8 @@ bool register_outbox_release_held(struct register_outbox *outbox);
 bool message_queue_take(struct message_queue *queue, struct queued_message *ret_queued);
 void queued_message_drop(struct queued_message *queued);
 
-/* Points the answers to their values, which stay in place until the next step. Call it at a
- * take. */
+/* Points the answers to their values, which stay in place until the next step. Call it when the
+ * owner takes the output. */
 void register_outbox_show_answers(struct register_outbox *outbox);
 
 /* Adds an answer for the caller to fill in. Its values go to the same index of answer_values. */

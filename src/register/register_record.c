@@ -7,8 +7,7 @@
 #include "bytes.h"
 #include "value.h"
 
-/* This is the most that the kind, the size of the key, the version, the ballot and the mark
- * take. */
+/* The fields of a record take at most this size, without the bytes of its key and value. */
 #define FIELDS_BYTES_MAX (1u + 8u * VARINT_BYTES_MAX)
 
 bool register_record_has_key(enum register_record_kind kind)
@@ -97,7 +96,8 @@ static void register_record_read_fields(struct reader *reader, struct register_r
         return;
     register_record_read_key(reader, &record->key);
     record->version = read_varint(reader);
-    if (record->version > INT64_MAX) /* no request leads there, and the next one may not exist */
+    /* No request leads to such a version, and the one after it might not exist. */
+    if (record->version > INT64_MAX)
         reader->failed = true;
     if (register_record_has_ballot(record->kind)) {
         record->ballot.round = read_varint(reader);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* registers.c -- the entry points of the register core: step takes in an event, take returns the
- * effects.
+/* registers.c -- the entry points of the register core. A step takes in an event, and a take
+ * returns the effects.
  *
  *     message from a peer --> this node's acceptor (register_acceptor.c), or a round (round.c)
  *     request             --> an operation (operation.c)
@@ -17,7 +17,7 @@
 #include "floor.h"
 #include "operation.h"
 
-/* These three are the defaults of the configuration. */
+/* The defaults for the configuration. */
 #define REQUESTS_MAX 4096u
 #define VALUE_BYTES_MAX (1024u * 1024)
 #define RETRY_AFTER_NS UINT64_C(100000000)
@@ -41,7 +41,8 @@ static struct operation *registers_find_operation(const struct decree_registers 
 {
     size_t place = hash_table_begin(&registers->rounds, number);
 
-    /* The hash of a round is its number; an operation begins with its round. */
+    /* The table's hash of a round is the round's number, and the round is the first field of its
+     * operation. */
     return number == 0
                ? NULL
                : (struct operation *)(void *)hash_table_next(&registers->rounds, number, &place);
@@ -270,11 +271,12 @@ int registers_restore_record(struct decree_registers *registers,
     } else if (record->kind == REGISTER_FENCE) {
         if (record->era >= registers->fence)
             registers->fence = registers->fence_recorded = record->era;
-    } else if (record->incarnation >= INCARNATION_MAX || /* no further start would have a number */
+    } else if (record->incarnation >= INCARNATION_MAX || /* no incarnation is left for a start */
                (record->incarnation < registers->incarnation && !registers->acceptor.in_doubt)) {
         return DECREE_CORRUPT;
     } else if (record->incarnation >= registers->incarnation) {
-        /* A cut of the journal repeats the same incarnation. */
+        /* The incarnation may repeat, because it is appended again before the journal's beginning
+         * is deleted. */
         registers->incarnation = record->incarnation;
     }
     return 0;
@@ -315,7 +317,8 @@ static int registers_start(struct decree_registers *registers)
     }
     if (registers->acceptor.in_doubt) {
         registers->rewrite = (struct rewrite){.cell = registers->newest_cell};
-        registers->fence_recorded = 0; /* its record may be in the damaged journal */
+        /* Record the fence again, because its record may be in the damaged journal. */
+        registers->fence_recorded = 0;
     }
     registers->started = true;
     return 0;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* registers_core.c -- what all parts of a register core use: its cells, its records and its fence. */
+/* registers_core.c -- finds the state of a key, appends records, and raises the fence against
+ * earlier eras. All parts of a register core use it. */
 #include "registers_core.h"
 
 #include <assert.h>

@@ -46,7 +46,7 @@
 #include "timer_heap.h"
 
 #define NUMBER_SERIAL_BITS 40u
-/* A request of a repair has this flag in its field `next`. */
+/* A member that repairs itself sets this flag in the field `next` of its requests. */
 #define REGISTER_FOR_REPAIR 1u
 
 /* A message with a larger version or round is invalid. */
@@ -57,8 +57,8 @@
 struct rewrite {
     struct cell *cell; /* the next cell to append, or NULL */
     bool begun;        /* Everything of this cell but its versions has been appended. */
-    uint64_t chosen;   /* the latest chosen version that was appended then, or 0 */
-    uint64_t first;    /* The versions below this one were recorded as compacted then. */
+    uint64_t chosen;   /* the latest chosen version when this cell was begun, or 0 */
+    uint64_t first;    /* the first version that was not compacted when this cell was begun */
     uint64_t version;  /* the next version of this cell to append */
 };
 
@@ -77,23 +77,25 @@ struct decree_registers {
     uint32_t requests_max, value_bytes_max;
 
     struct rewrite rewrite;
-    uint64_t rewritten; /* the last record of the last slice of a rewrite */
+    uint64_t rewritten; /* the last record that the latest slice of a rewrite has appended */
     uint64_t now_ns;
     bool started;
-    uint64_t incarnation, boot; /* boot is the number of the incarnation's record. */
+    /* `boot` is the number of the journal record that has the incarnation. */
+    uint64_t incarnation, boot;
     /* The incarnation's record is durable, so rounds may begin. */
     bool speaks;
     uint64_t round_serial; /* the serial number of the last round */
-    /* incarnations that were recorded to get more numbers; see register_numbers.h */
+    /* How many more incarnations this start has recorded, to get more numbers; see
+     * register_numbers.h. */
     uint64_t incarnations_added;
     /* New ballots carry these random bits instead of the incarnation, unless they are 0. */
     uint64_t ballot_mask;
-    uint64_t sequence;             /* the sequence of the last mark */
-    uint32_t open;                 /* requests without an answer, and resolutions */
+    uint64_t sequence;             /* the sequence number in the last mark (mark.h) */
+    uint32_t open;                 /* requests without an answer, plus operations for copies */
     uint32_t announce_timers;      /* the number of announce timers that are set */
-    bool runs_allowed;             /* all members know runs */
-    bool upgraded;                 /* all members know the kinds of marks */
-    struct decree_value *no_value; /* an empty value, for votes of the kinds without one */
+    bool runs_allowed;             /* all members support runs (run.h) */
+    bool upgraded;                 /* all members support the kinds of marks in mark.h */
+    struct decree_value *no_value; /* an empty value, for votes such as deletions */
     uint64_t losses;               /* counts the versions that were found to be lost */
     uint64_t floor_counted;        /* cells that floor_count() has counted since the last sweep */
     struct changes changes;
@@ -107,7 +109,7 @@ struct decree_registers {
      * fence_recorded. */
     uint64_t fence, fence_recorded;
     uint64_t incarnation_min; /* the lowest incarnation that this start may take */
-    uint64_t salvaged;        /* the last record of the salvaged state; 0: not appended yet */
+    uint64_t salvaged;        /* the last record that was salvaged from a damaged journal, or 0 */
     struct copy move, repair;
     struct copy_source move_sources[DECREE_MEMBERS_MAX]; /* indexed by the member that copies */
     struct copy_source repair_sources[DECREE_MEMBERS_MAX];
@@ -118,7 +120,7 @@ static inline bool registers_is_member(const struct decree_registers *registers)
     return registers->outbox.members.self < registers->outbox.members.count;
 }
 
-/* Returns a number above all that this node has used, in any run. */
+/* Returns a number above all that this node has used, also in earlier starts. */
 static inline uint64_t registers_new_number(struct decree_registers *registers)
 {
     return (registers->incarnation << NUMBER_SERIAL_BITS) + ++registers->round_serial;
@@ -135,19 +137,19 @@ void registers_tidy_cell(struct decree_registers *registers, struct cell *cell);
 void registers_move_cursor(struct decree_registers *registers, struct cell **cursor,
                            struct cell *cell);
 
-/* Restores a record of an earlier run. Errors: NOMEM, CORRUPT. */
+/* Restores a record from the journal at a start. Errors: NOMEM, CORRUPT. */
 int registers_restore_record(struct decree_registers *registers,
                              const struct register_record *record);
 
 /* These append a record, and return false if memory runs out. */
 bool registers_append(struct decree_registers *registers, const struct register_record *record);
 bool registers_append_fence(struct decree_registers *registers);
-/* Raises the fence to at least this era, and appends a record of it unless there is one. Returns false
- * if memory runs out. */
+/* Makes this node ignore members' requests from eras below this one, and appends a record of that
+ * unless there is one. Returns false if memory runs out. */
 bool registers_raise_fence(struct decree_registers *registers, uint64_t era);
 
 /* Returns false if this node must not answer the request: a member has sent it in an earlier era,
- * or this node is no member, or it is in doubt and the request is not for a repair. */
+ * or this node is no member, or it may have lost records and the request is not for a repair. */
 bool registers_may_answer(const struct decree_registers *registers,
                           const struct decree_register_message *request);
 
@@ -155,14 +157,15 @@ bool registers_may_answer(const struct decree_registers *registers,
 void registers_begin_step(struct decree_registers *registers, uint64_t now_ns);
 /* Ends a step: delivers this node's messages to itself, and continues the copies. */
 void registers_end_step(struct decree_registers *registers);
-/* Asks for a sync of the salvaged records that were appended. Call it at a take. */
+/* Asks for a sync of the salvaged records that were appended. Call it when the owner takes the
+ * output. */
 void registers_sync_salvaged(struct decree_registers *registers);
 
 /* Appends a record with the core's incarnation. Returns its number, or 0 if memory runs out. */
 uint64_t registers_append_boot(struct decree_registers *registers);
 
-/* These are in rewrite.c. The first begins a rewrite, and the second appends a slice of its
- * records. */
+/* rewrite_begin() begins to append the state of all keys to the journal again, and rewrite_some()
+ * appends a slice of these records. Both are in rewrite.c. */
 int rewrite_begin(struct decree_registers *registers);
 void rewrite_some(struct decree_registers *registers);
 

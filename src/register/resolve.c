@@ -35,8 +35,8 @@ void resolve_end(struct decree_registers *registers, struct operation *operation
     operation_free(registers, operation);
 }
 
-/* Call this when the resolution has found its version empty. It makes the copy skip the versions
- * directly below that it has found empty too. */
+/* Makes the copy skip the empty versions directly below the one that this operation has found
+ * empty. Its round has covered them too. */
 static void resolve_skip_empty(const struct operation *resolution)
 {
     struct copy *copy = resolution->copy;
@@ -51,7 +51,7 @@ static void resolve_skip_empty(const struct operation *resolution)
         const struct cell_version *known = cell_find(copy->cell, version);
 
         if (known != NULL && known->was_chosen)
-            lowest = version + 1; /* it needs a resolution of its own; see LOSS in copy.c */
+            lowest = version + 1; /* The version needs a round of its own; see LOSS in copy.c. */
     }
     if (lowest < copy->below)
         copy->below = lowest;
@@ -83,8 +83,8 @@ static bool resolve_conclude(struct decree_registers *registers, struct operatio
     return operation->version < operation->cell->first || (version != NULL && version->decided);
 }
 
-/* Handles an empty version. Returns true if the resolution goes on to propose a loss or a blank
- * there (mark.h). */
+/* Handles a version without a vote. Returns true if the operation goes on to propose a MARK_LOSS or
+ * a blank there (mark.h). */
 static bool resolve_mark(struct decree_registers *registers, struct operation *operation)
 {
     const struct cell_version *known = cell_find(operation->cell, operation->version);

@@ -11,14 +11,16 @@
 #define INTERVAL_DOUBLINGS 3u
 /* After a first refusal, a round pauses for up to retry_after_ns / PAUSE_PARTS. */
 #define PAUSE_PARTS 16u
-/* The pause may last for this many round trips, if that is longer. A rival needs as many: for its
- * prepare, for the completion of an open vote, and for its own accept. */
+/* The pause after a refusal may last for this many round trips, if that is longer. A competing
+ * proposer needs as many: for its prepare, for the completion of an open vote, and for its own
+ * accept. */
 #define PAUSE_TRIPS 3u
 /* Each further refusal doubles the longest pause, up to this many times retry_after_ns. */
 #define PAUSE_RETRIES_MAX 4u
 /* A new measurement has the weight 1 / TRIP_WEIGHT in the mean time of a round. */
 #define TRIP_WEIGHT 4u
-/* An announcement waits for retry_after_ns / ANNOUNCE_PARTS, in case an accept can carry it. */
+/* The announcement of a decision waits for retry_after_ns / ANNOUNCE_PARTS, in case an accept can
+ * carry it. */
 #define ANNOUNCE_PARTS 16u
 /* A reader that repeats another proposer's accept waits for retry_after_ns / UNSUPPORTED_PARTS if a
  * member lacks the version below (run.h). */
@@ -108,7 +110,7 @@ static struct decree_register_message round_question(const struct round *round)
         break;
     case ROUND_IDLE:
     case ROUND_PAUSE:
-        assert(false); /* these ask nothing */
+        assert(false); /* these phases send no question */
     }
     return message;
 }
@@ -355,7 +357,7 @@ void round_compact(struct decree_registers *registers, struct cell *cell, struct
     round_begin(registers, cell, round, ROUND_COMPACT, version);
 }
 
-/* Adds a round for which a quorum has synced to the mean time of rounds. A round with a lost
+/* Updates the mean time of rounds with a round for which a quorum has synced. A round with a lost
  * message may take any time, so it counts as one retry interval at most. */
 static void round_measure(struct decree_registers *registers, const struct round *round)
 {
@@ -532,8 +534,8 @@ static enum round_outcome round_choose(struct decree_registers *registers, struc
 
 /* --- answers --- */
 
-/* Keeps the best vote: one for the highest version; of these one that is known to be chosen; of
- * these the one in the highest ballot. */
+/* Keeps the best vote in round->best. A higher version wins, then a vote that is known to be
+ * chosen, and then a higher ballot. */
 static void round_merge_vote(struct round *round, uint32_t bit,
                              const struct decree_register_message *message)
 {
@@ -698,8 +700,8 @@ static enum round_outcome round_count_compacted(struct decree_registers *registe
     return round_end(registers, round, round->deletes ? ROUND_CHOSEN : ROUND_DONE);
 }
 
-/* Handles a member that lacks the beginning of the run. The round goes on, because that may be on
- * its way, and the other members may be a quorum. */
+/* Handles the refusal of a member that lacks the vote for the version below (run.h). The round goes
+ * on, because that vote may be on its way, and the other members may be a quorum. */
 static enum round_outcome round_on_unsupported(struct decree_registers *registers,
                                                struct round *round)
 {
@@ -789,6 +791,6 @@ enum round_outcome round_on_answer(struct decree_registers *registers, struct ce
     case DECREE_REGISTER_MESSAGE_TYPES:
         break;
     }
-    assert(false); /* these go to the acceptor */
+    assert(false); /* these messages go to the acceptor */
     return ROUND_GOES_ON;
 }

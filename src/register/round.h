@@ -23,7 +23,7 @@
  * itself stays as the latest version. It outranks all that an absent member or an old message can bring back.
  *
  * Every round has a number, so that answers to earlier rounds are ignored. The number contains the
- * incarnation, so answers to an earlier run are ignored too. The question goes again to the members
+ * incarnation, so answers from before a restart are ignored too. The question goes again to the members
  * that have not answered, after retry_after_ns and then at growing intervals. A refusal ends the
  * round. The operation pauses for a random time, which grows with each refusal and with the time
  * that rounds take, and then begins another round.
@@ -47,7 +47,7 @@ enum round_outcome {
     /* No vote was found, or only a blank, which is then in `best`. So no value was chosen before
      * the round began, and after a prepare none can be chosen in a lower ballot. */
     ROUND_NOTHING,
-    ROUND_BLANK,     /* a vote quorum has the proposed blank */
+    ROUND_BLANK,     /* a vote quorum has accepted the proposed blank (mark.h) */
     ROUND_CHOSEN,    /* the vote in `best` is chosen */
     ROUND_REFUSED,   /* an acceptor has promised a higher ballot */
     ROUND_COMPACTED, /* an acceptor has dropped the version */
@@ -95,11 +95,11 @@ struct round {
     uint64_t number, version;
     struct decree_ballot ballot; /* the ballot of a prepare or an accept */
     struct round_vote best;      /* the best vote found so far; in accept: the proposal */
-    struct run *run;             /* the versions below best that belong to the round; or NULL */
+    struct run *run;             /* the versions below `best` that are proposed with it, or NULL */
     uint32_t answered;           /* members that have answered, as a set */
     uint32_t agreed; /* members that have voted for best, or have dropped old versions */
-    uint64_t first;  /* the highest first version that was reported */
-    uint64_t next;   /* the lowest next version that was reported; 0: none */
+    uint64_t first;  /* the highest `first` (not compacted) version that a member has reported */
+    uint64_t next;   /* the lowest later version that a member has reported, or 0 */
     /* In a question for the latest version, this is the highest reported version that a client has
      * named in a set. */
     uint64_t named;
@@ -111,15 +111,18 @@ struct round {
     bool stale;     /* no answer counts: the round begins again when its timer expires */
     /* A member has refused the accept, because it lacks the vote for the version below (run.h). */
     bool unsupported;
-    /* This compact follows the deletion in `best`, and its outcome will be ROUND_CHOSEN. */
+    /* This round compacts the versions below the deletion in `best`, and its outcome will be
+     * ROUND_CHOSEN. */
     bool deletes;
-    bool repairs; /* The round needs all voters, and those in doubt answer too. */
+    /* The round is for a repair. It needs all voters, and those that may have lost records answer
+     * too. */
+    bool repairs;
 };
 
 void round_init(struct round *round);
 void round_release(struct decree_registers *registers, struct round *round);
 
-/* Asks for votes for a version; 0 takes the latest one. */
+/* Asks the members which votes they have for a version. 0 means the latest one. */
 void round_query(struct decree_registers *registers, struct cell *cell, struct round *round,
                  uint64_t version);
 /* Asks for promises in a new ballot, for one version or, with 0, for all. */
@@ -128,17 +131,18 @@ void round_prepare(struct decree_registers *registers, struct cell *cell, struct
 /* Asks for a version on behalf of a reader. This is a query, or after some refusals a prepare. */
 void round_read(struct decree_registers *registers, struct cell *cell, struct round *round,
                 uint64_t version);
-/* Asks for votes. No other value may ever be proposed for this version in this ballot. `below` is
- * the ballot in which the version below was chosen, or all zero if it is unknown. */
+/* Asks the members to accept a proposal. No other value may ever be proposed for this version in
+ * this ballot. `below` is the ballot in which the version below was chosen, or all zero if it is
+ * unknown. */
 void round_propose(struct decree_registers *registers, struct cell *cell, struct round *round,
                    const struct round_vote *proposal, struct decree_ballot below);
 /* Works like round_propose() for a vote without a value (mark.h), in the ballot that the round has
  * just prepared. */
 void round_propose_mark(struct decree_registers *registers, struct cell *cell, struct round *round,
                         uint64_t version, struct decree_register_mark mark);
-/* Works like round_propose() for a run, whose votes have one ballot. The round takes over the run.
- * When the outcome is CHOSEN, the versions that are known to be chosen are marked as decided in
- * round->run. */
+/* Works like round_propose() for consecutive versions in one ballot (run.h). The round takes
+ * ownership of `run`. When the outcome is CHOSEN, the versions that are known to be chosen are
+ * marked as decided in round->run. */
 void round_propose_run(struct decree_registers *registers, struct cell *cell, struct round *round,
                        struct run *run, struct decree_ballot below);
 /* Asks acceptors to drop the versions below this one. best must be chosen, and not below

@@ -41,7 +41,7 @@
 
 #include "round.h"
 
-/* This limits the size of the keys and values in a run of new values. */
+/* The keys and values that are proposed together have at most this size. */
 #define RUN_BYTES_MAX (256u * 1024)
 
 struct run_version {
@@ -59,14 +59,14 @@ struct run {
     struct run_version versions[];
 };
 
-/* Returns count versions without votes, or NULL if memory runs out. */
+/* Creates a run of `count` versions without votes. Returns NULL if memory runs out. */
 struct run *run_new(uint64_t first, uint32_t count);
 /* Returns a run without votes, from the chosen version below the vote's run up to the vote's
  * version. Returns NULL if memory runs out. */
 struct run *run_new_below(const struct round_vote *vote);
 void run_free(struct run *run); /* NULL is fine */
 
-/* Returns NULL if the run, which may be NULL, does not have this version. */
+/* Returns the run's entry for this version, or NULL if it has no such entry. `run` may be NULL. */
 struct run_version *run_find(struct run *run, uint64_t version);
 
 /* Keeps the better vote: one that is known to be chosen, else the one in the higher ballot. */

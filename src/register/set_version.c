@@ -109,7 +109,7 @@ static void set_on_outcome(struct decree_registers *registers, struct operation 
     case ROUND_GOES_ON:
         break;
     }
-    assert(false); /* these rounds have no such outcome */
+    assert(false); /* a set's rounds never end this way */
 }
 
 const struct operation_rules set_rules = {.begin = set_begin, .on_outcome = set_on_outcome};

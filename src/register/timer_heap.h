@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* timer_heap.h -- a binary heap of timers, embedded in the structs that they belong to.
  *
- * Timers with equal times expire in the order in which they were set, so that a run can be
+ * Timers with equal times expire in the order in which they were set, so that a simulation can be
  * repeated.
  */
 #ifndef DECREE_REGISTER_TIMER_HEAP_H
@@ -15,7 +15,7 @@ struct timer_node { /* all zero: not set */
     uint64_t at_ns;
     uint64_t order;
     uint32_t place; /* its place in the heap, from 1; 0 if it is not in the heap */
-    int kind;       /* Only the owner uses this. */
+    int kind;       /* For the owner of the timer; the heap does not read it. */
 };
 
 struct timer_heap { /* all zero: empty */
