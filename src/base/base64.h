@@ -23,11 +23,11 @@ static inline size_t base64_decoded_size_max(size_t size)
     return size / 4 * 3 + 3;
 }
 
-/* Writes base64_encoded_size(size) characters, and no zero. */
+/* Encodes `size` bytes as base64_encoded_size(size) characters, without a final zero byte. */
 void base64_encode(char *text, const uint8_t *data, size_t size);
 
-/* data must have room for base64_decoded_size_max(size) bytes. Returns false if the text is not
- * base64. */
+/* Decodes a text. `data` must have room for base64_decoded_size_max(size) bytes. Returns false if
+ * the text is not base64. */
 bool base64_decode(uint8_t *data, size_t *ret_size, const char *text, size_t size);
 
 #endif

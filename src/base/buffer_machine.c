@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* buffer_machine.c -- saves and loads a machine whose state fits into one buffer. DECREE_MACHINE()
- * uses these six functions. */
+ * uses the functions of this file. */
 #include <decree/node.h>
 
 #include "byte_buffer.h"

@@ -77,7 +77,7 @@ static inline void write_little(struct writer *writer, uint64_t number, size_t s
 
     if (space == NULL)
         return;
-#pragma GCC unroll 8 /* the compiler then makes one store of it */
+#pragma GCC unroll 8 /* unrolled, the loop becomes one store */
     for (size_t i = 0; i < size; i++)
         space[i] = (uint8_t)(number >> (8 * i));
 }

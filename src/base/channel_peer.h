@@ -7,10 +7,10 @@
 #include <stdbool.h>
 
 #define CHANNEL_ADDRESS_BYTES 56u
-#define CHANNEL_NAME_BYTES 257u /* a common name has up to 64 characters of UTF-8 */
+#define CHANNEL_NAME_BYTES 257u /* A certificate's common name has up to 64 characters of UTF-8. */
 
 struct channel_peer {
-    char address[CHANNEL_ADDRESS_BYTES]; /* "10.0.0.9:40312" */
+    char address[CHANNEL_ADDRESS_BYTES]; /* such as "10.0.0.9:40312" */
     bool has_tls;
     /* This name comes from a verified certificate, or is empty. Treat it as untrusted text. */
     char common_name[CHANNEL_NAME_BYTES];

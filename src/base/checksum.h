@@ -11,7 +11,8 @@
 /* Returns the checksum of the bytes. A seed from the block before chains the blocks. */
 uint64_t checksum(const void *data, size_t size, uint64_t seed);
 
-/* The same checksum for bytes in several places. The struct must not be moved while in use. */
+/* Computes checksum() over bytes that are in several places. The struct must not be moved while in
+ * use. */
 struct checksum_stream {
     _Alignas(64) uint8_t state[CHECKSUM_STATE_BYTES];
 };

@@ -31,7 +31,8 @@ void deadline_disarm(struct deadline_wheel *wheel, struct deadline *deadline)
     wheel->count--;
 }
 
-/* A slot also holds deadlines for later revolutions of the wheel. Those return to the slot. */
+/* Reports the expired deadlines of one slot. The slot also holds deadlines for later revolutions of
+ * the wheel, which stay in it. */
 static void turn_slot(struct deadline_wheel *wheel, struct list_link *slot, uint64_t now_ms,
                       void (*expired)(void *context, struct deadline *deadline), void *context)
 {

@@ -21,7 +21,7 @@ struct histogram {
     uint64_t sum; /* the sum of all added numbers */
 };
 
-/* An empty histogram with the bounds first, first * factor, and so on. */
+/* Initializes an empty histogram with the bounds first, first * factor, and so on. */
 static inline void histogram_init(struct histogram *histogram, uint64_t first, uint64_t factor,
                                   uint32_t count)
 {
@@ -34,7 +34,7 @@ static inline void histogram_init(struct histogram *histogram, uint64_t first, u
         histogram->bounds[i] = bound;
 }
 
-/* An empty histogram with these bounds. */
+/* Initializes an empty histogram with these bounds. */
 static inline void histogram_init_bounds(struct histogram *histogram, const uint64_t *bounds,
                                          uint32_t count)
 {

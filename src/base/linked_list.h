@@ -17,7 +17,7 @@ struct __attribute__((may_alias)) list_link {
     struct list_link *next, *previous;
 };
 
-/* The struct that holds this link as its member. */
+/* Returns the struct of this type in which `link` is the field `member`. */
 #define list_owner(link, type, member) ((type *)(void *)((char *)(link)-offsetof(type, member)))
 
 static inline void list_init(struct list_link *link)

@@ -13,7 +13,7 @@
 
 struct logger {
     void *context;
-    enum decree_log_level level; /* the lowest that is written */
+    enum decree_log_level level; /* the lowest level that is written */
     void (*write)(void *context, enum decree_log_level level, const char *event,
                   const char *details);
 };

@@ -37,7 +37,7 @@ enum member_event_kind {
     MEMBER_JOURNAL_STUCK,       /* The journal cannot write, and TEXT says why. */
     MEMBER_JOURNAL_UNSTUCK,     /* The journal writes again. */
     MEMBER_JOURNAL_HELD_UP,     /* The file system has delayed the loop for NUMBER ms. */
-    MEMBER_MEMORY_FULL,         /* The memory is full, and TEXT has the effect. */
+    MEMBER_MEMORY_FULL,         /* The memory is full, and TEXT says what follows from that. */
     MEMBER_MEMORY_FREE,         /* The memory has room again. */
     MEMBER_DATA_DAMAGED,        /* The files of NODE are damaged, and TEXT says how. */
     MEMBER_DATA_UNREADABLE,     /* NODE cannot read a part of a file, as TEXT explains. */
@@ -53,7 +53,7 @@ enum member_event_kind {
     MEMBER_PEER_EMPTIED,        /* PEER has lost its data. */
     MEMBER_PEER_FOREIGN,        /* PEER has the data of another cluster. */
     MEMBER_DISPUTE,             /* NODE and PEER differ at slot NUMBER, and no majority decides. */
-    MEMBER_DISPUTE_ENDED,       /* That dispute has ended. */
+    MEMBER_DISPUTE_ENDED,       /* A MEMBER_DISPUTE has ended. */
     MEMBER_MIGRATION,           /* A live migration has entered the phase TEXT. */
     MEMBER_ROOT_PASSWORD_RESET, /* The start has replaced the password of root. */
     MEMBER_EVENT_KINDS
@@ -68,7 +68,7 @@ struct member_event {
 };
 
 struct event_tap {
-    struct logger logger;       /* passes lines on to inner, and events to on_event */
+    struct logger logger;       /* passes lines on to `inner`, and events to on_event() */
     const struct logger *inner; /* borrowed; may be NULL */
     void (*on_event)(void *context, const struct member_event *event); /* any thread may call it */
     void *context;

@@ -13,7 +13,8 @@
 struct pages {
     void *(*take)(size_t size); /* returns zeroed memory, or NULL */
     void (*give)(void *memory, size_t size);
-    /* Returns the pages of a block that have only zeros to the system. No other thread may write to it meanwhile. */
+    /* Gives those pages of a block that have only zeros back to the system. No other thread may
+     * write to the block meanwhile. */
     void (*trim)(void *memory, size_t size);
 };
 

@@ -29,7 +29,7 @@ static inline uint64_t prng_next(struct prng *prng)
     return z ^ (z >> 31);
 }
 
-/* A number in [0, bound). */
+/* Returns a random number in [0, bound). */
 static inline uint64_t prng_below(struct prng *prng, uint64_t bound)
 {
     assert(bound > 0);

@@ -23,7 +23,7 @@ struct refusal_log { /* all zero at first */
     uint64_t suppressed;
     uint32_t line_count;
     struct refusal_line {
-        uint64_t host, reason; /* hashes of the two texts */
+        uint64_t host, reason; /* hashes of the host and of the reason */
     } lines[REFUSAL_LOG_LINES_MAX];
 };
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* sentence.c -- formats the text into the caller's buffer. */
+/* sentence.c -- formats the text of an error into the caller's buffer; see sentence.h. */
 #include "sentence.h"
 
 #include <stdarg.h>

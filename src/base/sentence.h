@@ -4,9 +4,9 @@
 #ifndef DECREE_BASE_SENTENCE_H
 #define DECREE_BASE_SENTENCE_H
 
-#define SENTENCE_BYTES 1400u /* size of the buffers for these texts; longer ones are cut */
+#define SENTENCE_BYTES 1400u /* The size of a buffer for an error's text. Longer texts are cut. */
 
-/* Writes the text and returns error. */
+/* Formats an error's text into `sentence`, which has SENTENCE_BYTES, and returns `error`. */
 __attribute__((format(printf, 3, 4))) int sentence_fail(char *sentence, int error,
                                                         const char *format, ...);
 

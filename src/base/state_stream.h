@@ -36,7 +36,7 @@ struct writer state_head(struct state_writer *state);
 void state_add(struct state_writer *state, const struct writer *head, const void *body,
                size_t size);
 
-/* Adds the sum as the last element. */
+/* Adds the checksum of all elements as the last element. */
 void state_add_sum(struct state_writer *state);
 
 /* Writes as much of the element as output has room for. Returns true if it is complete. */
@@ -50,13 +50,14 @@ struct state_reader {         /* initialise it with zeros */
     uint64_t sum;
 };
 
-#define STATE_MORE 1 /* the element is not complete yet */
+#define STATE_MORE 1 /* A state_take function returns this if its element is not complete yet. */
 
-/* Takes one element from the input, and moves input->at behind it. Returns 0, STATE_MORE, or an
+/* Parses one element of the input, and moves input->at behind it. Returns 0, STATE_MORE, or an
  * error such as CORRUPT. */
 typedef int state_take(void *context, struct reader *input);
 
-/* Adds a portion, and takes all elements that are complete. Errors: NOMEM, and those of take. */
+/* Adds a portion of input, and calls `take` for each element that is complete. Errors: NOMEM, and
+ * those of `take`. */
 int state_read(struct state_reader *state, const uint8_t *data, size_t size, state_take *take,
                void *context);
 

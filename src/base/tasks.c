@@ -10,10 +10,11 @@
 #define TURN_STEPS 4096u
 /* A pause is due after this much bulk work. Sending the results of the work takes as long again. */
 #define BULK_NS UINT64_C(300000)
-#define WRITES_MS 200u /* Bulk work stops pausing when no client has written for this long. */
+#define WRITES_MS 200u /* Bulk work gets no pauses when no client has written for this long. */
 /* Bulk work that is not urgent gets one part in this many of the time while clients write. */
 #define TIME_PER_WORK 3u
-/* This limits a rest, so that a slice that has waited for the disk does not cause a long one. */
+/* tasks_rest_ms() returns at most this time, so that a slice that has waited for the disk does not
+ * cause a long wait. */
 #define REST_NS_MAX (10 * MS_NS)
 
 static struct task *task_at(const struct list_link *link)
@@ -231,7 +232,7 @@ uint64_t tasks_next_ms(const struct tasks *tasks)
     return !list_alone(&tasks->polling) && tasks->poll_ms < at_ms ? tasks->poll_ms : at_ms;
 }
 
-/* A task that outlasts the stop gets one more run, and then knows by itself when to come again. */
+/* A task with outlasts_stop runs once more, and then queues itself as it needs. */
 void tasks_stop(struct tasks *tasks)
 {
     struct list_link all;

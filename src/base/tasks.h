@@ -39,7 +39,8 @@ struct task_clock {
     void (*wake)(void *context);
 };
 
-struct task { /* embedded in its owner */
+/* A piece of deferred work. It is embedded in the struct that it works for. */
+struct task {
     struct list_link link;
     void (*run)(struct task *task);
     void (*drop)(struct task *task); /* called in place of run after tasks_stop(); may be NULL */
@@ -51,12 +52,13 @@ struct task { /* embedded in its owner */
 struct tasks {
     struct task_clock clock;
     struct list_link round, due;
-    /* Tasks move from `later` and `polling` to `retries`, which is their round. */
+    /* `later` and `polling` have the tasks of tasks_add_later() and tasks_poll(). They move to
+     * `retries` when they are due. */
     struct list_link retries, later, polling;
     /* `timed` is sorted, earliest first. `timers` has the timed tasks that run in this turn. */
     struct list_link timed, timers;
     uint64_t poll_ms;
-    uint64_t until_ns; /* This time and steps_left are the budget of the present turn. */
+    uint64_t until_ns; /* The present turn ends at this time, or when steps_left is used up. */
     uint32_t steps_left, steps_max;
     uint64_t bulk_ns;       /* the time spent on bulk work since the last pause */
     uint64_t bulk_ended_ns; /* when the last turn with bulk work ended */
@@ -64,16 +66,19 @@ struct tasks {
     uint64_t rested_ns;
     uint64_t writes, writes_end_ms; /* see tasks_note_bulk() */
     bool is_turning, is_stopped, has_bulk;
-    /* The retries have used up the last turn, so the other tasks come first in the next. */
+    /* The tasks in `retries` have used up the last turn, so the other tasks come first in the
+     * next. */
     bool round_is_first;
 };
 
-/* steps_max limits a turn even if the clock does not advance. 0 selects the default. */
+/* Initializes the queue. steps_max limits the steps of a turn, even if the clock does not advance;
+ * 0 selects the default. */
 void tasks_init(struct tasks *tasks, const struct task_clock *clock, uint32_t steps_max);
 void task_init(struct task *task, void (*run)(struct task *task), void (*drop)(struct task *task));
 
-/* A task is queued at most once, so each of these calls replaces an earlier one. But tasks_add()
- * leaves a task that is already due in its place. */
+/* These queue a task; the top of this file says when it runs. A task is queued at most once, so
+ * each call replaces an earlier one. But tasks_add() leaves a task that is already due in its
+ * place. */
 void tasks_add(struct tasks *tasks, struct task *task);
 void tasks_add_later(struct tasks *tasks, struct task *task);
 void tasks_poll(struct tasks *tasks, struct task *task);
@@ -97,8 +102,8 @@ void tasks_turn(struct tasks *tasks);
  * false if the turn's budget is used up. */
 bool tasks_spend(struct tasks *tasks);
 
-/* A running task calls this if it has much to send. writes is any number that changes when a client
- * writes. */
+/* Marks the running task as bulk work, because it has much to send. `writes` is any number that
+ * changes when a client writes. */
 void tasks_note_bulk(struct tasks *tasks, uint64_t writes);
 
 /* After tasks_note_bulk(), returns how many slices of 0.1 ms the task may use. A write passes

@@ -123,8 +123,8 @@ static void decoder_take_input(struct text_decoder *decoder)
     }
 }
 
-/* Checks the end of the text. `echo >>` adds UTF-8 to a file in UTF-16. Those bytes look like
- * Chinese, and only their line end betrays them. */
+/* Checks whether the text is cut off, or mixes encodings. `echo >>` adds UTF-8 to a file in UTF-16.
+ * Those bytes look like Chinese, and only their line end shows the mistake. */
 static void decoder_finish(struct text_decoder *decoder)
 {
     bool is_cut = decoder->input_size > (decoder->last_input == CONTROL_Z ? 1u : 0u);

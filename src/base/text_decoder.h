@@ -19,12 +19,13 @@
 #include <stdint.h>
 
 #define TEXT_END (-1)
-#define TEXT_DECODED_BYTES(size) ((size) + (size) / 2 + 1) /* with the final zero byte */
+/* The buffer size that text_decode() needs for `size` bytes, with the final zero byte. */
+#define TEXT_DECODED_BYTES(size) ((size) + (size) / 2 + 1)
 #define TEXT_NOT_UTF8 \
     "the text is not UTF-8, but probably in a code page such as Windows-1252 (ANSI) or Latin-1; save it as UTF-8"
 
 struct text_decoder { /* begins as all zero */
-    char output[16];  /* the output of the last push */
+    char output[16];  /* the output of the last text_decoder_push() */
     size_t output_size;
     /* This describes an error and its remedy. No output follows once it is set. */
     const char *problem;
@@ -39,14 +40,14 @@ struct text_decoder { /* begins as all zero */
     bool is_in_line;
     bool holds_control_z;
     size_t mark_bytes; /* bytes that are held back, because they may begin a byte order mark */
-    unsigned returns;  /* 1: after a CR; 2: a further CR is held */
+    unsigned returns;  /* 0 normally, 1 after a CR, 2 while a further CR is held back */
 };
 
 /* Takes the next byte, or TEXT_END, and replaces the output. */
 void text_decoder_push(struct text_decoder *decoder, int byte);
 
-/* Decodes a whole text into TEXT_DECODED_BYTES(size), and ends it with its only zero byte. Returns NULL, or the
- * problem; the text then ends where the problem is. */
+/* Decodes a whole text into a buffer of TEXT_DECODED_BYTES(size), and ends it with its only zero
+ * byte. Returns NULL, or a description of an error; the text then ends where the error is. */
 const char *text_decode(const void *bytes, size_t size, char *text);
 
 #endif

@@ -9,7 +9,7 @@ static inline void wipe(void *bytes, size_t size)
 {
     if (size > 0)
         memset(bytes, 0, size);
-    /* The compiler must assume that this reads the zeros. */
+    /* This makes the compiler assume that the zeros are read, so it must write them. */
     __asm__ __volatile__("" : : "r"(bytes) : "memory");
 }
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* journal.h -- the port to stable storage.
+/* journal.h -- the interface through which a node reaches stable storage.
  *
  *     node  -- append(records, sync_lsn), fetch() -->  journal
  *     node  <-- persisted(lsn), fetched(), trouble() --
@@ -26,7 +26,7 @@ struct journal {
 
 /* A piece of a checkpoint. */
 struct journal_piece {
-    uint64_t digest, bytes; /* These describe the whole checkpoint. */
+    uint64_t digest, bytes; /* the checksum and the size of the whole checkpoint */
     uint64_t offset;
     struct decree_value *value;
 };
@@ -63,7 +63,8 @@ struct journal_ops {
      * and frees the journal. */
     void (*close)(struct journal *journal);
 
-    /* The functions below are NULL in a journal that keeps all records or none. */
+    /* The functions below are NULL in a journal without checkpoints, which keeps all records or
+     * none. */
 
     /* Reports that all members support checkpoints, so the journal may ask for them. May be called
      * again. */
@@ -100,8 +101,8 @@ struct journal_ops {
     void (*read_checkpoint)(struct journal *journal, decree_node_id to, uint64_t digest,
                             uint64_t offset);
 
-    /* Makes later cuts keep at least this many bytes of the records that a checkpoint replaces, for
-     * peers that are receiving a stream. May be NULL in any journal. */
+    /* Makes the journal keep at least this many bytes of the records that a checkpoint replaces,
+     * for peers that are receiving a state. May be NULL in any journal. */
     void (*keep_tail)(struct journal *journal, uint64_t bytes);
 
     /* Stores the members soon, at the latest in close(). A later call replaces an earlier one. The

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* machine_exchange.h -- the port to a state machine that has files of its own.
+/* machine_exchange.h -- the interface to a state machine that has files of its own, and sends its state to peers as a stream.
  *
  * The checkpoint of such a machine is local: it only names these files, so no peer can load it. A member that is
  * behind gets the state as a stream instead, which the peer's machine makes on demand.
@@ -40,8 +40,9 @@ enum exchange_step {
     EXCHANGE_WAIT  /* call again in a millisecond, because another thread is at work */
 };
 
-/* A machine with mend_begin may return this from apply: it is damaged, and has not applied the command. The engine
- * offers the same command again from time to time, and keeps the later ones (holder.h). */
+/* A machine with mend_begin may return this from apply. It means that the machine is damaged, and
+ * has not applied the command. The engine offers the same command again from time to time, and
+ * keeps the later ones (holder.h). */
 #define EXCHANGE_HELD ((void *)1)
 
 /* A hint tells the sender what the receiver has already. Only the machine interprets it. A size of
@@ -67,8 +68,9 @@ struct machine_exchange {
      * The engine calls save_begin instead while a member lacks this port, as earlier releases do. If save_begin is
      * NULL, all checkpoints are local, and such a member cannot catch up once the journals have been cut. */
     void *(*local_begin)(void *context);
-    /* The state that was saved last, or loaded last from a peer's checkpoint, is durable under its name. No start needs
-     * the files of earlier ones any more. May be NULL. */
+    /* Notifies the machine that the state which was saved last, or loaded last from a peer's
+     * checkpoint, is durable under its final name. No start needs the files of earlier states. May
+     * be NULL. */
     void (*on_checkpoint)(void *context);
     /* Returns true if a local checkpoint is due although the journal is short, because it would free files. Called in most
      * turns. May be NULL. */
@@ -80,8 +82,8 @@ struct machine_exchange {
      * bytes. Later commands must not show in it. Returns a pointer for the next calls, or NULL if
      * it cannot begin now; the receiver then asks again. */
     void *(*give_begin)(void *context, const struct exchange_hint *hint);
-    /* Writes the next bytes, perhaps none. size is at least EXCHANGE_ROOM_BYTES_MIN. Returns a step; DONE comes with or
-     * after the last bytes. */
+    /* Writes the next bytes, perhaps none. size is at least EXCHANGE_ROOM_BYTES_MIN. Returns an
+     * enum exchange_step; DONE comes with or after the last bytes. */
     int (*give_next)(void *context, void *give, uint8_t *data, size_t size, size_t *ret_size);
     /* Returns about how many bytes the whole stream has, or 0 if that is not known yet. The engine
      * uses it to report progress, and the sender keeps that many bytes of its journal for the
@@ -96,12 +98,13 @@ struct machine_exchange {
      * last stream was refused, and the hint must ask for the whole state. Returns a pointer for the
      * next calls, or NULL if it cannot begin now. */
     void *(*take_begin)(void *context, bool wants_all, struct exchange_hint *hint);
-    /* Consumes some of the next bytes, and sets ret_taken to their number. Returns a step. MORE and
-     * DONE mean the same here: the engine calls again with the remaining bytes. WAIT slows the
-     * sender down. The present state stays as it is. */
+    /* Consumes some of the next bytes, and sets ret_taken to their number. Returns an enum
+     * exchange_step. MORE and DONE mean the same here: the engine calls again with the remaining
+     * bytes. WAIT slows the sender down. The present state stays as it is. */
     int (*take_next)(void *context, void *take, const uint8_t *data, size_t size,
                      size_t *ret_taken);
-    /* All bytes are taken. Checks and completes the new state, and is called until it returns DONE. */
+    /* Checks and completes the new state, after all bytes are taken. It is called until it returns
+     * DONE. */
     int (*take_finish)(void *context, void *take);
     /* Changes over to the new state, which has all commands up to the slot. It is called until it returns DONE, and
      * readers see the old state until then. The engine does not give up meanwhile, unless it closes. If a command has
@@ -112,16 +115,18 @@ struct machine_exchange {
 
     /* ---- a machine that has lost something; these are called once in a heartbeat, and may be NULL ---- */
 
-    /* Returns true while the machine has damage, so that it may be unable to give its state (abstention.h). */
+    /* Returns true while the machine has damage, so that it may be unable to send its state to a
+     * peer (abstention.h). */
     bool (*is_damaged)(void *context);
-    /* Returns true while the machine needs a state although the log lacks no slot. The engine then asks the
-     * peers in turn for one that is at least at its applied slot. Each decision meanwhile ends that stream, unless
-     * commands are held. */
+    /* Returns true while the machine needs a state although the log lacks no slot. The engine then
+     * asks the peers in turn for one that is at least at its applied slot. Each decision meanwhile
+     * ends that stream, unless commands wait because of EXCHANGE_HELD. */
     bool (*lacks_state)(void *context);
-    /* Returns NULL if the machine needs nothing. Otherwise it returns a pointer as take_begin does,
-     * and the hint names a part of the state. The engine asks the peers in turn for a stream of
-     * that part. The stream ends with take_finish and take_end, without take_switch, and commands
-     * are applied meanwhile. After DONE, this function is called again at once. */
+    /* Begins to repair a part of the state, or returns NULL if the machine needs no repair. The
+     * result is a pointer as from take_begin, and the hint names the part. The engine asks the
+     * peers in turn for a stream of that part. The stream ends with take_finish and take_end,
+     * without take_switch, and commands are applied meanwhile. After DONE, this function is called
+     * again at once. */
     void *(*mend_begin)(void *context, struct exchange_hint *hint);
 };
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* machine_runner.h -- the port to the thread that calls a machine on disk (decree/disk.h).
+/* machine_runner.h -- the interface to the thread that calls a machine on disk (decree/disk.h).
  *
  *     engine -- start(job) --> runner -- job->run(job), on any thread --> makes the engine's owner run a turn
  *     engine -- is_done() --->

@@ -14,7 +14,7 @@ enum peer_protocol { PEER_PAXOS = 1, PEER_SYNOD, PEER_REGISTER };
 enum { PEER_SYNOD_TYPES = 1 DECREE_SYNOD_MESSAGE_TABLE(PEER_COUNT) };
 #undef PEER_COUNT
 
-/* A static name such as "paxos". */
+/* Returns the protocol's name, such as "paxos". The text is static. */
 static inline const char *peer_protocol_name(enum peer_protocol protocol)
 {
     switch (protocol) {
@@ -37,7 +37,7 @@ struct peer_message { /* borrows the message that it points to */
     } u;
 };
 
-/* A letter contains its message, where a peer_message only points to one. It is for code that
+/* A message together with its storage, while a peer_message only points to one. It is for code that
  * builds or keeps a message. */
 struct peer_letter {
     enum peer_protocol protocol;
@@ -48,7 +48,7 @@ struct peer_letter {
     } u;
 };
 
-/* Borrows the letter. */
+/* Returns a peer_message that points into the letter. */
 static inline struct peer_message peer_letter_message(const struct peer_letter *letter)
 {
     struct peer_message message = {.protocol = letter->protocol};

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* transport.h -- the port to the other nodes.
+/* transport.h -- the interface through which a node sends messages to the other nodes.
  *
  * An adapter embeds struct transport as its first member. All calls and callbacks happen on the
  * owner's thread. A transport may lose, duplicate, reorder and delay messages; it never blocks,
@@ -43,9 +43,9 @@ struct peer_traffic {
 
 struct transport_sink {
     void *context;
-    /* The message is borrowed for the call. */
+    /* Delivers a message from a peer. It is borrowed for the call. */
     void (*message)(void *context, const struct peer_message *message);
-    /* The peer's port refused a connection just now. */
+    /* Reports that the peer's port has just refused a connection. */
     void (*unreachable)(void *context, decree_node_id peer);
 };
 
