@@ -21,8 +21,9 @@ enum memory_source {
 struct memory_limit {
     uint64_t bytes;
     enum memory_source source;
-    /* RLIMIT_DATA also counts memory that is reserved and never used, such as most of a thread's stack.
-     * RLIMIT_AS counts mapped files too. UINT64_MAX: there is no such limit. */
+    /* The process's RLIMIT_DATA and RLIMIT_AS, or UINT64_MAX without a limit. RLIMIT_DATA also
+     * counts memory that is reserved and never used, such as most of a thread's stack. RLIMIT_AS
+     * counts mapped files too. */
     uint64_t data_bytes, address_bytes;
     uint64_t option_bytes; /* the argument of memory_limit_find() */
     /* The process lacked a descriptor or memory to read a file, so the true limit may be lower. */
@@ -33,7 +34,7 @@ struct memory_limit {
  * of its own. option_bytes is the user's limit, or 0. */
 struct memory_limit memory_limit_find(const char *root, uint64_t option_bytes);
 
-/* Returns one word for logs and labels. */
+/* Returns one word that names the source of a limit, for logs and labels. */
 const char *memory_source_name(enum memory_source source);
 
 #endif

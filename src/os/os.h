@@ -2,12 +2,12 @@
 /* os.h -- all that decree asks of the operating system beyond ISO C, libuv and the part of POSIX that every
  * system has.
  *
- * There are two forms, and Meson's option `os` chooses one. os_linux.c uses whatever makes Linux fast.
- * os_posix.c uses POSIX, and more only where macOS or FreeBSD need it to be correct. This header is the same
- * for both, so a test can link either form to the same objects.
+ * There are two implementations, and Meson's option `os` chooses one. os_linux.c uses whatever makes Linux
+ * fast. os_posix.c uses POSIX, and more only where macOS or FreeBSD need it to be correct. This header is the
+ * same for both, so a test can link either one to the same objects.
  *
- * Errors are negative errnos. A function without a result is a hint, which a form may ignore. New descriptors
- * are closed on exec.
+ * Errors are negative errnos. A function without a result is a hint, which an implementation may ignore. New
+ * descriptors are closed on exec.
  */
 #ifndef DECREE_OS_H
 #define DECREE_OS_H
@@ -33,10 +33,11 @@ int os_write_back(int file);
 /* Lets the system begin to write this part to the disk. */
 void os_begin_write_back(int file, uint64_t offset, uint64_t size);
 
-/* Returns the bytes written, which may be fewer than asked for. */
+/* Writes the pieces at this offset. Returns the number of bytes written, which may be fewer than
+ * asked for. */
 ssize_t os_write_at(int file, const struct iovec *pieces, int count, uint64_t offset);
 
-/* Claims the space for the first bytes of a file in one step; new bytes are zeros. Returns
+/* Allocates disk space for the first `bytes` of a file in one step; new bytes are zeros. Returns
  * -EOPNOTSUPP if the file system cannot do that. */
 int os_reserve(int file, uint64_t bytes);
 
@@ -45,7 +46,7 @@ int os_reserve_surely(int file, uint64_t bytes);
 
 enum os_file_use { OS_FILE_IN_ORDER = 1, OS_FILE_SOON, OS_FILE_NOT_SOON };
 
-/* Says how a part of the file will be read. Size 0: up to its end. */
+/* Hints how a part of the file will be read. A size of 0 means up to its end. */
 void os_file_advise(int file, uint64_t offset, uint64_t size, enum os_file_use use);
 
 /*
@@ -84,7 +85,7 @@ int os_direct_set(int file, bool is_direct);
 int64_t os_direct_hole(int file, uint64_t offset);
 
 struct os_direct_queue {
-    unsigned long context; /* 0 before the first write */
+    unsigned long context; /* the kernel's context for asynchronous I/O; 0 before the first write */
 };
 
 /*
@@ -94,7 +95,8 @@ struct os_direct_queue {
 int os_direct_begin(struct os_direct_queue *queue, int file, const void *bytes, size_t size,
                     uint64_t offset, int event);
 
-/* Returns the bytes written. Without `wait`, it returns -EINPROGRESS if the write has not ended. */
+/* Gets the result of os_direct_begin(), which is the number of bytes written. Without `wait`, it
+ * returns -EINPROGRESS if the write has not ended. */
 ssize_t os_direct_end(struct os_direct_queue *queue, bool wait);
 
 void os_direct_release(struct os_direct_queue *queue);
@@ -153,7 +155,7 @@ void os_tcp_probes(int socket, int interval_s, int count);
 /* ---- events: a descriptor that any thread can make readable ---- */
 
 struct os_event {
-    int polled, raised; /* its two ends, which may be one descriptor */
+    int polled, raised; /* the ends to poll and to write; they may be one descriptor */
 };
 
 int os_event_open(struct os_event *ret_event);

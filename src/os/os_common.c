@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* os_common.c -- the part of os.h that is the same in both forms. POSIX lacks some of these calls, or has had them
- * only since 2024, but Linux, macOS and the BSDs agree on them. */
+/* os_common.c -- the functions of os.h that are the same on Linux and on other systems. POSIX lacks
+ * some of these calls, or has had them only since 2024, but Linux, macOS and the BSDs agree on
+ * them. */
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
@@ -15,7 +16,8 @@
 #include "os.h"
 
 #define NS_PER_S UINT64_C(1000000000)
-/* The default stack of a thread is only 128 KiB with musl, and 512 KiB on macOS. */
+/* A thread gets at least this much stack. The default is only 128 KiB with musl, and 512 KiB on
+ * macOS. */
 #define STACK_BYTES_MIN ((size_t)1 << 20)
 /* A deadline is limited to this, because time_t may have 32 bits. */
 #define WAIT_S_MAX UINT64_C(0x7fffffff)
@@ -162,7 +164,7 @@ static struct timespec timespec_of(uint64_t ns)
                              .tv_nsec = (long)(ns % NS_PER_S)};
 }
 
-#ifdef __APPLE__ /* its condition variables know only the wall clock, or a length of time */
+#ifdef __APPLE__ /* macOS can wait only by the wall clock, or for a length of time */
 
 void os_condition_init(pthread_cond_t *condition)
 {

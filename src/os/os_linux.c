@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* os_linux.c -- os.h on Linux, with glibc or musl. */
+/* os_linux.c -- implements os.h for Linux, with glibc or musl. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -221,7 +221,8 @@ void os_direct_release(struct os_direct_queue *queue)
 
 /* ---- memory ---- */
 
-/* Neighbouring blocks merge into one mapping, and a huge page there would make the untouched pages resident. */
+/* Huge pages are turned off. Neighbouring blocks merge into one mapping, and a huge page there
+ * would make the untouched pages resident. */
 void *os_map_sparse(size_t size)
 {
     void *pages = os_map_zeros(size);
@@ -260,10 +261,8 @@ int os_socket(int family, int type, bool blocks)
     return socket(family, type | SOCK_CLOEXEC | (blocks ? 0 : SOCK_NONBLOCK), 0);
 }
 
-/*
- * This is the beginning of the kernel's struct tcp_info. glibc's version does not reach this field,
- * and the kernel's own header conflicts with glibc's.
- */
+/* This is the beginning of the kernel's struct tcp_info. glibc's version ends before bytes_acked,
+ * and the kernel's own header conflicts with glibc's. */
 struct told {
     uint8_t others[120];
     uint64_t bytes_acked;

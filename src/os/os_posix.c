@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* os_posix.c -- os.h on any other system. It has no direct writes, so the journal writes and then syncs. */
+/* os_posix.c -- implements os.h for systems other than Linux. It has no direct writes, so the
+ * journal writes and then syncs. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
