@@ -14,7 +14,7 @@
 
 struct arena_block {
     struct arena_block *next;
-    size_t size, used; /* bytes */
+    size_t size, used; /* the block's capacity and its used part, in bytes */
     alignas(max_align_t) uint8_t data[];
 };
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* arena.h -- memory for one decoded message, given back all at once.
+/* arena.h -- an allocator for one decoded message, which frees all its memory at once.
  *
  * protobuf-c asks for many small pieces and frees each; an arena hands them out one after the other
  * and frees nothing until the reset. The first block stays for the next message. bytes_max bounds

@@ -272,8 +272,8 @@ void grpc_log_refused(const struct grpc_call *call, const char *reason)
 
 /* ---- replies ---- */
 
-/* Call this before a message leaves. It lets spoil() fail a call whose answer may be invalid, and
- * returns false if the call is over. */
+/* Returns false if the call is over. Call this before a message leaves, because it lets
+ * grpc_options.spoil() fail a call whose answer may be invalid. */
 static inline bool grpc_may_send(struct grpc_call *call)
 {
     const struct grpc_options *options = &call->server->options;

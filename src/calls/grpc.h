@@ -45,35 +45,37 @@ struct grpc_call {
     const struct grpc_wire *wire; /* carries the call: HTTP/2, or a call inside the process */
     struct grpc_server *server;
     void *context;                    /* the context of the services */
-    struct byte_buffer *in, *out;     /* the wire's buffers for the request and the answer */
+    struct byte_buffer *in, *out;     /* the transport's buffers for the request and the answer */
     const struct grpc_method *method; /* NULL if no method has this path */
     size_t method_index;              /* set when the call is counted as started */
     struct deadline deadline;
-    /* This function is called once the client has read enough. It is NULL if no answer waits for
-     * that. */
+    /* The function that sends the answer once the client has read enough of the earlier ones. It is
+     * NULL if no answer waits for that. */
     void (*answer)(struct grpc_call *call);
-    void (*then)(void); /* The services may store any function here while the call is kept. */
-    bool is_local;      /* the call comes from inside the process */
-    bool own_deadline;  /* the deadline is the server's own, not the client's */
+    /* A service may store any function here while it keeps the call for a later answer. */
+    void (*then)(void);
+    bool is_local;     /* the call comes from inside the process */
+    bool own_deadline; /* the deadline is the server's own, not the client's */
     bool has_token;
-    bool counted; /* The call is counted as started, but not yet as handled. */
+    bool counted; /* The metrics count the call as started, but not yet as handled. */
     bool is_over; /* the call is answered, or its client has gone */
     bool has_timeout;
-    bool is_taken;     /* Its handler has taken the request, and has not returned FULL. */
-    bool was_full;     /* Its handler has returned FULL before. */
+    bool is_taken;     /* The call's handler has accepted the request, without returning FULL. */
+    bool was_full;     /* The call's handler has returned FULL before. */
     bool has_proposed; /* set by a handler: the call may change the store */
     /* A handler sets this if the client must not repeat the call; see grpc_fail_unknown(). */
     bool is_once_only;
-    /* The call has come back from other handlers; see grpc_end_detour(). */
+    /* The handlers of grpc_set_detour() have had the call, and have given it back. */
     bool was_detoured;
     bool requires_leader;
     bool is_of_decree;  /* the client's user-agent is that of the program decree */
     bool has_admission; /* set by admit() when it first writes to admission */
-    uint8_t waits;    /* The services use this when they offer the call again. It is 0 at first. */
+    /* Flags that the services keep while they offer the call again. They are 0 at first. */
+    uint8_t waits;
     bool is_own;      /* the server makes the call for itself, not for a client */
     bool bad_version; /* The API version that the client names is not valid text. */
     uint8_t version;  /* the API version that the client names; see grpc_counters.h */
-    bool opened;      /* The handler of this stream knows of it. */
+    bool opened;      /* The stream has been passed to its handler. */
     /* The stream's handler has taken a message. */
     bool has_message;
     /* The stream's handler knows that the client has sent everything. */
@@ -81,7 +83,8 @@ struct grpc_call {
     /* The stream's handler waits for room to send. */
     bool wants_writable;
     struct list_link stream_link; /* in the server's list of open streams */
-    /* The value of the counter grpc_options.spoils when the call began. */
+    /* The value of *grpc_options.spoils when the call began. If that has risen, the answer may be
+     * invalid. */
     uint64_t spoils;
     uint64_t timeout_ms;
     uint64_t started_ms;
@@ -89,10 +92,10 @@ struct grpc_call {
      * runs out. */
     uint64_t ends_ms;
     struct grpc_token *token;
-    /* The bytes since the meter last counted this call; see grpc_meter.h. */
+    /* The bytes of messages since the call was last reported to grpc_meter.count(). */
     uint64_t received_bytes, sent_bytes;
-    /* A copy of the request's beginning, kept after the wire has dropped the request. It may be
-     * NULL. */
+    /* A copy of the request's beginning, which outlasts the request's buffer; see grpc_keep_head().
+     * It may be NULL. */
     struct grpc_head *head;
     _Alignas(16) uint8_t state[GRPC_STATE_BYTES];
     union {
@@ -112,27 +115,27 @@ struct grpc_stream_handler {
      * handler because it waits for as long as the client likes, and must learn when the client has
      * gone. */
     bool answers_once;
-    /* The client has called, and the call's state is all zero. May answer, and end the call at once. May
-     * be NULL. */
+    /* Is called when the client opens the stream. The call's `state` is all zero then. It may
+     * answer, and end the call at once. May be NULL. */
     void (*open)(struct grpc_call *call);
     /* Takes the next message, which is borrowed for the call. Returns 0, or FULL if it has not
      * taken the message. After FULL nothing more arrives until grpc_stream_resume(), which offers
      * the message again. */
     int (*message)(struct grpc_call *call, const uint8_t *message, size_t size);
-    /* The client has sent everything. If this is NULL, that is an error unless the client has sent
-     * a message. */
+    /* Is called when the client has sent everything. If this is NULL, a client that ends its side
+     * without a message gets an error. */
     void (*half_close)(struct grpc_call *call);
-    /* The stream has room again after grpc_stream_send() has returned FULL. May be NULL if the
-     * handler never waits for that. */
+    /* Is called when the stream has room again after grpc_stream_send() has returned FULL. May be
+     * NULL if the handler never waits for that. */
     void (*writable)(struct grpc_call *call);
-    /* The call is over, for whatever reason and whoever has ended it. This is always the last
-     * event, and the call must not be used afterwards. May be NULL. */
+    /* Is called when the call is over, for any reason. This is always the last event, and the call
+     * must not be used afterwards. May be NULL. */
     void (*gone)(struct grpc_call *call);
 };
 
 struct grpc_route {
     const char *path;    /* "/package.Service/Method", of one of the services */
-    grpc_handle *handle; /* A route has either this handler or the next one. */
+    grpc_handle *handle; /* A route has either `handle` or a handler for streams. */
     const struct grpc_stream_handler *stream;
 };
 
@@ -191,7 +194,7 @@ size_t grpc_call_token(const struct grpc_call *call, const uint8_t **ret_token);
  * has no common name. */
 const struct channel_peer *grpc_call_peer(const struct grpc_call *call);
 
-/* Makes a call pass admit() and reach its handler again, in a later turn. Call it after
+/* Queues a call to pass admit() and reach its handler again, in a later turn. Call it after
  * grpc_resume() has returned true, and not for an open stream. */
 void grpc_offer_again(struct grpc_call *call);
 
@@ -214,8 +217,8 @@ void grpc_detour(struct grpc_call *call);
  * not be kept, and a stream must not have taken a message. The detour's gone() is not called. */
 void grpc_end_detour(struct grpc_call *call);
 
-/* Works like grpc_each_stream(), but includes methods with answers_once, and leaves out calls on a
- * detour. */
+/* Works like grpc_each_stream(), but includes methods with answers_once, and leaves out calls that
+ * grpc_detour() has diverted. */
 void grpc_each_undiverted(struct grpc_server *server, void (*visit)(struct grpc_call *call));
 
 /* Returns the descriptor of a method's request and response, or NULL if no service has the
@@ -280,7 +283,7 @@ static inline bool grpc_is_awaited(const struct grpc_call *call)
  * takes as long as the client wants. */
 void grpc_lift_own_deadline(struct grpc_call *call);
 
-/* Starts the server's deadline again if it was lifted. */
+/* Starts the server's own deadline again, after grpc_lift_own_deadline(). */
 void grpc_restore_own_deadline(struct grpc_call *call);
 
 /* Returns true if the client has read enough of the earlier answers for this one to be sent. */

@@ -23,7 +23,7 @@ bool grpc_hint(const struct grpc_call *call, const char *text, char ret_hint[GRP
     return call->server->meter.hint != NULL && call->server->meter.hint(call, text, ret_hint);
 }
 
-/* The request of a port has a prefix, and is compressed until its call is admitted. */
+/* A request from the network has a prefix, and stays compressed until its call is admitted. */
 size_t grpc_request_head(const struct grpc_call *call, const uint8_t **ret_data)
 {
     size_t skipped = call->is_local ? 0 : GRPC_PREFIX_BYTES;
@@ -63,7 +63,7 @@ static void grpc_measure(struct grpc_call *call, enum grpc_status status, uint64
 #define VERSION_UNKNOWN 0u
 #define VERSION_OTHER 1u
 
-/* As Prometheus' clients have them by default. */
+/* The buckets for the durations of calls are the default ones of Prometheus' clients. */
 static const uint64_t BOUNDS_MS[] = {5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10000};
 
 int grpc_counters_init(struct grpc_counters *counters, const struct grpc_methods *methods)
@@ -128,7 +128,7 @@ void grpc_count_started(struct grpc_call *call)
     assert(call->method_index < call->server->counters.count);
     call->started_ms = tasks_now_ms(call->server->tasks);
     if (call->is_own)
-        return; /* the counters describe what clients do */
+        return; /* only the calls of clients are counted */
     counters = counters_of(call);
     counters->started++;
     call->counted = true;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* grpc_counters.h -- what a gRPC server counts of the calls of each method, for its metrics.
+/* grpc_counters.h -- the counters that a gRPC server keeps for each method, for its metrics.
  *
  * A call counts as started when its headers are read and its method is known, and as handled once,
  * with its status, when the answer is given; one whose client went away before is CANCELLED. Times
@@ -25,9 +25,9 @@ struct grpc_method_counters {
     const char *path; /* "/package.Service/Method" */
     bool is_stream;
     uint64_t started, received, sent; /* started calls, received messages, and sent messages */
-    uint64_t handled[GRPC_STATUSES];  /* by status */
+    uint64_t handled[GRPC_STATUSES];  /* the finished calls, by status */
     struct histogram handling_ms;
-    struct histogram failed_ms; /* the part of those whose status is not OK */
+    struct histogram failed_ms; /* the durations of the calls whose status is not OK */
 };
 
 /* The version of the API that clients say they speak, in the header client-api-version. */
@@ -35,18 +35,19 @@ struct grpc_version_counters {
     /* This is "unknown" for clients that name no version, and "other" for the versions that do not
      * fit into the table. */
     char version[GRPC_VERSION_BYTES];
-    uint64_t unary, stream; /* calls */
+    uint64_t unary, stream; /* the numbers of unary calls and of streams */
 };
 
-/* Of the method at index from 0, borrowed until grpc_server_free(); NULL past the last. */
+/* Returns the counters of the method with this index, from 0, or NULL past the last one. They are
+ * borrowed until grpc_server_free(). */
 const struct grpc_method_counters *grpc_method_counters(const struct grpc_server *server,
                                                         size_t index);
 
-/* The same for versions. */
+/* Works like grpc_method_counters(), for the API versions that clients name. */
 const struct grpc_version_counters *grpc_version_counters(const struct grpc_server *server,
                                                           size_t index);
 
-/* Bytes of messages, without their prefixes and headers. */
+/* Returns the total size of the received and sent messages, without their prefixes and headers. */
 void grpc_message_bytes(const struct grpc_server *server, uint64_t *ret_received,
                         uint64_t *ret_sent);
 

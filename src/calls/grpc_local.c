@@ -33,7 +33,7 @@ struct grpc_local {
     /* the bytes that a stream has sent since it last waited for the next turn */
     size_t piece_bytes;
     void *context;
-    struct byte_buffer *answer; /* This field and the next are those of grpc_local_request. */
+    struct byte_buffer *answer; /* `answer` and `hint` are copied from the grpc_local_request. */
     char *hint;
     enum grpc_status status; /* the status of the answer */
     char text[GRPC_ERROR_TEXT_BYTES_MAX];
@@ -216,7 +216,7 @@ void grpc_locals_end_all(struct grpc_server *server)
     }
 }
 
-/* Returns NULL when out of memory. */
+/* Allocates a local call for the request. Returns NULL when out of memory. */
 static struct grpc_local *local_new(struct grpc_server *server,
                                     const struct grpc_local_request *request,
                                     void (*run)(struct task *task))
@@ -323,7 +323,8 @@ void grpc_local_piece_writable(struct grpc_call *call)
 
 /* ---- streams ---- */
 
-/* Gives the handler the requests, then the end of the caller's side, as far as it has room. */
+/* Passes the caller's waiting messages to the stream's handler, as far as it has room, and then the
+ * half-close if the caller has ended its side. */
 static void local_hand_on(struct grpc_local *local)
 {
     struct grpc_call *call = &local->call;
@@ -364,8 +365,8 @@ static void local_report_messages(struct grpc_local *local)
     }
 }
 
-/* Notifies a handler that waits for room, unless the caller is blocked. A caller that is not has
- * taken all messages. A blocked one makes no room, so the handler would only be refused again. */
+/* Notifies a handler that waits for room to send, if the caller has taken all messages. A caller
+ * that is blocked makes no room, so the handler would only be refused again. */
 static void local_report_room(struct grpc_local *local)
 {
     struct grpc_call *call = &local->call;

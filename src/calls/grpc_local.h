@@ -35,12 +35,13 @@ struct grpc_local_request {
     bool stays_open;       /* The stream begins without a message; see grpc_local_send(). */
     grpc_local_done *done; /* for a call that is no stream */
     void *context;         /* the context of done(), or of the events */
-    /* If this is not NULL, done() finds the message there, and may keep it. */
+    /* If this is not NULL, the answer's message is put into this buffer before done() is called,
+     * and the caller may keep it. */
     struct byte_buffer *answer;
-    /* If this is not NULL, it has room for GRPC_HINT_BYTES, and done() may find the hint of an
-     * error there. */
+    /* If this is not NULL, it has room for GRPC_HINT_BYTES, and gets any advice on an error
+     * (grpc_meter.h) before done() is called. */
     char *hint;
-    grpc_local_piece *piece; /* NULL: all messages come whole */
+    grpc_local_piece *piece; /* takes large answers in pieces; NULL if all must come whole */
 };
 
 /* Calls a method that has no stream handler. done is called once, at the latest when the server stops;
@@ -51,7 +52,8 @@ int grpc_local_begin(struct grpc_local **ret_local, struct grpc_server *server,
 /* Works like grpc_local_begin(), for a caller that never cancels. */
 int grpc_local_call(struct grpc_server *server, const struct grpc_local_request *request);
 
-struct grpc_local_events { /* these callbacks may send, but not cancel their stream */
+/* The callbacks of a local stream. They may send, but must not cancel their stream. */
+struct grpc_local_events {
     /* Takes a message of the stream. Returns 0, or FULL if it has not taken it. The message then
      * comes again after grpc_local_writable(). */
     int (*message)(void *context, const uint8_t *message, size_t size);

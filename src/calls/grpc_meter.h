@@ -22,8 +22,8 @@ struct grpc_meter {
 /* Sets the server's meter, which is copied. */
 void grpc_set_meter(struct grpc_server *server, const struct grpc_meter *meter);
 
-/* count() may call this for the request's message, or its beginning, which is not checked. Returns
- * its size, or 0 if it is not available. */
+/* Gets the request's message, or its beginning, which is not checked. Only the meter's count() may
+ * call this. Returns the size, or 0 if it is not available. */
 size_t grpc_request_head(const struct grpc_call *call, const uint8_t **ret_data);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* grpc_methods.c -- see grpc_methods.h. The table is made once; to find is one hash and one
- * comparison. */
+/* grpc_methods.c -- see grpc_methods.h. The table is built once, and a search takes one hash and
+ * one comparison. */
 #include "grpc_methods.h"
 
 #include <assert.h>
@@ -50,7 +50,7 @@ static int add_service(struct grpc_methods *methods, const ProtobufCServiceDescr
     return 0;
 }
 
-/* NULL: no service has it. */
+/* Returns the method with this path, or NULL if no service has it. */
 static struct grpc_method *find(struct grpc_methods *methods, const char *path)
 {
     const struct grpc_method *method = grpc_methods_find(methods, (const uint8_t *)path,

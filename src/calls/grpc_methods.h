@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* grpc_methods.h -- all methods of a port by their path: those with a handler and those still
- * without. */
+/* grpc_methods.h -- a table that finds each method of a gRPC server by its path, whether it is
+ * implemented or not. */
 #ifndef DECREE_CALLS_GRPC_METHODS_H
 #define DECREE_CALLS_GRPC_METHODS_H
 
@@ -21,13 +21,14 @@ struct grpc_methods {
     size_t table_mask;
 };
 
-/* Errors: NOMEM, INVALID (a route that no service has, or a path that is too long). */
+/* Builds the table of all methods of the services. Errors: NOMEM; INVALID for a route that no
+ * service has, or a path that is too long. */
 int grpc_methods_init(struct grpc_methods *methods,
                       const ProtobufCServiceDescriptor *const *services,
                       const struct grpc_route *routes);
 void grpc_methods_release(struct grpc_methods *methods);
 
-/* NULL: there is none. */
+/* Returns the method with this path, or NULL. */
 const struct grpc_method *grpc_methods_find(const struct grpc_methods *methods, const uint8_t *path,
                                             size_t size);
 

@@ -7,7 +7,7 @@
 
 #define TIMEOUT_DIGITS_MAX 8u
 
-/* Nanoseconds in a unit; 0: there is no such unit. */
+/* Returns the nanoseconds in a unit of a timeout, or 0 for an unknown unit. */
 static uint64_t unit_ns(uint8_t unit)
 {
     switch (unit) {
@@ -41,7 +41,7 @@ bool grpc_parse_timeout(const uint8_t *text, size_t size, uint64_t *ret_ms)
             return false;
         number = number * 10 + (uint64_t)(text[i] - '0');
     }
-    /* Hours with eight digits are more nanoseconds than fit; in milliseconds they do. */
+    /* Compute in milliseconds, because eight digits of hours would overflow as nanoseconds. */
     if (unit >= 1000000)
         *ret_ms = number * (unit / 1000000);
     else

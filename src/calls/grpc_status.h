@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* grpc_status.h -- the outcomes that gRPC knows, from one table. */
+/* grpc_status.h -- the status codes of gRPC. */
 #ifndef DECREE_CALLS_GRPC_STATUS_H
 #define DECREE_CALLS_GRPC_STATUS_H
 
@@ -29,19 +29,20 @@ enum grpc_status {
 #undef GRPC_STATUS_ENUM
 };
 
-/* The name for people; never NULL. */
+/* Returns the readable name of a status, never NULL. */
 const char *grpc_status_name(enum grpc_status code);
 
 /* Parses the value of the header grpc-status. Returns UNKNOWN for a text that is no code. */
 enum grpc_status grpc_status_parse(const char *text);
 
-/* The code that stands for an HTTP answer without a grpc-status, by gRPC's own table. */
+/* Returns the status for an HTTP answer without a grpc-status, by gRPC's own table. */
 enum grpc_status grpc_status_of_http(unsigned http_status);
 
-/* The trailer with advice about an error, which is escaped as its text is. */
+/* This trailer carries advice about an error. Its value is escaped like the error's text. */
 #define GRPC_HINT_HEADER "decree-hint"
 
-/* Ends the text of an UNKNOWN that answers a change which has run out of time. */
+/* When a change runs out of time, its error has the status UNKNOWN, and a text that ends with
+ * this. */
 #define GRPC_OUTCOME_UNKNOWN_TEXT "the change may or may not have been performed"
 
 #endif

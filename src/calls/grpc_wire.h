@@ -11,10 +11,11 @@
 #include "grpc_methods.h"
 #include "grpc_parse.h"
 
-#define GRPC_ERROR_TEXT_BYTES_MAX 1024u /* after escaping */
+#define GRPC_ERROR_TEXT_BYTES_MAX 1024u /* The longest text of an error, after escaping. */
 
-/* The functions of a wire. let_go() and peer() may be called at any time, keep() and may_answer()
- * until the call is closed, and the rest until it is over. */
+/* The functions of a wire, which carries calls over HTTP/2 or inside the process. let_go() and
+ * peer() may be called at any time, keep() and may_answer() until the call is closed, and the rest
+ * until it is over. */
 struct grpc_wire {
     void (*let_go)(struct grpc_call *call); /* undoes keep(); may free the call */
     const struct channel_peer *(*peer)(const struct grpc_call *call);
@@ -31,13 +32,13 @@ struct grpc_wire {
     void (*more)(struct grpc_call *call, size_t size);
     /* Sends a message with its prefix, if it can take the buffer over. May be NULL. */
     bool (*take)(struct grpc_call *call, struct byte_buffer *buffer);
-    /* If this is NULL, the wire takes pieces. */
+    /* Returns true if the call's answer may be sent in pieces. If this is NULL, it always may. */
     bool (*takes_pieces)(const struct grpc_call *call);
     int (*piece)(struct grpc_call *call, const struct grpc_piece *piece);
 };
 
 struct grpc_counters {
-    struct grpc_method_counters *methods; /* by the place of the method in the table */
+    struct grpc_method_counters *methods; /* indexed like the table of methods */
     size_t count;
     struct grpc_version_counters versions[GRPC_VERSIONS_MAX];
     uint32_t version_count;
@@ -52,7 +53,7 @@ struct grpc_server {
     struct grpc_method *detours;
     struct grpc_stream_handler detour_streams[2]; /* indexed by answers_once */
     struct grpc_counters counters;
-    struct grpc_meter meter; /* all zero: there is none */
+    struct grpc_meter meter; /* all zero without grpc_set_meter() */
     struct tasks *tasks;
     struct task tick; /* queued while the wheel has deadlines */
     struct deadline_wheel wheel;
@@ -62,7 +63,7 @@ struct grpc_server {
     struct arena arena;
     struct grpc_token *spare_tokens;
     uint32_t spare_token_count;
-    /* Set by the server's port; NULL without one. */
+    /* The network port that serves this server sets these fields. They are NULL without a port. */
     void *port;
     size_t (*unsent_bytes)(void *port);
     void (*log_refused)(void *port, const struct channel_peer *peer, const char *reason);
@@ -103,7 +104,7 @@ void grpc_fail_not_implemented(struct grpc_call *call);
 void grpc_fail_too_large(struct grpc_call *call, size_t size);
 
 void grpc_deadline_arm_own(struct grpc_call *call);
-/* Call this right after grpc_count_started(). */
+/* Starts the deadline that the client has named. Call this right after grpc_count_started(). */
 void grpc_deadline_arm_for_client(struct grpc_call *call);
 
 /* Gives a message to the handler of an admitted call. Returns 0 or FULL. */
@@ -121,7 +122,7 @@ void grpc_spare_tokens_free(struct grpc_server *server);
 
 /* ---- grpc_counters.c ---- */
 
-/* Errors: NOMEM. */
+/* Makes the counters for all methods. Errors: NOMEM. */
 int grpc_counters_init(struct grpc_counters *counters, const struct grpc_methods *methods);
 void grpc_counters_release(struct grpc_counters *counters);
 
