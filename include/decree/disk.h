@@ -36,8 +36,8 @@
 extern "C" {
 #endif
 
-/* Says how far a state is. Store all 24 bytes as they are; the struct never grows. All zero: the empty state. The
- * node uses the last two fields to recognise a state that is not this member's. */
+/* Says up to which command a state has been applied. Store all 24 bytes as they are; the struct never grows. All
+ * zero: the empty state. The node uses the last two fields to recognise a state that is not this member's. */
 struct decree_position {
     /* This is the slot of the last command. Successive commands may skip slots. */
     decree_slot slot;
@@ -63,7 +63,8 @@ struct decree_disk_machine {
     /* Opens or creates the files, cleans up after a crash, and sets the position of the state that it finds.
      * ret_position is all zero at first. The node has locked its data directory. */
     int (*open)(void *context, struct decree_position *ret_position);
-    /* Follows each successful open, and may be NULL. A node that repairs itself opens the machine twice. */
+    /* Closes the files. It follows each successful open, and may be NULL. A node that repairs itself opens
+     * the machine twice. */
     void (*close)(void *context);
 
     /* Applies 1 to 1024 commands, in order. The outcome must depend on the commands alone: not on a clock or random
@@ -76,22 +77,23 @@ struct decree_disk_machine {
     /* The save and load functions below run only when a member needs commands that the journals
      * have deleted. A machine has at most one save or one load at a time. */
 
-    /* Begins to save the state as it is now, and sets about how many bytes it has. apply and sync are called between
-     * the next calls, and later commands must not appear in the bytes. After an error the peer asks again. */
+    /* Begins to save the state as it is now, and sets ret_bytes to about its size. apply and sync are called between
+     * the calls of save_next, and later commands must not appear in the bytes. After an error the peer asks
+     * again. */
     int (*save_begin)(void *context, uint64_t *ret_bytes);
     /* Writes the next bytes, up to size, to data, and their number to ret_size. size is at least 128 KiB. Returns 1 if
      * there may be more, 0 at the end, or an error. */
     int (*save_next)(void *context, uint8_t *data, size_t size, size_t *ret_size);
-    /* Follows each successful save_begin, also if the save is not complete. */
+    /* Ends a save. It follows each successful save_begin, even if the save is not complete. */
     void (*save_end)(void *context);
 
     /* Begins to receive a peer's state, beside the present one. No command is applied until load_end. */
     int (*load_begin)(void *context);
     /* Takes the next bytes that the peer's save_next wrote, in portions of any size. The node has checked them. */
     int (*load_next)(void *context, const uint8_t *data, size_t size);
-    /* Follows each successful load_begin. If position is NULL, drops the bytes. Otherwise all have come, and they
-     * replace the present state, with this position. That must be atomic too: after a crash, open finds the old state
-     * or the new one. The node calls sync before it relies on the new one. */
+    /* Ends a load, and follows each successful load_begin. If position is NULL, drops the bytes. Otherwise all bytes
+     * have come, and they replace the present state, with this position. That must be atomic too: after a crash, open
+     * finds the old state or the new one. The node calls sync before it relies on the new one. */
     int (*load_end)(void *context, const struct decree_position *position);
 
     /* May be NULL. Called after an error; returns its reason for the node's message, such as "cannot write queue.log:

@@ -26,8 +26,8 @@
  * time. Its next request wakes it without an election, and so does the failure of a member's process. After such
  * a failure, and after an open, groups without requests wake about 100 at a time.
  *
- * LEADERS spread evenly over the processes by themselves. One that you have chosen with decree_node_hand_over() stays
- * until it fails or its group is closed, and so does one that extras.lead prefers.
+ * LEADERS spread evenly over the processes by themselves. A leader that you have chosen with decree_node_hand_over()
+ * stays until it fails or its group is closed, and so does one that extras.lead prefers.
  *
  * FATES. A group that has ended must be closed with decree_node_close(). The next step depends on its fate:
  *
@@ -71,9 +71,9 @@ struct decree_groups_options { /* strings and structs are copied; 0 and NULL mea
     /* Receives log lines, on any thread; NULL: standard error. Those of a group have its name. */
     void (*log)(void *context, enum decree_log_level level, const char *line);
     void *log_context;
-    /* This process takes part in a new group only after it has met each of the group's founders once, at any time since its
-     * data_dir was made. Set it at all processes: then one lost disk never loses a command. By default a quorum founds a
-     * group, and may do so a second time after such a loss. */
+    /* If this is set, the process takes part in a new group only after it has met each of the group's founders once, at any
+     * time since its data_dir was made. Set it at all processes: then one lost disk never loses a command. By default a
+     * quorum founds a group, and may do so a second time after such a loss. */
     bool waits_for_founders;
 };
 
@@ -83,16 +83,16 @@ struct decree_groups_options { /* strings and structs are copied; 0 and NULL mea
 int decree_groups_open(struct decree_groups **ret_groups,
                        const struct decree_groups_options *options, char **ret_error_text);
 
-/* Opens the group, and makes it first if this process does not have it. name has up to 64 bytes: letters of
+/* Opens the group, and first creates it if this process does not have it. name has up to 64 bytes: letters of
  * any script, digits and - _ . : @ + /. Blocks while it replays the group into the machine, but the other
- * groups continue. Any thread may call this, and several at once open many groups sooner.
+ * groups continue. Any thread may call this, and several threads open many groups faster than one.
  *
  * After a crash during the first open, the group exists with its members, or not at all.
  *
  * options.cluster lists the founders, in the same order at each of them; names alone are enough for those
  * in the cluster of the process. NULL stands for the members that the group has on disk, and for a new
  * group for the cluster of the process.
- * options.cluster_token is by default that on disk, or that of the process; see decree_group_remove().
+ * options.cluster_token defaults to the token on disk, or else to that of the process; see decree_group_remove().
  * name, data_dir, network, hub, transport, tls, heartbeat_ms and election_ms belong to the process: leave
  * them empty, and also listen and storage in extras, which may be NULL. journal_bytes is 8 MiB by default,
  * or the size of the state if that is more.
@@ -113,8 +113,9 @@ int decree_group_open(struct decree_node **ret_node, struct decree_groups *group
  * leave one that continues, first remove the member with decree_node_change().
  *
  * A group that is made again under the name has nothing of the removed one, and ignores processes that still
- * have that. It works with a later one that peers have made meanwhile. To say which later one you mean, give
- * each a cluster_token of its own, of up to 64 bytes; an open then refuses another one on disk with IDENTITY.
+ * have the removed one. It works with a later group of that name that peers have made meanwhile. To tell such
+ * groups apart, give each a cluster_token of its own, of up to 64 bytes. An open then fails with IDENTITY if
+ * the group on disk has another token.
  * Errors: NOT_FOUND, INVALID, CONFLICT, CORRUPT, IO, NOMEM. */
 int decree_group_remove(struct decree_groups *groups, const char *name, char **ret_error_text);
 
@@ -123,9 +124,9 @@ int decree_group_remove(struct decree_groups *groups, const char *name, char **r
 int decree_group_recover(struct decree_groups *groups, const char *name,
                          struct decree_recovery *ret_recovery, char **ret_error_text);
 
-/* Calls each with the name of every group that this process has on disk, open or not, in the order of
- * strcmp(). each runs on the caller's thread, and may open or remove groups. If it returns anything but 0,
- * the list ends with that result. Errors: IO, NOMEM. */
+/* Calls each() with the name of every group that this process has on disk, open or not, in the order of
+ * strcmp(). each() runs on the caller's thread, and may open or remove groups. If it returns anything but
+ * 0, the list ends with that result. Errors: IO, NOMEM. */
 int decree_groups_list(struct decree_groups *groups, int (*each)(void *context, const char *name),
                        void *context);
 

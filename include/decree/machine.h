@@ -51,13 +51,13 @@ struct decree_machine_versions {
      * only when every member has saved its state under that version or a later one; see decree_node_save(). */
     uint32_t oldest, newest;
 
-    /* The cluster switches by itself as soon as all members can run a later version. That saves a step, but the way back
-     * ends when the last member is upgraded. By default the cluster waits for decree_node_switch(). */
+    /* If this is set, the cluster switches by itself as soon as all members can run a later version. That saves a step,
+     * but the way back ends when the last member is upgraded. By default the cluster waits for decree_node_switch(). */
     bool switches_by_itself;
 
-    /* Required. The state has this version from now on, so later calls of apply, the save functions and
-     * the digest must follow that version. It is called before the first of these, after convert, and after a load has
-     * replaced the state. It only notes the number; the machine need not save it. */
+    /* Required. Tells the machine which version its state has from now on. Later calls of apply, the save functions
+     * and the digest must follow that version. It is called before the first of these, after convert, and after a load
+     * has replaced the state. It only notes the number; the machine need not save it. */
     void (*enter)(void *context, uint32_t version);
 
     /* Converts the state at the slot of a switch. A switch may skip versions. Like apply, it must have the same outcome
@@ -96,7 +96,7 @@ typedef void decree_machine_done(void *argument, int error, const char *text);
  *   0         this version or a later one is in force at this node. Commands that are proposed from now on get it
  *   REFUSED   the time is up, and nothing has changed; text names a member that is silent or cannot run the version
  *   LOST      the time is up during the switch, or the node has ended or closes; the switch may still happen. A member
- *             that has stopped with its note must run the new program once more before it can go back to the old one
+ *             that has stopped after it agreed must run the new program once more before it can go back to the old one
  *
  * Any thread may call this. After an error, done is not called: INVALID: this program cannot run the version; FULL,
  * CLOSED, NOMEM. */
@@ -106,7 +106,7 @@ int decree_node_switch(struct decree_node *node, uint32_t version, uint64_t time
 /* Saves this node's state now, instead of when the journal has grown. It works with or without versions. A machine on
  * disk is synced instead. Other members save for themselves, and all do so after a switch. done gets:
  *
- *   0         no start of this node applies a command again that the node had applied before this call
+ *   0         the commands that this node had applied before this call are never replayed at a start
  *   REFUSED   the node has no data_dir, or its machine has no save functions
  *   LOST      the time is up, or the node has ended or closes. The first save of a cluster waits until the members are
  *             known to be able to load a state

@@ -35,8 +35,9 @@ extern "C" {
 #endif
 
 /* Like decree_node_open_with(), but starts no thread. It blocks while it replays the journal. With a new directory and
- * addresses, it also asks its peers, and waits up to half a second for silent ones. A member that joins needs their
- * answer, so they must not depend on the same thread. decree_node_close() also runs the last completions. */
+ * addresses, it also asks its peers about the cluster, and waits up to half a second for silent ones. A member that
+ * joins needs their answer, so they must not depend on the same thread. decree_node_close() also runs the last
+ * completions. */
 int decree_member_open(struct decree_node **ret_node, const struct decree_node_options *options,
                        const struct decree_node_extras *extras, char **ret_error_text);
 
@@ -46,9 +47,10 @@ int decree_member_open(struct decree_node **ret_node, const struct decree_node_o
 int decree_member_fd(const struct decree_node *node);
 
 /* Does the work that is due, and never waits for the network. Returns the milliseconds, from 0 to 1000, after which
- * you must call it again, even if the descriptor is not readable. A call without work is cheap. A member whose call is
- * late by an election timeout counts as failed until it comes. Any thread may call this, one at a time. The functions
- * that end in _wait are for other threads. Errors: MISUSE for a node with a thread, and within a callback. */
+ * you must call it again, even if the descriptor is not readable. A call without work is cheap. If your call is late
+ * by an election timeout, the member counts as failed until you make it. Any thread may call this, one at a time. The
+ * functions that end in _wait are for other threads. Errors: MISUSE for a node with a thread, and within a
+ * callback. */
 int decree_member_run(struct decree_node *node);
 
 #ifdef __cplusplus

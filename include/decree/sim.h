@@ -49,7 +49,7 @@ struct decree_sim_outcome {
     int error;
     uint32_t client, node;
     bool is_query;
-    const uint8_t *data; /* the bytes that the option command or query wrote */
+    const uint8_t *data; /* the bytes that options.command or options.query wrote */
     size_t size;
     /* The following fields are 0 and NULL after an error. */
     decree_slot slot;
@@ -107,7 +107,8 @@ struct decree_sim_options {
     /* Called once for each request, before the next one of its client, until the run fails. outcome
      * is valid during the call. */
     void (*done)(void *context, struct decree_sim *sim, const struct decree_sim_outcome *outcome);
-    /* The first call of a run. Reset your checker here, so that no run depends on an earlier one. */
+    /* Called first in each run. Reset your checker here, so that no run depends on an earlier
+     * one. */
     void (*begin)(void *context, struct decree_sim *sim, uint64_t seed);
     /* Called at the end of a run; only the close of state follows. state has applied all decided
      * commands. It is NULL if the run has failed. */
@@ -129,10 +130,11 @@ struct decree_sim_options {
     uint32_t without;           /* a sum of enum decree_sim_faults to leave out */
     uint32_t trace;             /* an enum decree_sim_trace; default: none */
 
-    /* The versions of the new program, as in machine.h, and those of the old one; NULL stands for a program that names
-     * none. Both have the same oldest. If the new one has more, the nodes begin with the old program. They are restarted
-     * with either one, before, during and after a switch. open and make learn from decree_sim_is_old() which program they
-     * stand for. The states of both programs are compared, and each loads what the other has saved. */
+    /* These test an upgrade. They are the machine versions (machine.h) of the new program and of the old one; NULL stands
+     * for a program that names none. Both have the same oldest. If the new one has more, the nodes begin with the old
+     * program. They are restarted with either one, before, during and after a switch. The callbacks open and make learn
+     * from decree_sim_is_old() which program they stand for. The states of both programs are compared, and each loads
+     * what the other has saved. */
     const struct decree_machine_versions *versions, *old_versions;
 };
 
@@ -141,16 +143,17 @@ struct decree_sim_result {
     uint64_t seed;
     decree_slot slot; /* the slot of a failure; 0: none */
     uint32_t node;    /* the node of a failure; 0: none */
-    /* For people: a summary, the mistake in the options, or a failure with its likely cause and the
-     * way to repeat it. It may have several lines, and has no line end after the last. */
+    /* This text is for people. It has a summary, the mistake in the options, or a failure with its
+     * likely cause and the way to repeat it. It may have several lines, and has no line end after
+     * the last. */
     char text[2044];
 
-    /* Sums over all runs. */
+    /* The following fields are sums over all runs. */
     uint64_t seeds;             /* seeds that have passed */
     uint64_t commands, queries; /* requests that ended without an error */
     uint64_t unknown;           /* commands that ended with LOST */
     uint64_t applies;           /* commands applied at all nodes, replays included */
-    /* Comparisons of two states. There are none without digest and save functions. */
+    /* Counts the comparisons of two states. There are none without digest and save functions. */
     uint64_t comparisons;
     uint64_t saves, loads;         /* saves and loads that nodes have completed */
     uint64_t applies_during_saves; /* commands applied between save_begin and save_end */
@@ -187,9 +190,10 @@ int decree_sim_run_disk_sized(const struct decree_sim_options *options, size_t o
                               const struct decree_disk_machine *machine, decree_sim_make *make,
                               struct decree_sim_result *ret_result, size_t result_size);
 
-/* decree_sim_run() for a machine on disk. The options command and digest are required, and open stays NULL. The
- * context in machine is ignored. The machine uses real files in TMPDIR, with any library. A power cut, also within a
- * call, keeps any part of what has not had an fsync. So the simulator must see these calls, and the test defines:
+/* Works like decree_sim_run(), for a machine on disk. The options command and digest are required, and open stays
+ * NULL. The context in machine is ignored. The machine uses real files in TMPDIR, with any library. A power cut,
+ * also within a call, keeps any part of what has not had an fsync. So the simulator must see these calls, and the
+ * test defines:
  *
  *     int fsync(int descriptor) { return decree_sim_fsync(descriptor); }
  *     int fdatasync(int descriptor) { return decree_sim_fsync(descriptor); }
@@ -208,14 +212,15 @@ static inline int decree_sim_run_disk(const struct decree_sim_options *options,
  * also outside of a run, so use it only in tests. O_SYNC and msync() stay unseen. */
 int decree_sim_fsync(int descriptor);
 
-/* Within open and make: returns true if the machine is one of the old program. See the option versions. */
+/* Returns true if the new machine belongs to the old program; see the option versions. Call it in open or
+ * make. */
 bool decree_sim_is_old(struct decree_sim *sim);
 
 /* Returns the run's next random number below bound; with bound 0, any 64 bits. */
 uint64_t decree_sim_random(struct decree_sim *sim, uint64_t bound);
 
-/* Fails the run with a message, as of printf(), and returns. The first failure counts. Any callback may
- * call this, also those of a machine. */
+/* Fails the run with a message in the format of printf(), and returns. The first failure counts. Any
+ * callback may call this, also those of a machine. */
 void decree_sim_fail(struct decree_sim *sim, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 

@@ -49,7 +49,7 @@ struct decree_storage { /* the node copies this struct */
     /* Makes the bytes and the size of a file durable, also those from before a restart. With name NULL, it makes all
      * creates, renames and removes durable. It may do more. */
     int (*sync)(void *context, const char *name);
-    /* Replaces a file named to, in one step. */
+    /* Renames a file. If the name `to` is in use, that file is replaced in one step. */
     int (*rename)(void *context, const char *from, const char *to);
     int (*remove)(void *context, const char *name);
     /* Calls each(argument, name) for every file, in any order. */
@@ -62,16 +62,16 @@ int decree_storage_recover(const struct decree_storage *storage,
 
 /* Describes a storage to decree_storage_check(). There are two ways to cut its power.
  *
- * If it keeps its data in files or on a device, let it use disk in their place during the test. That is a simulated
- * storage which loses and tears all that the rules allow, and fails in the middle of your functions, with -EIO. Its
- * write takes any size and offset; a gap reads as zeros. Or else set cut_power. */
+ * If it keeps its data in files or on a device, let it use the argument `disk` of open in their place during the
+ * test. That is a simulated storage which loses and tears all that the rules allow, and fails in the middle of your
+ * functions, with -EIO. Its write takes any size and offset; a gap reads as zeros. Or else set cut_power. */
 struct decree_storage_trial {
     size_t struct_size;
     uint64_t seed; /* the same seed makes the same calls */
     /* The number of rounds; default 500. Each ends with a restart, most with a power cut. */
     uint32_t rounds;
-    /* The test only restarts the storage, and so cannot find a missing sync. Set this if the
-     * storage can use neither the simulated disk nor cut_power. */
+    /* If this is set, the test only restarts the storage, and so cannot find a missing sync. Set
+     * this if the storage can use neither the simulated disk nor cut_power. */
     bool without_power_cuts;
     void *context;
     /* Opens the storage with the data that it has, as a start of your program would. At first it must be empty.
@@ -80,7 +80,8 @@ struct decree_storage_trial {
                 struct decree_storage *ret_storage);
     /* Frees the open storage as the end of a process would: it must save nothing. */
     void (*close)(void *context, struct decree_storage *storage);
-    /* May be NULL. Called after close: drops what the medium has not made durable, or a part, chosen by random. */
+    /* May be NULL. Called after close. It drops what the medium has not made durable, or a part that depends on
+     * `random`. */
     void (*cut_power)(void *context, uint64_t random);
 };
 
