@@ -3,17 +3,17 @@
  * its machine.
  *
  *     any thread                                 loop thread
- *     decree_broadcast_send: name it, propose -> ... decided ... -> apply: hold back, deliver,
- *         keep who waits, in that order                             complete the oldest if it is ours
+ *     decree_broadcast_send: number, propose  -> ... decided ... -> apply: hold back, deliver,
+ *         queue the sender's completion                             complete the oldest if it is ours
  *
  * The saved state consists of the program's state and of the messages that are held back
  * (machines.h). Without functions for the program's state nothing is saved, and the journal keeps
  * all messages.
  *
- * One lock guards the names of messages and the senders that wait. It is held while a message is
- * handed to the node, so that messages are proposed in the order of their names. It is never held
- * during a callback. A member's own messages are delivered in that order, so the waiting senders
- * form a queue.
+ * One lock guards the sequence numbers of messages and the senders that wait. It is held while a
+ * message is handed to the node, so that messages are proposed in the order of their numbers. It is
+ * never held during a callback. A member's own messages are delivered in that order, so the waiting
+ * senders form a queue.
  */
 #include <assert.h>
 #include <stdlib.h>
@@ -27,10 +27,13 @@
 #include "node_failure.h"
 #include "sender.h"
 
-/* This byte names the program's state in a checkpoint. No command begins with it. */
+/* This byte identifies the program's state machine in a checkpoint (machines.h). No command begins
+ * with it. */
 #define PROGRAM_MACHINE 0x01u
 
-struct waiting { /* A sender waits for the delivery of this member's message. */
+/* This holds the completion of a message that this member has sent, until the message is
+ * delivered. */
+struct waiting {
     struct waiting *next;
     decree_delivered *delivered; /* may be NULL */
     void *argument;
@@ -59,10 +62,8 @@ struct decree_broadcast {
 
 /* ---- the loop thread ---- */
 
-/*
- * Takes the sender that waits for this message off the queue. Returns NULL if the message is not
- * from this run of this member.
- */
+/* Takes the completion of this message off the queue, and returns it. Returns NULL unless this
+ * member has sent the message since it started. */
 static struct waiting *waiting_for(struct decree_broadcast *broadcast,
                                    const struct envelope *message)
 {
@@ -110,7 +111,8 @@ static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_
     return NULL;
 }
 
-/* Fails all senders that wait. The node already refuses new messages. */
+/* Completes all undelivered messages of this member with an error. The node already refuses new
+ * messages. */
 static void lose_waiting(struct decree_broadcast *broadcast)
 {
     struct waiting *waiting;
@@ -177,7 +179,8 @@ static int load_next(void *context, void *load, const uint8_t *data, size_t size
     return holdback_load_next(load, data, size);
 }
 
-/* Returns true if the loaded state contains the oldest message that is under way. */
+/* Returns true if the loaded state contains the oldest message that this member has sent and not
+ * yet delivered. */
 static bool broadcast_find_loaded(struct decree_broadcast *broadcast, struct envelope *ret_message)
 {
     const struct sender *sender = &broadcast->sender;
@@ -197,8 +200,8 @@ static bool broadcast_find_loaded(struct decree_broadcast *broadcast, struct env
     return is_loaded;
 }
 
-/* Completes the messages of this run that the loaded state contains: deliver is not called for them,
- * but the state has their effects. */
+/* Completes this member's waiting messages that the loaded state contains. deliver is not called
+ * for them, but the state has their effects. */
 static void complete_loaded(struct decree_broadcast *broadcast)
 {
     struct envelope message;
@@ -249,8 +252,8 @@ static void add_machines(struct decree_broadcast *broadcast,
     machines_add(&broadcast->machines, ENVELOPE_MACHINE, &messages);
 }
 
-/* A decision completes no message, because the message may still wait for earlier ones of its
- * sender. */
+/* Is called when the proposal of a message ends. It does not complete the message, which may still
+ * wait for earlier ones of its sender. */
 static void decided(void *argument, int error, decree_slot slot, void *result)
 {
     assert(error != 0 || slot > 0);
@@ -271,7 +274,7 @@ static void broadcast_on_read(void *argument, int error, decree_slot slot, void 
 
 /* ---- any thread ---- */
 
-/* Names a message, and proposes it. The caller holds the lock. */
+/* Gives a message its sequence number, and proposes it. The caller holds the lock. */
 static int propose(struct decree_broadcast *broadcast, const void *message, uint32_t size)
 {
     struct envelope envelope = {0};
@@ -352,8 +355,8 @@ void decree_broadcast_status(struct decree_broadcast *broadcast, struct decree_s
 
 /* ---- open and close ---- */
 
-/* Sets up the naming of this run's messages. That is possible only now, when the node knows its
- * incarnation. */
+/* Begins to number this member's messages. That is possible only after the node has opened, and
+ * knows its incarnation. */
 static void start_sender(struct decree_broadcast *broadcast)
 {
     struct decree_status status;

@@ -4,7 +4,7 @@
  *
  * The loop's thread makes a system call for an item only if a thread waits for it. Items can be
  * dropped, or all replaced by a loaded state, while a thread reads them without the lock: each
- * reader is on a list, and its items stay in memory until it leaves.
+ * reader is on a list, and its items stay in memory until log_board_end_read().
  */
 #ifndef DECREE_NODE_LOG_BOARD_H
 #define DECREE_NODE_LOG_BOARD_H
@@ -49,7 +49,7 @@ void log_board_end(struct log_board *board);
 /* Waits until the item exists. Errors: NOT_FOUND after the timeout, CLOSED after log_board_end(). */
 int log_board_wait(struct log_board *board, uint64_t index, uint64_t timeout_ms);
 
-/* Waits for the next item, or for a broadcast of `grown`. The caller holds the lock. */
+/* Waits for the next item, or until another thread signals `grown`. The caller holds the lock. */
 void log_board_sleep(struct log_board *board);
 
 /*

@@ -23,8 +23,10 @@ static bool has_machine(const struct machines *machines, unsigned byte)
 struct machines_save {
     void *parts[256];
     struct state_writer state;
-    unsigned byte; /* This names the machine that is being saved. From 256 on, none is left. */
-    bool named;    /* That machine's byte has been written. */
+    /* This is the first byte of the commands of the machine that is being saved. From 256 on, no
+     * machine is left. */
+    unsigned byte;
+    bool named; /* `byte` has been written to the saved state. */
     bool done;
     uint8_t portion[PORTION_BYTES_MAX];
 };
@@ -47,7 +49,7 @@ static void *machines_save_begin(void *context)
     struct writer head;
 
     if (machines->unknown > 0)
-        return NULL; /* no state here has the effects of these commands */
+        return NULL; /* a saved state would lack their effects */
     save = calloc(1, sizeof(*save));
     if (save == NULL)
         return NULL;
@@ -101,7 +103,7 @@ static void add_portion(struct machines_save *save, size_t size)
     state_add(&save->state, &head, save->portion, size);
 }
 
-/* Asks the machine for its next portion. */
+/* Asks the machine that is being saved for the next portion of its state. */
 static int save_portion(struct machines *machines, struct machines_save *save, size_t size)
 {
     const struct decree_machine *machine = &machines->by_byte[save->byte];
@@ -120,9 +122,8 @@ static int save_portion(struct machines *machines, struct machines_save *save, s
     return 0;
 }
 
-/*
- * Adds the next element. *ret_asked is set if a machine was called, which may have taken some time.
- */
+/* Adds the next element to the saved state (machines.h has the format). *ret_asked is set if a
+ * machine was called, which may have taken some time. */
 static int save_element(struct machines *machines, struct machines_save *save, size_t size,
                         bool *ret_asked)
 {

@@ -9,7 +9,7 @@
  * and is counted: it comes from a member with more machines.
  *
  * If all machines can save their states, they are saved as one. Version 1 is a stream of elements
- * (state_stream.h). Their heads:
+ * (state_stream.h), which have these heads:
  *
  *     4       "DMCH"
  *     1       1: the version
@@ -21,9 +21,9 @@
  *       4     0: the machine's state ends
  *
  *     1       0: the end
- *     8       the sum
+ *     8       the checksum (state_stream.h)
  *
- * A machine that a state does not name keeps its own state: its saver had seen no command for it.
+ * A machine that a state does not name keeps its own state: the member that saved it had seen no command for it.
  * A state with a machine that this member does not have is refused with VERSION.
  */
 #ifndef DECREE_NODE_MACHINES_H
@@ -41,12 +41,12 @@ void machines_init(struct machines *machines);
 /* Commands that begin with this byte, which is not 0, go to machine from now on. */
 void machines_add(struct machines *machines, uint8_t byte, const struct decree_machine *machine);
 
-/* Returns the machine to open a node with, after all are added. machines is borrowed. A command
- * without a machine results in NULL.
+/* Returns one machine that combines all added ones, for opening a node. machines is borrowed. A
+ * command without a machine results in NULL.
  *
- * Loaded states replace the present ones in the order of the bytes. If the first machine refuses its
- * state, nothing has changed. After an error of a later one the states do not fit together, and the
- * node must not go on; so a machine should find errors in load_next. */
+ * Loaded states replace the present ones in the order of the machines' first bytes. If the first
+ * machine refuses its state, nothing has changed. After an error of a later one the states do not
+ * fit together, and the node must not go on; so a machine should find errors in load_next. */
 struct decree_machine machines_all(struct machines *machines);
 
 /*

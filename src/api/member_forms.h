@@ -9,10 +9,8 @@
 #include "cluster_spec.h"
 #include "host_members.h"
 
-/*
- * These check that the names of a library's nodes fit into struct decree_member. Errors, with a
- * text of SENTENCE_BYTES: INVALID.
- */
+/* These check a member's name, and parse a list of members. Each name must fit into struct
+ * decree_member. Errors: INVALID, with a reason in error_text, which has SENTENCE_BYTES. */
 int member_name_check(const char *name, char *error_text);
 int member_spec_parse(struct cluster_spec *ret_spec, const char *text, bool addresses_optional,
                       char *error_text);

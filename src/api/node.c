@@ -8,8 +8,8 @@
  *     decree_node_close: stop   --->  host_close, uv_run returns
  *              join      <----------  ends
  *
- * A node of decree/member.h has the same loop, but its owner's thread takes these steps, and runs one iteration at a time.
- * A node of decree/groups.h has no loop: its carrier runs the turns.
+ * A node of decree/member.h has the same loop, but the program's own thread takes these steps, and runs one iteration at a
+ * time. A node of decree/groups.h has no loop: the threads that all groups share run its turns.
  */
 #include <assert.h>
 #include <errno.h>
@@ -58,12 +58,13 @@ struct decree_node {
     struct node_members members;
     struct node_watch watch;
     struct fs *files;
-    bool is_driven; /* The owner's thread runs the loop. */
+    bool is_driven; /* The program's own thread runs the loop (decree/member.h). */
     const struct node_carrier *carrier;
     void *group; /* NULL if the node has a loop */
     const struct pages *pages;
     bool has_sockets;
-    /* This identifies the loop thread, by the address of its node_of_thread. */
+    /* This identifies the loop thread. It is the address of that thread's thread-local variable
+     * node_of_thread. */
     _Atomic(const void *) loop_thread;
     /* The pointers in this struct and the next two are valid only while the node opens. */
     struct host_options options;
@@ -71,7 +72,7 @@ struct decree_node {
     struct decree_node_extras extras;
     struct decree_disk_machine disk_machine;
     char listen_host[CLUSTER_HOST_BYTES];
-    /* This is held while a thread runs a node of decree/member.h, or measures it. */
+    /* This is held while a thread runs a node of decree/member.h, or reads its metrics. */
     pthread_mutex_t driving;
     struct peer_certificates certificates;
     bool lacks_memory; /* The node's machine has run out of memory. */
@@ -215,7 +216,7 @@ void *node_machine_context(const struct decree_node *node)
     return node->options.machine.context;
 }
 
-/* ---- the owner's thread as the loop thread ---- */
+/* ---- nodes that the program's own thread runs (decree/member.h) ---- */
 
 static void drive(struct decree_node *node, void (*step)(struct decree_node *node))
 {
@@ -238,8 +239,9 @@ static void run_once(struct decree_node *node)
     loop_part_turn_all(&node->loop);
 }
 
-/* Opens a node that its owner's thread runs. libuv's descriptor reflects the loop's events only
- * after an iteration, so one runs here. The wake then asks the owner for its first run. */
+/* Opens a node that the program's own thread runs. libuv's descriptor reflects the loop's events
+ * only after an iteration, so one runs here. The wakeup then makes the program call
+ * decree_member_run(). */
 static void open_driven(struct decree_node *node)
 {
     open_on_loop(node);
@@ -299,8 +301,8 @@ static int read_join(struct decree_node *node, const struct decree_node_options 
     return member_name_check(options->name, node->sentence);
 }
 
-/* Reads the option `network`. One that the build lacks is refused here, before the node makes its
- * folder or calls its peers. */
+/* Reads the option `network`. A transport that this build lacks is refused here, before the node
+ * makes its data directory or calls its peers. */
 static int read_network(struct decree_node *node, const struct decree_node_options *options)
 {
     struct host_options *host = &node->options;
@@ -396,8 +398,8 @@ static int read_extras(struct decree_node *node, const struct decree_node_extras
     return 0;
 }
 
-/* Checks and applies the extras for the disk and the network. Call it after the options and the
- * extras have been read. */
+/* Checks and applies the fields of decree_node_extras that concern the disk and the network. Call
+ * it after the options and the extras have been read. */
 static int choose_disk_and_network(struct decree_node *node)
 {
     const struct decree_node_extras *extras = &node->extras;
@@ -419,8 +421,8 @@ static int choose_disk_and_network(struct decree_node *node)
     return node_files_open(&node->files, extras->storage, node->sentence);
 }
 
-/* Sets up a machine on disk, if there is one. It gets a thread if the journal has threads. Groups
- * share theirs. */
+/* Sets up the machine of decree/disk.h, if the node has one. It gets a thread if the journal has
+ * threads. Groups share their threads. */
 static int choose_disk_machine(struct decree_node *node)
 {
     struct host_options *host = &node->options;
@@ -452,7 +454,8 @@ static int init_loop(struct decree_node *node)
     return 0;
 }
 
-/* Starts the thread, and waits until it reports whether the node has opened. */
+/* Opens the node on its loop thread, and waits for the outcome. It starts that thread, unless the
+ * program runs the loop itself. */
 static int start(struct decree_node *node)
 {
     node->options.fs = node->files;
@@ -506,8 +509,8 @@ static void node_free(struct decree_node *node)
     pages_give(node->pages, node, sizeof(*node));
 }
 
-/* Adds to an error about a locked folder that this process may have it open already. A lock does
- * not say who holds it. */
+/* If the error says that the data directory is locked, this adds that the process itself may have
+ * it open. A lock does not say who holds it. */
 static void add_own_process(char sentence[SENTENCE_BYTES])
 {
     size_t used = strlen(sentence);
@@ -742,8 +745,8 @@ void decree_node_status(struct decree_node *node, struct decree_status *ret_stat
     host_status(node->host, ret_status);
 }
 
-/* A node of decree/member.h may be run by any thread at any moment. So it is measured directly only
- * under its lock, or from its own callback. */
+/* Any thread may run a node of decree/member.h at any moment. So the caller collects the metrics
+ * itself only if it gets the lock `driving`, or is in a callback of the node. */
 int decree_node_metrics(struct decree_node *node, struct decree_metrics *ret_metrics)
 {
     bool rests = node->is_driven && pthread_mutex_trylock(&node->driving) == 0;

@@ -11,13 +11,12 @@
 /* Messages show this in place of the data directory if a node uses the program's own storage. */
 #define NODE_FILES_STORAGE_NAME "(storage)"
 
-/*
- * Opens the files on a copy of `storage`. With NULL, these are the system's files, whose locks no
- * forked child keeps. Errors, each with a text of SENTENCE_BYTES: INVALID, NOMEM.
- */
+/* Makes a file system on a copy of `storage`. With NULL it uses the operating system's files, and a
+ * forked child does not keep their locks. Errors: INVALID, NOMEM, with a reason in `sentence`,
+ * which has SENTENCE_BYTES. */
 int node_files_open(struct fs **ret_files, const struct decree_storage *storage, char *sentence);
 
-/* NULL is allowed. */
+/* Frees the result of node_files_open(). NULL is allowed. */
 void node_files_close(struct fs *files);
 
 #endif

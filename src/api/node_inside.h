@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* node_inside.h -- what node.c offers to the blocking functions of node_wait.c, and to groups.c. */
+/* node_inside.h -- the internal functions of node.c that node_wait.c and groups.c use. */
 #ifndef DECREE_NODE_NODE_INSIDE_H
 #define DECREE_NODE_NODE_INSIDE_H
 
 #include <decree/node.h>
 
-/* Returns true on the node's own thread, or on the one that has last driven a node without a thread. */
+/* Returns true if the caller is the node's loop thread. For a node without a thread, that is the
+ * thread that has run it last. */
 bool node_is_loop_thread(const struct decree_node *node);
 
 void *node_machine_context(const struct decree_node *node);
@@ -17,8 +18,8 @@ struct host;
 struct host_options;
 struct host_owner_calls;
 
-/* These hooks serve the node of a group, which has no loop. The groups' threads open its host, and
- * run its turns (host_carrier.h). */
+/* A group's node has no loop of its own. Through these hooks, the threads that all groups share
+ * open its host and run its turns (host_carrier.h). */
 struct node_carrier {
     /* Completes the options, and opens the host on the caller's thread. Errors: as host_open(). */
     int (*open)(void *group, struct host_options *options, struct host **ret_host, char *sentence);
@@ -28,11 +29,9 @@ struct node_carrier {
     void (*close)(void *group);
 };
 
-/*
- * Works like decree_node_open_with() for a group that the caller has claimed. The options include
- * those of the process. The node closes the group, even after an error. `known` is the cluster of
- * the process, and must outlive the node.
- */
+/* Works like decree_node_open_with(), for a group. The caller has ensured that nobody else opens
+ * it. The options include those of the process. The node closes the group, even after an error.
+ * `known` is the cluster of the process, and must outlive the node. */
 int node_open_in_group(struct decree_node **ret_node, const struct node_carrier *carrier,
                        void *group, const struct cluster_spec *known,
                        const struct decree_node_options *options,

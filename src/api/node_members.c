@@ -11,10 +11,8 @@
 #include "user_transport.h"
 
 #define CHANGES_MAX 32u
-/*
- * Noting the members' progress takes a tenth of a turn of a busy group, so it is done only at this
- * interval.
- */
+/* A group notes its members' progress only at this interval, because that takes a tenth of a busy
+ * group's turn. */
 #define GROUP_PROGRESS_NS UINT64_C(20000000)
 
 struct node_change {
@@ -116,8 +114,8 @@ void node_members_turn(struct node_members *members)
     uv_mutex_unlock(&members->lock);
 }
 
-/* The kind of the program's digest has bit 32 set, because those of decree's own machines are below
- * 2^32. */
+/* Sets the digest with which the members compare their states. `kind` identifies the digest, and
+ * has bit 32 set, because the kinds of decree's own machines are below 2^32. */
 void node_members_compare(struct node_members *members, void *context,
                           uint64_t (*digest)(void *context), uint32_t version)
 {
@@ -139,7 +137,7 @@ void node_members_copy(struct node_members *members, struct decree_member_list *
 
 /* ---- changes ---- */
 
-/* Takes the change off the queue, calls the program, and frees the change. */
+/* Takes the change off the queue, calls its completion, and frees it. */
 static void node_change_complete(void *argument, int error, decree_node_id added, const char *text)
 {
     struct node_change *change = argument, **link = &change->members->changes;
@@ -186,8 +184,8 @@ static struct node_change *node_members_unasked(struct node_members *members)
     return change;
 }
 
-/* One call passes on at most CHANGES_MAX changes. None is lost by that, because a change that a
- * completion adds wakes the loop again. */
+/* One call passes at most CHANGES_MAX changes to the engine. No change is left behind, because a
+ * completion that adds one wakes the loop again. */
 void node_members_on_call(struct node_members *members)
 {
     struct node_change *change;
@@ -225,8 +223,8 @@ static int node_members_enqueue(struct node_members *members, struct node_change
     return error;
 }
 
-/* Fills in missing addresses for the change of a group, which may name a process without its
- * address. In a SET, the name of a present member keeps that member. */
+/* Fills in the missing addresses in a change of a group's members, which may name a process without
+ * its address. In a ROSTER_SET, the name of a present member keeps that member. */
 static int node_members_add_addresses(struct node_members *members, struct roster_change *change,
                                       char *sentence)
 {
@@ -283,8 +281,8 @@ int node_members_change(struct node_members *members, const struct decree_change
 
 /* ---- the end ---- */
 
-/* Completes the queued changes with LOST, and wakes all blocked threads. The engine completes the
- * changes that it has already. */
+/* Completes the queued changes with LOST, and wakes all blocked threads. The changes that were
+ * passed to the engine are completed by the engine. */
 static void node_members_end(struct node_members *members)
 {
     struct node_change *change;

@@ -20,8 +20,8 @@ struct node_sleeper {
     uv_cond_t woken;
 };
 
-/* The threads that block in node_wait.c. No other lock is taken, and no callback runs, while this
- * lock is held. */
+/* This lists the threads that block in node_wait.c. While `lock` is held, no other lock is taken,
+ * and no callback runs. */
 struct node_waits {
     uv_mutex_t lock;
     struct list_link sleepers;
@@ -31,19 +31,19 @@ struct node_waits {
 
 struct node_members {
     struct decree_member_options options;
-    struct decree_transport *transport; /* the program's own, or NULL */
+    struct decree_transport *transport; /* the program's own transport, or NULL */
     /* For a group, this is the cluster of its process. Otherwise it is NULL. */
     const struct cluster_spec *known;
-    struct host *host; /* NULL while it opens or closes */
+    struct host *host; /* NULL while the node opens or closes */
     uv_async_t wake;
     /* A group has no loop, and is woken through this instead of `wake`. */
     struct host_carrier *carrier;
     /* This is the decided slot at which a group last noted the members' progress. */
     decree_slot decided;
-    /* After that slot has grown, the group notes no further progress before this time. */
+    /* A group notes the members' progress for newly decided slots only from this time on. */
     uint64_t progress_ns;
     atomic_bool has_ended; /* the node takes no more changes */
-    /* This is 0 while the node lives. It is set once, after the next two fields. */
+    /* This is 0 until the node ends. It is set once, after fate_errno and fate_text. */
     _Atomic enum decree_fate fate;
     int fate_errno;
     const char *fate_text; /* belongs to the host */
@@ -51,12 +51,14 @@ struct node_members {
     uv_mutex_t lock;
     /* The lock guards the following fields. The loop thread reads the list without it. */
     struct decree_member_list list;
-    /* The newest machine version that each listed member can run, as of the last turn. */
+    /* This has the newest machine version that each listed member can run. It is updated after each
+     * turn. */
     struct {
         decree_node_id id;
         uint32_t newest;
     } versions[DECREE_MEMBERS_MAX];
-    struct node_change *changes; /* not completed yet, oldest first */
+    /* These requests to change the members are not completed yet. The oldest is first. */
+    struct node_change *changes;
     struct engine_checks checks;
     atomic_bool has_new_checks; /* may be read without the lock */
 };
@@ -74,14 +76,14 @@ void node_members_start(struct node_members *members, uv_loop_t *loop, struct ho
 void node_members_turn(struct node_members *members);
 void node_members_stop(struct node_members *members);
 
-/* Brings the list up to date at once, instead of after the turn. Call it on the loop thread. */
+/* Updates the list of members at once, instead of after the turn. Call it on the loop thread. */
 void node_members_publish(void *context);
 
-/* Makes all blocked threads check their conditions again. */
+/* Wakes all threads that block in node_wait.c, so that they check their conditions again. */
 void node_waits_wake(struct node_waits *waits);
 
-/* Passes the queued changes to the engine. A group has no loop to wake, and calls this after it was
- * woken for a request. */
+/* Passes the queued changes of members to the engine. A group, which has no loop, calls this when a
+ * request has woken it. */
 void node_members_on_call(struct node_members *members);
 
 /* Implements decree_node_member_version(). */

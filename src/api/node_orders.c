@@ -115,8 +115,8 @@ static int order_check_switch(const struct node_order *order, struct host *host,
         order->version, progress.range.oldest, progress.range.newest);
 }
 
-/* Moves the queued orders to the end of the loop's own list. The queue has the newest order first,
- * and that list the oldest. */
+/* Moves the orders from `queued` to the end of `taken`. `queued` has the newest order first, and
+ * `taken` the oldest. */
 static void orders_take(struct node_orders *orders)
 {
     struct node_order **end = &orders->taken;
@@ -146,8 +146,8 @@ static void orders_complete(struct node_orders *orders, struct node_order **link
     free(order);
 }
 
-/* Of several requested switches, the one to the lowest version goes first, because it has the
- * fewest obstacles. */
+/* Advances all orders, and completes those that are done or late. Of several switches, the one to
+ * the lowest version goes first, because it has the fewest obstacles. */
 void node_orders_turn(struct node_orders *orders, struct host *host)
 {
     struct node_order **link = &orders->taken;

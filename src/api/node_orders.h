@@ -13,19 +13,23 @@
 struct node_order;
 
 struct node_orders {
-    struct node_order *taken; /* Only the loop uses this list. */
+    /* These orders have left the queue, and are not completed yet. Only the loop thread uses this
+     * list. */
+    struct node_order *taken;
     uv_mutex_t lock;
     /* The lock guards the following fields. */
     struct node_order *queued;
     bool is_stopped;
-    atomic_uint count; /* This counts the orders in both lists, and may be read without the lock. */
+    /* This counts the orders in `taken` and `queued`, and may be read without the lock. */
+    atomic_uint count;
 };
 
 /* The struct must be all zero. Errors: NOMEM. */
 int node_orders_init(struct node_orders *orders);
 void node_orders_release(struct node_orders *orders);
 
-/* Queues a switch to the version, or with version 0 a save. The caller then wakes the loop. Errors: FULL, CLOSED, NOMEM. */
+/* Queues an order to switch the machine to this version. Version 0 orders a save instead. The
+ * caller then wakes the loop. Errors: FULL, CLOSED, NOMEM. */
 int node_orders_add(struct node_orders *orders, uint32_t version, uint64_t timeout_ms,
                     decree_machine_done *done, void *argument);
 

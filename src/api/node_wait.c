@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* node_wait.c -- the blocking forms of requests.
+/* node_wait.c -- the functions of a node that block until their request is complete.
  *
- * A request cannot be taken back, so its completion may come after the caller has gone. Both share a waiter, and the
- * later one frees it. The completion calls take() under the waiter's lock, so the caller does not
- * leave meanwhile. The caller sleeps under another lock, that of the node's waits, so take() may
- * call any function of the node.
+ * A request cannot be taken back, so its completion may come after the caller has timed out. The
+ * caller and the completion share a struct waiter, and the one that finishes last frees it. The
+ * completion calls the caller's take() under the waiter's lock, so the caller cannot return
+ * meanwhile. The caller sleeps under the lock of struct node_waits instead, so take() may call any
+ * function of the node.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,7 +31,8 @@ struct waiter {
     void *argument;
     void *state; /* the machine's state, for a read */
     bool is_read, is_abandoned;
-    bool is_done; /* set under both the waiter's lock and that of the node's waits */
+    /* This is set while both `lock` and the lock of struct node_waits are held. */
+    bool is_done;
     int error;
 };
 
@@ -100,7 +102,8 @@ static bool waiter_is_done(const struct waiter *waiter)
     return waiter->is_done;
 }
 
-/* Returns true when the condition holds, and false if the time is up or the waits are ended before that. */
+/* Sleeps until the condition holds, and then returns true. Returns false if the time is up first,
+ * or after decree_node_end_waits(). */
 static bool waiter_sleep(struct waiter *waiter, bool (*condition)(const struct waiter *waiter))
 {
     struct node_waits *waits = &waiter->members->waits;
@@ -141,7 +144,7 @@ static int waiter_wait(struct waiter *waiter, int error)
     return error;
 }
 
-/* Returns true, after a pause, if the request has found no room and should be sent again. */
+/* Returns true, after a pause, if the request was refused with FULL and should be sent again. */
 static bool waiter_retries(const struct waiter *waiter, int error)
 {
     if (error != DECREE_FULL || uv_hrtime() >= waiter->ends_ns || waiter->members->waits.are_ended)
@@ -202,7 +205,8 @@ int decree_node_hand_over_wait(struct decree_node *node, decree_node_id to, uint
                        decree_node_hand_over(node, to, timeout_ms, waiter_on_handed_over, waiter));
 }
 
-/* ---- orders and changes; the loop ends each of them in time, with its reason, so the caller needs no limit of its own ---- */
+/* ---- switches, saves and changes of members; the loop enforces their timeouts, so the caller
+ * needs none ---- */
 
 struct order_outcome {
     decree_node_id added;
@@ -318,8 +322,8 @@ static bool waiter_sees_end(const struct waiter *waiter)
     return waiter->members->has_ended;
 }
 
-/* Returns true if the node has ended, or no change of members is under way. A node that is gone
- * from its own list counts as changing, because it is about to end. */
+/* Returns true if the node has ended, or no change of members is under way. A node that is missing
+ * from its own list of members counts as changing, because it is about to end. */
 static bool waiter_sees_rest(const struct waiter *waiter)
 {
     return waiter_sees_end(waiter) || !waiter->members->waits.is_changing;

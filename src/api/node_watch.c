@@ -13,7 +13,7 @@
 #define MS_NS UINT64_C(1000000)
 /* A node warns after two election timeouts without a leader, but no sooner than this. */
 #define PATIENCE_MS_MIN 2000u
-/* A node repeats that warning at this interval. */
+/* A node without a leader repeats its warning at this interval. */
 #define WARN_EVERY_MS 30000u
 /* A request to hand over the lead is repeated at this interval. */
 #define HAND_OVER_AGAIN_MS 250u
@@ -97,7 +97,8 @@ static void hand_over_end(struct node_watch *watch, int error, const char *text)
     ended.done(ended.argument, error, error == 0 ? watch->leader : 0, text);
 }
 
-/* Returns the wanted voter, or else the one that has come furthest; 0 if that cannot lead now. */
+/* Returns the voter that shall take the lead: the requested one, or else the most up to date.
+ * Returns 0 if that voter cannot lead now. */
 static decree_node_id hand_over_choose(const struct node_watch *watch)
 {
     const struct roster *roster = host_roster(watch->host);
@@ -329,8 +330,7 @@ void node_watch_release(struct node_watch *watch)
     uv_mutex_destroy(&watch->lock);
 }
 
-/* The start also wakes the loop, so that a leader that the node has found while it opened is
- * reported. */
+/* This also wakes the loop, to report a leader that the node has found while it opened. */
 void node_watch_start(struct node_watch *watch, uv_loop_t *loop, struct host *host,
                       const struct host_options *options, const struct decree_node_extras *extras)
 {

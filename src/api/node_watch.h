@@ -1,17 +1,21 @@
 /* SPDX-License-Identifier: MIT */
-/* node_watch.h -- watches a public node after each turn: reports its leader, names the silent members while it has
- * none, carries out a hand-over and the orders of node_orders.h, and takes metrics for other threads. */
+/* node_watch.h -- the work that a public node does after each turn of its loop.
+ *
+ * It reports a new leader, and warns of silent members while there is no leader. It carries out a
+ * hand-over of the lead, and the requests of node_orders.h. It also collects metrics for other
+ * threads.
+ */
 #ifndef DECREE_NODE_NODE_WATCH_H
 #define DECREE_NODE_NODE_WATCH_H
 
 #include "node_orders.h"
 
 struct hand_over {
-    decree_node_id to; /* 0: any other voter */
+    decree_node_id to; /* the next leader; 0: any other voter */
     uint64_t ends_ms;
     decree_change_done *done;
     void *argument;
-    /* This is the time of the next request to that voter, or 0 if none was sent yet. */
+    /* This is when the request to take the lead is sent again. It is 0 before the first request. */
     uint64_t again_ms;
 };
 
@@ -20,14 +24,15 @@ struct node_watch {
     void (*leader_changed)(void *context, struct decree_node *node, decree_node_id leader);
     void *context;
     const struct logger *logger;
-    struct host *host; /* NULL while it opens or closes */
+    struct host *host; /* NULL while the node opens or closes */
     uv_async_t wake;
     /* A group has no loop, and is woken through this instead of `wake`. */
     struct host_carrier *carrier;
     decree_node_id leader;
     /* These say how long the node may lack a leader before it warns, and when it warns next. */
     uint64_t patience_ms, warn_at_ms;
-    struct hand_over hand_over; /* This belongs to the loop while has_hand_over is set. */
+    /* While has_hand_over is set, only the loop thread uses this. */
+    struct hand_over hand_over;
     atomic_bool has_hand_over;
     struct node_orders orders;
     _Atomic uint32_t version; /* the machine's version after the last turn */
@@ -49,8 +54,8 @@ void node_watch_start(struct node_watch *watch, uv_loop_t *loop, struct host *ho
 void node_watch_turn(struct node_watch *watch);
 void node_watch_stop(struct node_watch *watch);
 
-/* Handles the requests of other threads. A group has no loop to wake, and calls this after it was
- * woken for a request. A sleeping group stays asleep for a request for metrics. */
+/* Handles the requests of other threads. A group, which has no loop, calls this when a request has
+ * woken it. A request for metrics leaves a sleeping group asleep. */
 void node_watch_on_call(struct node_watch *watch, bool is_awake);
 
 /* These implement decree_node_hand_over() and decree_node_metrics(). */

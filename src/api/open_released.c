@@ -92,11 +92,12 @@ static struct decree_node_options convert_node_options(const struct released_nod
     };
 }
 
-/*
- * Detects a caller that passes a later struct. Later options have the machine's seven functions for
- * saving where these have their numbers. So a later struct shows either addresses here, which are
- * refused, or only zeros, which a program of release 0.1.0 may also pass. The bytes behind the end
- * of this struct, such as the options of TLS, must not be read. So zeros only get a warning.
+/* Detects a caller that passes the options of a later release to the function of release 0.1.0.
+ *
+ * Later options have the machine's seven functions for saving where the old ones have numbers. So
+ * these numbers are then either addresses, which are refused, or all zero. A program of release
+ * 0.1.0 may pass zeros too, and the bytes after the old struct must not be read. So zeros only get
+ * a warning.
  */
 static int entry_check(const struct released_node_options *given, const char *kind,
                        char **ret_error_text)

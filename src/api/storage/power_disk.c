@@ -13,7 +13,7 @@
 #define SECTOR_BYTES ((size_t)FS_SECTOR_BYTES)
 #define FILE_BYTES_MAX ((size_t)1 << 30)
 
-struct disk_write { /* its bytes follow it */
+struct disk_write { /* The written bytes follow this struct. */
     size_t offset, size;
 };
 
@@ -56,7 +56,8 @@ static void bytes_put(struct byte_buffer *bytes, size_t offset, const void *data
         memcpy(bytes->data + offset, data, size);
 }
 
-/* Returns the bytes of the write at *at, and moves on; NULL after the last one. */
+/* Returns the bytes of the unsynced write at offset *at of file->writes, and advances *at. Returns
+ * NULL after the last write. */
 static const uint8_t *next_write(const struct disk_file *file, size_t *at,
                                  struct disk_write *ret_write)
 {
@@ -94,7 +95,7 @@ static void names_add(struct disk_names *names, const char *name, struct disk_fi
     file->users++;
 }
 
-/* Frees the tables from names on, up to end. */
+/* Frees the tables of file names from `names` up to, but not including, `end`. */
 static void names_free(struct disk_names *names, const struct disk_names *end)
 {
     while (names != end) {
@@ -115,10 +116,8 @@ static void names_free(struct disk_names *names, const struct disk_names *end)
     }
 }
 
-/*
- * Appends a table that lacks the name `from`, and in which the name `to` has the file. Each name
- * may be NULL.
- */
+/* Appends a new table of file names, which lacks the name `from`, and in which `to` names `file`.
+ * Each name may be NULL. */
 static int names_change(struct power_disk *disk, const char *from, const char *to,
                         struct disk_file *file)
 {
@@ -150,7 +149,7 @@ static int names_change(struct power_disk *disk, const char *from, const char *t
 
 /* ---- the storage ---- */
 
-/* Returns false if the power is off, or fails at this change. */
+/* Counts a call that changes the disk. Returns false if the power is off, or fails at this call. */
 static bool disk_takes_change(struct power_disk *disk)
 {
     disk->changes++;
@@ -302,8 +301,8 @@ static void file_forget_writes(struct disk_file *file)
     bytes_put(&file->now, 0, file->durable.data, file->durable.size);
 }
 
-/* Simulates a power cut for one file. It replays the writes since the last sync. After each, some
- * of its sectors reach the medium, and those of one write only in part. */
+/* Simulates a power cut for one file. It replays the writes since the last sync, and after each one
+ * makes some of its sectors durable. One write may be torn within its sectors. */
 static void file_cut(struct disk_file *file, struct prng *prng)
 {
     uint64_t kept_of_four = prng_below(prng, 5), torn = prng_below(prng, 4), number = 0;
@@ -353,8 +352,9 @@ void power_disk_cut(struct power_disk *disk, struct prng *prng)
 
 /* ---- judging an outcome ---- */
 
-/* Returns true if a power cut may leave this sector. It must begin like one of its versions, and
- * end like the same or an earlier one. */
+/* Returns true if a power cut may leave the bytes `found` in this sector. They must begin like a
+ * version that the sector has had since the last sync, and end like the same version or an earlier
+ * one. */
 static bool file_allows_sector(const struct disk_file *file, size_t sector, const uint8_t *found,
                                size_t size)
 {
@@ -409,7 +409,8 @@ static bool file_allows(const struct disk_file *file, const struct disk_entry *f
     return true;
 }
 
-/* Returns true if the name has had a file, other than except, that may have become the found one. */
+/* Returns true if a power cut may leave the contents of `found` under its name. It tries each file
+ * that has had this name since the last sync, other than `except`. */
 static bool name_allows(const struct power_disk *disk, const struct disk_entry *found,
                         const struct disk_file *except, char *text)
 {
@@ -422,7 +423,8 @@ static bool name_allows(const struct power_disk *disk, const struct disk_entry *
     return false;
 }
 
-/* Returns true if a table has this name and this file; NULL stands for any. With in_all, each table must. */
+/* Returns true if this name has belonged to this file at some time since the names were last
+ * synced. With in_all, it must have done so all the time. NULL matches any name or file. */
 static bool disk_had(const struct power_disk *disk, const char *name, const struct disk_file *file,
                      bool in_all)
 {

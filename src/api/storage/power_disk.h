@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* power_disk.h -- a storage in memory that remembers what is not synced, so it knows all outcomes of a power cut.
  *
- * decree_storage_check() has two uses for it. One disk lies beneath the storage under test, and takes a random outcome.
+ * decree_storage_check() uses two. The storage under test keeps its data on one, which loses a random part at a cut.
  * Another gets the same calls as that storage, and judges whether its outcome is allowed.
  */
 #ifndef DECREE_NODE_POWER_DISK_H
@@ -13,11 +13,9 @@
 
 struct disk_names;
 
-struct power_disk { /* all zero: empty */
-    /*
-     * Each change of names appends a table to a list. These are the durable table and the present
-     * one.
-     */
+struct power_disk { /* An empty disk is all zero. */
+    /* Each create, rename or remove appends a table of all file names to a list. These point to the
+     * last synced table and to the present one. */
     struct disk_names *durable, *names;
     /* If this is not 0, each call that changes something counts it down. The power fails when it
      * reaches 0. */

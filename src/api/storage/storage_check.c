@@ -39,7 +39,8 @@ struct check {
     struct decree_storage_trial trial;
     struct prng prng;
     struct power_disk disk, model;
-    /* These are the storages of the disk and of the model, and the one under test. */
+    /* The storage under test is `storage`. `beneath` is the simulated disk that it may use, and
+     * `expected` is the model. */
     struct decree_storage beneath, expected, storage;
     bool is_open;
     uint32_t round;
@@ -336,7 +337,8 @@ static void copy_file(struct check *check, const char *name, const struct decree
     }
 }
 
-/* Checks the files after a restart. They then become those of the model, and are synced. */
+/* Checks that the model allows the files that a restart has left. They then replace the model's
+ * files, and are synced. */
 static void judge_files(struct check *check)
 {
     struct byte_buffer names = list_names(check, &check->storage);
@@ -387,10 +389,8 @@ static void remove_all(struct check *check)
     byte_buffer_release(&names);
 }
 
-/*
- * These writes begin and end anywhere, so they cross the blocks of any size in which a storage may
- * keep a file.
- */
+/* Overwrites parts of a large file. The writes begin and end anywhere, so they cross the borders of
+ * any blocks in which a storage may keep a file. */
 static void overwrite_large_file(struct check *check, const char *name)
 {
     const size_t most = sizeof(check->data);

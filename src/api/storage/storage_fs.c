@@ -16,7 +16,7 @@
 #include "sized.h"
 
 #define FILES_MAX 64
-/* The lock gets this descriptor, which has no file. */
+/* The lock on the data directory gets this descriptor, which has no file. */
 #define LOCK_FILE FILES_MAX
 #define GONE "gone."
 
@@ -132,8 +132,8 @@ static void note_name(void *argument, const char *name)
     byte_buffer_append(argument, name, strlen(name) + 1);
 }
 
-/* Calls `entry` for the hidden names if of_gone is set, and otherwise for all others. The names are
- * collected first, so that `entry` may use the storage. */
+/* Calls `entry` for the hidden names "gone.N" if of_gone is set, and otherwise for all other names.
+ * The names are collected first, so that `entry` may use the storage. */
 static int visit_names(struct fs *fs, bool of_gone, int (*entry)(void *context, const char *name),
                        void *context)
 {
@@ -252,8 +252,8 @@ static ssize_t storage_read(struct fs *fs, int number, void *data, size_t size, 
     return result != 0 ? result : (ssize_t)size;
 }
 
-/* Writes the joined pieces, and updates the file's size. Even a write that fails may have made the
- * file longer. */
+/* Writes the first `size` bytes of self->joined, and updates the file's size. Even a write that
+ * fails may have made the file longer. */
 static int write_joined(struct storage_fs *self, struct open_file *file, uint64_t offset,
                         size_t size)
 {

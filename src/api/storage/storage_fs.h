@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* storage_fs.h -- implements the journal's file operations (fs.h) on a storage of decree/storage.h.
  *
- * It supplies all that the public interface leaves out: open files, which survive their names; directories, which it
- * ignores; gaps in files; the checks for missing files; and a lock around each call.
+ * It adds what such a storage lacks. An open file stays usable after its name is removed, and a
+ * write may leave a gap. It also ignores the directories in paths, checks for missing files, and
+ * holds a lock around each call.
  */
 #ifndef DECREE_NODE_STORAGE_FS_H
 #define DECREE_NODE_STORAGE_FS_H
