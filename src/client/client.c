@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* client.c -- the loop that waits for one call, and the rule by which the next server is tried. */
+/* client.c -- makes a call and waits for its answer. If a server fails, it tries the next one. */
 #include "client_inside.h"
 
 #include <assert.h>
@@ -18,7 +18,7 @@
 #define DIAL_TIMEOUT_MS_DEFAULT 2000u
 /* A timeout is at most a day, which also fits into the 8 digits of grpc-timeout. */
 #define TIMEOUT_MS_MAX 86400000u
-/* While it waits for its first server, the client pauses this long after each round. */
+/* Until its first connection, the client pauses this long after each round through all servers. */
 #define AWAIT_PAUSE_MS 100u
 #define NO_LEADER "etcdserver: no leader"
 #define LEARNER "etcdserver: rpc not supported for learner"
@@ -112,7 +112,7 @@ int client_new_probe(struct client **ret_client, const struct client *model, uin
     return client_new(ret_client, &options, &reason);
 }
 
-/* Gives the connection up and waits until it is gone. */
+/* Closes the connection, and runs the loop until it is closed. */
 static void disconnect(struct client *client, const char *reason)
 {
     if (client->connection != NULL)
@@ -376,11 +376,9 @@ bool client_prepare(struct client *client, struct grpc_client_call *call, uint64
     return true;
 }
 
-/*
- * Returns true if the server does not know the outcome of a write. Its code is UNKNOWN, so that
- * other clients do not repeat the call. This client repeats only calls that are safe to repeat, so
- * it treats the answer like any timeout.
- */
+/* Returns true if the server says that it does not know the outcome of a write. The server uses the
+ * code UNKNOWN, so that other clients do not repeat the call. This client repeats only calls that
+ * are safe to repeat, so it treats the answer like any timeout. */
 static bool is_lost_change(const struct reply *reply)
 {
     return reply->code == GRPC_UNKNOWN && strstr(reply->text, GRPC_OUTCOME_UNKNOWN_TEXT) != NULL;
@@ -455,7 +453,7 @@ static bool may_try_next(const struct client_method *method, const struct grpc_c
 /* This is the error to report when all servers have failed. A server's answer is preferred, then a
  * failed TLS handshake, and last a server that cannot be reached. */
 struct failure {
-    enum grpc_status code; /* OK: there was none */
+    enum grpc_status code; /* GRPC_OK: no server has failed yet */
     char text[REPLY_TEXT_BYTES];
     size_t about;
     const char *path;

@@ -67,13 +67,11 @@ struct client_options {       /* A field that is 0 gets its default. */
 int client_new(struct client **ret_client, const struct client_options *options,
                const char **ret_reason);
 
-/*
- * Makes a client whose only server is client_endpoint(model). It borrows the model's TLS context
- * and login. Errors: NOMEM.
- */
+/* Makes a client that talks only to the server client_endpoint(model). It borrows the TLS context
+ * and the login of `model`. Errors: NOMEM. */
 int client_new_probe(struct client **ret_client, const struct client *model, uint64_t timeout_ms);
 
-/* NULL is fine. */
+/* Frees the client. NULL is allowed. */
 void client_free(struct client *client);
 
 /* This describes a method: its path, the type of its response, and whether it is safe to repeat. */
@@ -88,7 +86,7 @@ struct client_row {
     struct client_method method;
 };
 
-/* Making the call twice has the same effect as making it once. */
+/* This marks a method that is safe to repeat: two calls have the same effect as one. */
 #define CLIENT_REPEAT true
 #define CLIENT_ONCE false
 
@@ -97,10 +95,8 @@ struct client_row {
     {&request##__descriptor, {path, &response##__descriptor, repeatable}}
 /* clang-format on */
 
-/*
- * Works like client_request(), for a feature that has a table of its own. The table ends with a row
- * of zeros.
- */
+/* Works like client_request(), but looks the method up in `rows`, which ends with a row of zeros. A
+ * feature uses this for its own methods. */
 enum grpc_status client_request_by(struct client *client, const struct client_row *rows,
                                    const ProtobufCMessage *request,
                                    ProtobufCMessage **ret_response);
@@ -169,11 +165,11 @@ enum grpc_status client_register_set(struct client *client,
 /* Calls Defragment. The caller gets no response, because it would have no contents. */
 enum grpc_status client_defragment(struct client *client);
 
-/* Takes ownership of the report. Returns false to end the stream. */
+/* Receives a report on the members, and takes ownership of it. Returns false to end the stream. */
 typedef bool client_members_take(void *context, Decree__V1__MembersReport *report);
 
-/* Receives the reports of one server, until it fails or is silent for silence_ms. CANCELLED: take has ended
- * the stream. */
+/* Passes one server's reports on the members to `take`, until the server fails or is silent for
+ * silence_ms. Returns CANCELLED if `take` has ended the stream. */
 enum grpc_status client_members_observe(struct client *client, uint64_t silence_ms,
                                         client_members_take *take, void *context);
 
@@ -220,7 +216,7 @@ bool client_uses_tls(const struct client *client);
 /* Returns the size of the last call's request. */
 size_t client_request_bytes(const struct client *client);
 
-/* Returns the first of the servers, with its TLS context; borrowed. */
+/* Returns the first server in the client's list, with its TLS context. The result is borrowed. */
 const struct endpoint *client_first_endpoint(const struct client *client);
 
 /* Returns the number of servers that the client can try. */

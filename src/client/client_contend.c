@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* client_contend.c -- see client_contend.h. Each step may be repeated at any server, and none deletes a key. */
+/* client_contend.c -- waits for a lock or for leadership; see client_contend.h. Each step may be
+ * repeated at any server, and none deletes a key. */
 #include "client_contend.h"
 
 #include <inttypes.h>
@@ -18,10 +19,8 @@ struct contention {
     struct client *client;
     ProtobufCBinaryData key, value, prefix, prefix_end;
     int64_t lease;
-    /*
-     * These are the revisions at which the key was made, and became the oldest. Each is 0 until
-     * then.
-     */
+    /* These are the revisions at which the contender's key was created, and at which it became the
+     * oldest under its prefix. Each is 0 until then. */
     int64_t made, won;
 };
 
@@ -31,7 +30,7 @@ static enum grpc_status contend_fail(struct client *client, enum grpc_status cod
     return code;
 }
 
-/* Returns the revision that made the key, or 0 if the answer lacks it. */
+/* Returns the revision that created the contender's key, or 0 if the answer lacks it. */
 static int64_t contend_made(const Etcdserverpb__TxnResponse *response)
 {
     const Etcdserverpb__ResponseOp *read = response->n_responses == 1 ? response->responses[0]
@@ -45,7 +44,7 @@ static int64_t contend_made(const Etcdserverpb__TxnResponse *response)
     return read->response_range->kvs[0]->create_revision;
 }
 
-/* Puts the key, or reads it if an earlier attempt has put it. */
+/* Puts the contender's key, or reads it if an earlier attempt has put it. */
 static enum grpc_status contend_enter(struct contention *contention)
 {
     static const struct client_method method = {"/etcdserverpb.KV/Txn",
@@ -87,10 +86,8 @@ static bool contend_has_no_event(void *context, const Etcdserverpb__WatchRespons
     return response->n_events == 0;
 }
 
-/*
- * Waits until the key is deleted. It exists at this revision. A compaction ends the wait too, since
- * it may hide the deletion.
- */
+/* Waits until the key, which exists at `revision`, is deleted. A compaction ends the wait too,
+ * since it may hide the deletion. */
 static enum grpc_status contend_await_deletion(struct client *client, ProtobufCBinaryData key,
                                                int64_t revision)
 {
@@ -108,10 +105,8 @@ static enum grpc_status contend_await_deletion(struct client *client, ProtobufCB
     return code == GRPC_CANCELLED || code == GRPC_OUT_OF_RANGE ? GRPC_OK : code;
 }
 
-/*
- * One linearizable read finds the contender's key and the one before it. The contender then wins,
- * or waits for that key.
- */
+/* Reads the contender's key and the next older one, in one linearizable read. If there is no older
+ * key, the contender has won. Otherwise this waits for the deletion of that key. */
 static enum grpc_status contend_advance(struct contention *contention)
 {
     Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
@@ -160,7 +155,8 @@ enum grpc_status client_contend(struct client *client, const char *name, const c
 {
     struct contention contention = {.client = client, .value = client_bytes(value), .lease = lease};
     size_t size = strlen(name) + sizeof("/ffffffffffffffff");
-    char *key = calloc(2, size); /* The second half of the block holds the end of the prefix. */
+    /* One allocation holds the key, and after it the end of the prefix's range. */
+    char *key = calloc(2, size);
     enum grpc_status code;
 
     if (key == NULL)

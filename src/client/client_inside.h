@@ -15,8 +15,8 @@
 struct client {
     uv_loop_t loop;
     uv_timer_t timer, keepalive;
-    /* Another thread sends this wakeup to make the open stream of client_talk() call ask() at once.
-     * Its `data` points to that stream, or is NULL. */
+    /* Another thread sends this to make client_talk() call its ask() at once. Its `data` points to
+     * the open stream, or is NULL. */
     uv_async_t wakeup;
     atomic_uint progress_wanted;
     uint64_t await_ms;
@@ -24,7 +24,7 @@ struct client {
     struct endpoints endpoints;
     size_t at;    /* the index of the present endpoint */
     size_t about; /* the index of the endpoint that `text` is about */
-    bool reached; /* the last attempt could connect */
+    bool reached; /* The last attempt has reached its server. */
     uint64_t timeout_ms, dial_timeout_ms, keepalive_ms, keepalive_timeout_ms;
     uint64_t request_bytes_max, answer_bytes_max;
     bool time_is_up;
@@ -75,16 +75,17 @@ enum grpc_status client_stream_once(
 struct client_talk {
     uint64_t silence_ms; /* After this much silence, the client calls ask(). */
     bool (*take)(void *context, const uint8_t *message, size_t size); /* as for client_stream() */
-    /* This returns the next request, which is borrowed, or NULL to give up. */
+    /* This returns the next request to send, which is borrowed, or NULL to end the stream. */
     const ProtobufCMessage *(*ask)(void *context);
 };
 
-/* Opens the stream with a request, and keeps it open if there is an ask(). A member that knows of no leader ends it. */
+/* Opens a stream with a request. If talk->ask is set, the client keeps its side open for more
+ * requests. A member that knows of no leader ends the stream. */
 enum grpc_status client_talk(struct client *client, const char *path,
                              const ProtobufCMessage *request, const struct client_talk *talk,
                              void *context);
 
-/* Leaves the server that was asked last: the next call goes to the next of the list. */
+/* Makes the next call go to the next server of the list. */
 void client_next(struct client *client);
 
 void client_set_error(struct client *client, const char *text);
@@ -101,7 +102,7 @@ bool client_accepts_size(const struct client *client, size_t size,
  */
 uint8_t *client_frame(const ProtobufCMessage *request, size_t *ret_size);
 
-/* Returns the rest of a timeout, and at least 1. */
+/* Returns the milliseconds that are left of a timeout, but at least 1. */
 uint64_t client_left_ms(uint64_t start_ns, uint64_t timeout_ms);
 
 /* Runs the loop until *flag is set, the connection has closed, or the time is up. */
@@ -119,8 +120,9 @@ bool client_prepare(struct client *client, struct grpc_client_call *call, uint64
 /* Sends a call over the open connection, and waits for its outcome. */
 void client_exchange(struct client *client, struct grpc_client_call *call, uint64_t timeout_ms);
 
-/* Takes the shared token, or logs in over the open connection. Returns false, with the reason in failure,
- * if the login fails. */
+/* Gets a token for the client's calls: from the login that it shares with other clients, or by
+ * logging in over the open connection. Returns false, with the reason in `failure`, if the login
+ * fails. */
 bool client_find_token(struct client *client, uint64_t timeout_ms, struct reply *failure);
 
 /* Forgets the token. The next call logs in, unless another client has a newer token. */

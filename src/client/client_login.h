@@ -14,13 +14,13 @@
 #include <stdbool.h>
 
 #define CLIENT_TOKEN_BYTES 8192u
-/* One call logs in again at most this often. */
+/* When its token is refused, a call logs in again at most this many times. */
 #define CLIENT_LOGIN_REPEATS_MAX 5u
 
 struct client_login {
     const char *user, *password; /* borrowed */
     const char *path;            /* the method that logs in; NULL: etcd's */
-    pthread_mutex_t mutex;       /* guards the token */
+    pthread_mutex_t mutex;       /* guards `token` */
     char token[CLIENT_TOKEN_BYTES];
 };
 

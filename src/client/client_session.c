@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* client_session.c -- see client_session.h. */
+/* client_session.c -- calls for leases, and for observing elections; see client_session.h. */
 #include "client_session.h"
 
 #include <assert.h>
@@ -89,8 +89,8 @@ struct observation {
     int64_t create_revision, mod_revision;
 };
 
-/* Returns true, and remembers the key, if it is newer than the last one passed on. A new stream
- * repeats the present value, and later leaders have younger keys. */
+/* Returns true, and remembers the leader's key, if it is newer than the last one passed to take().
+ * A new stream repeats the present value, and later leaders have younger keys. */
 static bool observation_advance(struct observation *observation, const Mvccpb__KeyValue *pair)
 {
     if (pair->create_revision < observation->create_revision ||

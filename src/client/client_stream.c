@@ -12,7 +12,7 @@ struct stream {
     bool (*take)(void *context, const uint8_t *message, size_t size);
     const ProtobufCMessage *(*ask)(void *context); /* If this is NULL, silence ends the stream. */
     void *context;
-    bool stirred; /* A message has come, or the stream has ended. */
+    bool stirred; /* A message has arrived, or the stream has ended. */
     bool has_delivered;
     /* The client closes its side after the first answer, not right after the request. */
     bool closes_after_answer;

@@ -34,7 +34,8 @@ enum grpc_status client_watch(struct client *client,
                               const Etcdserverpb__WatchCreateRequest *request,
                               const struct client_watch_sink *sink);
 
-/* Makes the watch of this client hand its progress to the sink once. Any thread may call this. */
+/* Asks the server for the progress of this client's watch. The sink gets the answer once. Any
+ * thread may call this. */
 void client_watch_request_progress(struct client *client);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* http_get.c -- see http_get.h. The loop runs until the connection has closed. */
+/* http_get.c -- one blocking GET over HTTP/1.1; see http_get.h. */
 #include "http_get.h"
 
 #include <stdio.h>

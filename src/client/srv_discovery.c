@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* srv_discovery.c -- SRV records (RFC 2782) through libresolv. */
+/* srv_discovery.c -- looks up servers in the DNS's SRV records (RFC 2782), with libresolv. */
 #include "srv_discovery.h"
 
 #include <netdb.h>
