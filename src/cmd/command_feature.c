@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* command_feature.c -- see command_feature.h. */
+/* command_feature.c -- collects the hooks of all features; see command_feature.h. */
 #include "command_feature.h"
 
 #include <stddef.h>

@@ -17,30 +17,27 @@ struct subcommand;
 /* Each hook may be NULL, and at most one feature may set it. A hook that fails writes the error's
  * text to `sentence`, which holds SENTENCE_BYTES. */
 struct command_hooks {
-    /* Prints `decree status` for people, with the names of the members. Returns the exit status. */
+    /* Prints the table of `decree status` with the names of the members. Returns the exit
+     * status. */
     int (*show_status)(const struct each_endpoint_settings *settings);
     /* Prints the causes of the alarms that `decree alarm list` has found. */
     void (*explain_alarms)(struct client *client);
 
-    /* Gets the file that `decree snapshot restore` is about to read, and its --to, which may be
-     * NULL. It may set *file to a snapshot that it has written in the folder `scratch`. */
+    /* Runs before `decree snapshot restore` reads *file. `to` is the value of --to, or NULL. The
+     * hook may write a snapshot in the folder `scratch`, and set *file to it. */
     int (*find_snapshot)(const char **file, const char *to, const char *scratch, char *sentence);
 
-    /*
-     * The last three hooks belong together, and let a member start on the folder of a stopped etcd.
-     * This one agrees with the members that replace the other etcd servers (the "heirs"), and
-     * writes this member's first state.
-     */
+    /* The hooks from here on belong together, and let a member start on the data directory of a
+     * stopped etcd. This one agrees on the new cluster with the members that replace the other etcd
+     * servers (the "heirs"), and writes this member's first state. */
     int (*inherit)(const struct serve_options *options, const struct folder_layout *layout,
                    char *sentence);
     /* This hook reads, for the first start, what inherit() has agreed with the other heirs. It sets
      * folder->heirs, the cluster token in ret_token, and options->founding. */
     int (*read_heirs)(struct serve_options *options, struct owner_folder *folder, char *ret_token,
                       char *sentence);
-    /*
-     * Runs before each start, and may refuse it. The caller keeps *ret_lock open while the member
-     * runs, and then closes it.
-     */
+    /* Runs before each start of a member, and may refuse it. The caller keeps *ret_lock open while
+     * the member runs, and then closes it. */
     int (*guard_folder)(const struct folder_layout *layout, struct etcd_file *ret_lock,
                         char *sentence);
 };

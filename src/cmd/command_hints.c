@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* command_hints.c -- see command_hints.h. Synonyms are tried first, and then similar spellings. */
+/* command_hints.c -- suggests a command for an unknown word: a synonym, or else a similar
+ * spelling. */
 #include "command_hints.h"
 
 #include <assert.h>
@@ -11,7 +12,7 @@
 
 #define WORD_BYTES_MAX 32u
 
-/* This maps the words of other programs to the command that does the same. */
+/* This maps the commands of other programs to decree's command that does the same. */
 static const struct {
     const char *words, *command;
 } meanings[] = {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* commands.h -- the commands of the decree program, from one table. A feature adds rows of the same form (command_feature.h). */
+/* commands.h -- the table of the decree program's commands. A feature adds rows of the same form
+ * (command_feature.h). */
 #ifndef DECREE_CMD_COMMANDS_H
 #define DECREE_CMD_COMMANDS_H
 

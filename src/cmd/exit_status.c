@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* exit_status.c -- see exit_status.h. */
+/* exit_status.c -- maps errors to exit statuses, and prints them; see exit_status.h. */
 #include "exit_status.h"
 
 #include <signal.h>

@@ -8,10 +8,8 @@
 #define EXIT_USAGE 64       /* the command line is invalid */
 #define EXIT_UNAVAILABLE 69 /* no server could be reached, or none answered in time */
 
-/*
- * Returns a server's exit status for 0 or a decree_error. It is one of sysexits.h, so that a
- * supervisor can tell whether a restart may help.
- */
+/* Returns the exit status of a server that ends with this decree_error, or with 0. The statuses are
+ * those of sysexits.h, so that a supervisor can tell whether a restart may help. */
 int exit_status(int error);
 
 /*

@@ -194,7 +194,7 @@ int main(int argc, char **argv)
     fill_standard_descriptors();
     take_signals_as_init();
     survive_file_size_limit();
-    if (etcdctl_is_name()) /* scripts look for this word */
+    if (etcdctl_is_name()) /* scripts look for "Error: " */
         command_set_error_prefix("Error: ");
     if (etcdutl_is_name())
         return etcdutl_run(argc - 1, argv + 1);

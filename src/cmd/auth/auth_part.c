@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* auth_part.c -- see auth_part.h. */
+/* auth_part.c -- runs a subcommand of `decree user`, `decree role` or `decree auth`; see
+ * auth_part.h. */
 #include "auth_part.h"
 
 #include <assert.h>

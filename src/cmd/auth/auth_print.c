@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* auth_print.c -- see auth_print.h. */
+/* auth_print.c -- prints users, roles and permissions as etcdctl does; see auth_print.h. */
 #include "auth_print.h"
 
 #include <assert.h>

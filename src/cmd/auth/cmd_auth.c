@@ -29,7 +29,8 @@ static enum grpc_status auth_grant_root(struct auth_task *task)
     return code;
 }
 
-/* While authentication is on, the login has proved the password, and a change would only end root's tokens. */
+/* Adds the user root, or changes its password. It does nothing while authentication is on: the
+ * login has then proved the password, and a change would only end root's tokens. */
 static enum grpc_status auth_add_root(struct auth_task *task, const struct client_login *login)
 {
     Etcdserverpb__AuthStatusRequest status = ETCDSERVERPB__AUTH_STATUS_REQUEST__INIT;

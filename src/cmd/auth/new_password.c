@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* new_password.c -- see new_password.h. */
+/* new_password.c -- gets the password for `decree user add` and `passwd`; see new_password.h. */
 #include "new_password.h"
 
 #include <stdio.h>

@@ -10,7 +10,8 @@
 
 #define BCRYPT_TEXT_SIZE 60u
 
-struct new_password { /* The struct begins zeroed, and the owner wipes it after use. */
+/* This starts as all zero. The owner wipes it after use. */
+struct new_password {
     char text[PASSWORD_INPUT_BYTES];
     /* The hash is in base64, as the API takes it. */
     char hash[BCRYPT_TEXT_SIZE / 3 * 4 + 1];

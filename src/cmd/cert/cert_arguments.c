@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* cert_arguments.c -- see cert_arguments.h. */
+/* cert_arguments.c -- parses what the subcommands of `decree cert` share; see cert_arguments.h. */
 #include "cert_arguments.h"
 
 #include <ctype.h>

@@ -42,7 +42,8 @@ void cert_arguments_check_name(const char *name, bool is_member, struct argp_sta
 void cert_arguments_address(const char *text, bool allows_wildcard, struct argp_state *state,
                             struct cluster_member *member);
 
-/* Parses the line, calls run with a store that is not open yet, and returns the exit status. */
+/* Parses the command line, calls `run` with a struct cert_store that is not open yet, and returns
+ * the exit status. */
 int cert_arguments_run(const struct argp *argp, const char *command, int argc, char **argv,
                        int (*run)(struct cert_store *store, struct cert_arguments *arguments));
 

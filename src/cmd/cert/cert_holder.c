@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* cert_holder.c -- see cert_holder.h. */
+/* cert_holder.c -- issues, finds and revokes one name's certificates; see cert_holder.h. */
 #include "cert_holder.h"
 
 #include <assert.h>
@@ -69,8 +69,9 @@ static bool holder_owns(const char *name, const X509 *certificate)
     return holder_name(certificate, found) && strcasecmp(found, name) == 0;
 }
 
-/* Fills `holder` from a certificate. Returns false if the certificate describes no holder. That
- * includes a server.pem, which adds nothing to the peer.pem of its member. */
+/* Fills `holder` from a certificate. Returns false if the certificate is not that of a client or of
+ * a member's peer port. A member's server.pem is skipped, because it adds nothing to its
+ * peer.pem. */
 static bool holder_describe(X509 *certificate, struct cert_holder *holder)
 {
     uint32_t usage = X509_get_extended_key_usage(certificate);
@@ -84,7 +85,8 @@ static bool holder_describe(X509 *certificate, struct cert_holder *holder)
            tls_certificate_hosts(certificate, holder->hosts, sizeof(holder->hosts));
 }
 
-/* Returns the index of the certificate that describes the holder, or -1. */
+/* Returns the index in `record` of the newest certificate for this name, or -1. It fills `holder`
+ * from that certificate. */
 static int holder_locate(const STACK_OF(X509) *record, const char *name, struct cert_holder *holder)
 {
     for (int i = sk_X509_num(record) - 1; i >= 0; i--)
@@ -193,7 +195,8 @@ static int holder_make_pair(struct cert_store *store, const struct cert_holder *
     return holder_record(store, store->issued, pair->certificate);
 }
 
-/* The record is saved before the folder, so each certificate that exists can be revoked. */
+/* issued.pem is saved before the holder's own files, so that each certificate that exists can be
+ * revoked. */
 int cert_holder_issue(struct cert_store *store, const struct cert_holder *holder)
 {
     const struct holder_part *parts[] = {holder->is_member ? &server_part : &client_part,

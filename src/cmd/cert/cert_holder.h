@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* cert_holder.h -- issues, finds and revokes the certificates of one member or client, their
- * "holder".
+/* cert_holder.h -- issues, finds and revokes the certificates of one member or client, which is
+ * called their "holder".
  *
- * A holder has entries in the records of cert_store.h, and a folder that tls_folder.h describes.
- * The records name all holders, so a folder may be moved to its holder's machine. */
+ * A holder's certificates are listed in issued.pem or revoked.pem (cert_store.h). Its own files are
+ * in a folder that tls_folder.h describes. That folder may be moved to the holder's machine,
+ * because the two lists name all holders.
+ */
 #ifndef DECREE_CMD_CERT_HOLDER_H
 #define DECREE_CMD_CERT_HOLDER_H
 
@@ -17,7 +19,8 @@
 struct cert_holder {
     char name[TLS_NAME_BYTES];
     bool is_member;
-    /* The certificate has the name as its organizational unit, and no common name. */
+    /* If this is set, the certificate has no common name, and so names no user. `name` is then its
+     * organizational unit. */
     bool is_no_user;
     char hosts[CERT_HOSTS_BYTES]; /* a member's hosts, separated by commas */
     int64_t start, end;
@@ -36,20 +39,22 @@ bool cert_hosts_add(char *hosts, size_t size, const char *host);
 bool cert_holder_find(const STACK_OF(X509) *record, const char *name,
                       struct cert_holder *ret_holder);
 
-/* Visits each holder that is not revoked, until visit fails. visit may issue certificates. */
+/* Calls `visit` for each member and client that is not revoked, until a call fails. `visit` may
+ * issue certificates. */
 int cert_holders_visit(struct cert_store *store,
                        int (*visit)(struct cert_store *store, const struct cert_holder *holder));
 
 /* Fails if the name or the folder of a new holder is taken. */
 int cert_holder_check_new(struct cert_store *store, const char *name, bool is_member);
 
-/* Makes new keys and certificates, and writes the whole folder. */
+/* Makes new keys and certificates for a member or client, and writes all files of its folder. */
 int cert_holder_issue(struct cert_store *store, const struct cert_holder *holder);
 
-/* Writes the CAs and the revocation lists into the folder. */
+/* Writes the trusted CAs and the revocation lists into the folder of a member or client. */
 int cert_holder_export_trust(struct cert_store *store, const struct cert_holder *holder);
 
-/* Revokes all certificates that the name has had, and updates all folders. */
+/* Revokes all certificates that the name has had, and updates the folders of all members and
+ * clients. */
 int cert_holder_revoke(struct cert_store *store, const char *name);
 
 /* Deletes the folder that cert_holder_issue() has written, whole or in part. */

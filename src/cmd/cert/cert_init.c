@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* cert_init.c -- decree cert init: makes the CAs and the first folders, and prints how to use them. */
+/* cert_init.c -- decree cert init: makes the CAs and the first certificates, and prints how to use
+ * them. */
 #include <string.h>
 #include <strings.h>
 #include <time.h>
@@ -195,8 +196,8 @@ static int init_issue(struct cert_store *store, const char *name, const char *ho
     return error;
 }
 
-/* Deletes the CAs and the folders after a failure. This run has made them all, because init_open()
- * found none of them, and holds the lock. */
+/* Deletes the CAs and the folders after a failure. This command has made them all, because
+ * init_open() found none of them, and the lock has been held since. */
 static void init_undo(struct cert_store *store, const struct cluster_spec *cluster)
 {
     size_t used = strlen(store->error_text);

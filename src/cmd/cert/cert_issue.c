@@ -167,7 +167,7 @@ static int issue_run(struct cert_store *store, struct cert_arguments *arguments)
     return error;
 }
 
-/* A name can be revoked again, which finishes an interrupted run. */
+/* Runs `decree cert revoke`. A name can be revoked again, which finishes an interrupted command. */
 static int revoke_run(struct cert_store *store, struct cert_arguments *arguments)
 {
     const char *name = arguments->holder.name;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* cert_print.c -- see cert_print.h. */
+/* cert_print.c -- prints the reports and suggested commands of `decree cert`; see cert_print.h. */
 #include "cert_print.h"
 
 #include <ctype.h>

@@ -5,16 +5,18 @@
 
 #include "cert_holder.h"
 
-/* Begins an indented line with the program's name, as the user has typed it, and the words. */
+/* Begins to print a suggested command: an indented line with the program's name, as the user has
+ * typed it, and `words`. */
 void cert_print_command(const char *words);
 
-/* Adds an option to that line, and quotes the value if a shell needs that. */
+/* Adds an option to the line of cert_print_command(), and quotes the value if a shell needs
+ * that. */
 void cert_print_option(const char *option, const char *value);
 
-/* Prints a whole `decree cert` command for this store. */
+/* Prints a `decree cert` command for the user to run next, on the folder of this store. */
 void cert_print_next(const struct cert_store *store, const char *words);
 
-/* Prints one line with the holder's folder, kind, hosts and expiry. */
+/* Prints one line about a member or client: its folder, kind, hosts and expiry. */
 void cert_print_holder(const struct cert_store *store, const struct cert_holder *holder);
 
 /*

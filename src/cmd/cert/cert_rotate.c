@@ -3,9 +3,9 @@
  *
  *     ca-keys.pem:  old --trust--> old, new --reissue--> new, old --drop--> new
  *
- * Members can connect to each other while their folders are one stage apart. The user names the
- * stage, so a repeated command never advances; it finishes an interrupted run. Each stage first
- * checks that the folders have passed the stage before. */
+ * Members can connect to each other while their certificate files are one stage apart. The user
+ * names the stage, so a repeated command never advances; it finishes an interrupted run. Each stage
+ * first checks that all folders have passed the stage before. */
 #include <string.h>
 
 #include "cert_arguments.h"
@@ -39,7 +39,8 @@ static bool rotate_signs_with_new(const struct cert_store *store)
                                           tls_certificate_start(store->cas[CERT_SIDES].certificate);
 }
 
-/* Fails if a holder's file has no certificate that ca has signed. A file that was moved away passes. */
+/* Fails if this file of a member or client has no certificate that `ca` has signed. A file that was
+ * moved away passes. */
 static int rotate_check_file(struct cert_store *store, const char *name, const char *file,
                              const struct tls_pair *ca, const char *stage)
 {

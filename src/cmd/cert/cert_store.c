@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* cert_store.c -- see cert_store.h. */
+/* cert_store.c -- reads and writes the folder of `decree cert`; see cert_store.h. */
 #include "cert_store.h"
 
 #include <assert.h>
@@ -193,7 +193,8 @@ int cert_store_save_cas(struct cert_store *store)
                                               cert_store_path(store, "ca.pem", NULL).text);
 }
 
-/* The revoked certificates are saved first, so that a crash cannot remove one from both files. */
+/* revoked.pem is saved before issued.pem, so that a crash cannot leave a certificate in neither
+ * file. */
 int cert_store_save_records(struct cert_store *store)
 {
     int error = tls_save_certificates(cert_store_path(store, REVOKED_FILE, NULL).text,

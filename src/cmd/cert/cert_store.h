@@ -48,10 +48,10 @@ int cert_store_open(struct cert_store *store);
 /* Opens an empty store, and writes no file yet. Fails if the folder holds a CA. */
 int cert_store_create(struct cert_store *store);
 
-/* Deletes the files of a store from cert_store_create(). */
+/* Deletes the files of a store that cert_store_create() has opened. */
 void cert_store_discard(const struct cert_store *store);
 
-/* Call this after a failed open too. */
+/* Frees the store, and unlocks its folder. Call this after a failed open too. */
 void cert_store_release(struct cert_store *store);
 
 /* Appends a new client CA and a new peer CA, in memory only. Their validity starts later than that

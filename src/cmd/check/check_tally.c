@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* check_tally.c -- see check_tally.h. The limits are those of etcdctl. */
+/* check_tally.c -- counts and judges the writes of `decree check`, with etcdctl's limits. */
 #include "check_tally.h"
 
 #include <inttypes.h>

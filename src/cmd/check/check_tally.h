@@ -11,10 +11,11 @@
 #define CHECK_ERRORS_MAX 16u
 #define CHECK_ERROR_BYTES 256u
 
-struct check_tally { /* begins zeroed */
+struct check_tally { /* starts as all zero */
     uint64_t writes; /* the number of writes that have succeeded */
     double elapsed_s, slowest_s, mean_s;
-    double squares; /* the sum of the squared distances from the mean */
+    /* This is the sum of the squared distances of the writes' times from their mean. */
+    double squares;
     struct {
         char text[CHECK_ERROR_BYTES];
         uint64_t count;
@@ -24,7 +25,8 @@ struct check_tally { /* begins zeroed */
 void check_tally_add_write(struct check_tally *tally, double took_s);
 void check_tally_add_error(struct check_tally *tally, const char *text);
 
-/* Each prints its verdict, and returns true if the check has passed. The second includes the first. */
+/* Each prints its verdict, and returns true if the check has passed. The verdict on speed includes
+ * the one on errors. */
 bool check_tally_judge_errors(const struct check_tally *tally, FILE *stream);
 bool check_tally_judge_speed(const struct check_tally *tally, uint32_t writes_per_s, FILE *stream);
 

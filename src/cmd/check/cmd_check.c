@@ -23,8 +23,9 @@
 
 /* ---- the load ---- */
 
-/* The load writes new keys through many clients, each with its own thread and connection. All
- * writers share one schedule: each takes the next time that is due, and sleeps until then. */
+/* This describes the load of `decree check`. It writes new keys through many clients, each with its
+ * own thread and connection. All writers share one schedule: each takes the next time that is due,
+ * and sleeps until then. */
 
 struct check_load {
     const char *prefix;
@@ -204,8 +205,8 @@ static int check_write_all(struct check_run *run, struct check_writer *writers)
 }
 
 /* Runs the load. Returns 0, or an exit status after an error text on stderr. SIGINT and SIGTERM end
- * the load as a failure, so that the caller can delete the keys. Failed writes only count in the
- * tally. */
+ * the load as a failure, so that the caller can delete the keys. A failed write is only counted in
+ * `tally`, and does not change the result. */
 static int check_load_run(const struct check_load *load, const struct client_settings *settings,
                           struct check_tally *tally)
 {
@@ -254,11 +255,11 @@ struct check {
     struct check_load load;
     struct check_tally tally;
     struct client *client;
-    ProtobufCBinaryData first, end; /* the range of the prefix */
+    ProtobufCBinaryData first, end; /* the range of the keys with the prefix */
 };
 
 static const struct argp_option options[] = {
-    /* The first option is for `check perf` only. */
+    /* `check datascale` leaves out the first option. */
     {"duration", KEY_DURATION, "TIME", 0, "Write for this time (default 60s)", 1},
     {"load", KEY_LOAD, "s|m|l|xl", 0,
      "Size of the load, with 50, 200, 500 or 1000 clients (default s)", 1},

@@ -47,7 +47,7 @@
  * demo_screen_refresh() prints nothing.
  */
 
-/* This is the status that a node reports. */
+/* This is the status that a node has reported at the last poll. */
 struct demo_view {
     bool answers;
     uint64_t member_id, leader_id, round, slot;
@@ -70,7 +70,7 @@ static void demo_screen_init(struct demo_screen *screen)
     setvbuf(stdout, NULL, _IOFBF, 8192);
 }
 
-/* Takes the live table off the screen; the next line goes where it began. */
+/* Erases the live table of the nodes from the terminal. The next line is printed where it began. */
 static void erase(struct demo_screen *screen)
 {
     if (screen->lines > 0)
@@ -78,7 +78,7 @@ static void erase(struct demo_screen *screen)
     screen->lines = 0;
 }
 
-/* Prints one line of progress, after the seconds since the start. */
+/* Prints one line of progress, which begins with the seconds since the start. */
 __attribute__((format(printf, 2, 3))) static void demo_screen_say(struct demo_screen *screen,
                                                                   const char *format, ...)
 {
@@ -129,7 +129,7 @@ static unsigned demo_screen_print_table(const struct demo_cluster *cluster,
     return DEMO_NODES + 4;
 }
 
-/* Draws the live table again. */
+/* Draws the live table of the nodes again, if stdout is a terminal. */
 static void demo_screen_refresh(struct demo_screen *screen, const struct demo_cluster *cluster,
                                 const struct demo_view *views, const struct demo_progress *progress)
 {
@@ -140,7 +140,7 @@ static void demo_screen_refresh(struct demo_screen *screen, const struct demo_cl
     fflush(stdout);
 }
 
-/* Prints the table so that it stays on the screen. */
+/* Prints the table of the nodes as ordinary output, which is not erased later. */
 static void demo_screen_show(struct demo_screen *screen, const struct demo_cluster *cluster,
                              const struct demo_view *views, const struct demo_progress *progress)
 {
@@ -151,7 +151,7 @@ static void demo_screen_show(struct demo_screen *screen, const struct demo_clust
 
 /* ---- kept clusters ---- */
 
-/* Ends the clusters that `decree demo --keep` left running.
+/* This part ends the clusters that `decree demo --keep` left running.
  *
  *     TMPDIR/decree-demo-XXXXXX/kept      the demonstration ended well, and its cluster was left
  *                              /n1.pid    proves which process is n1; see pid_file.h
@@ -166,7 +166,7 @@ static bool demo_kept_join(char path[DEMO_PATH_BYTES], const char *folder, const
     return size > 0 && (size_t)size < DEMO_PATH_BYTES;
 }
 
-/* Marks the cluster as left running. Returns 0 or a negative errno. */
+/* Creates the file that marks the cluster as left running. Returns 0 or a negative errno. */
 static int demo_kept_mark(const struct demo_cluster *cluster)
 {
     char path[DEMO_PATH_BYTES];
@@ -271,7 +271,8 @@ static bool is_in_path(const char *program)
     return false;
 }
 
-/* Writes the shell's word for this program: its name, or its path, in quotes if it needs them. */
+/* Returns the word with which a shell starts this program: its name, or its path, in quotes if it
+ * needs them. The result may point into `word`. */
 static const char *find_program(char word[PATH_MAX + 3])
 {
     static const char plain[] =

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* base_file.c -- see base_file.h. The caller's thread fills one portion of the snapshot while
- * another thread computes the SHA-256 of the one before.
- */
+/* base_file.c -- writes the first store of a new data folder; see base_file.h. The caller's thread
+ * fills one portion of the snapshot while another thread computes the SHA-256 of the one before. */
 #include "base_file.h"
 
 #include <errno.h>
@@ -29,7 +28,7 @@
 #define NUMBER_DIGITS 16u
 
 struct portion {
-    size_t size; /* 0 ends the thread */
+    size_t size; /* 0 tells the hashing thread to end */
     uint8_t data[PORTION_BYTES];
 };
 
@@ -40,7 +39,8 @@ struct base_file {
     struct base_store store;
     struct kv *kv;                  /* NULL until the store is complete */
     struct snapshot_loader *loader; /* NULL: no bytes have been added */
-    /* The original callback of the store's disk. */
+    /* This keeps the store's own callback for events of its slab files, while this file replaces
+     * it. */
     void (*report)(void *context, const struct slab_event *event);
     /* This is the errno if writing the last slab file has failed. */
     int disk_error;
@@ -50,14 +50,12 @@ struct base_file {
     uv_sem_t filled, emptied;
     size_t filling;
     uint64_t summed_bytes;
-    struct sha256 *sha256; /* Only the thread uses this while it runs. */
+    struct sha256 *sha256; /* Only the hashing thread uses this while it runs. */
     struct portion portions[PORTIONS];
 };
 
-/*
- * The signal handler and the store's callbacks find the base here. A process writes one base at a
- * time.
- */
+/* This is the base that is being written, for the signal handler and the store's callbacks. A
+ * process writes one base at a time. */
 static struct base_file *volatile unfinished;
 
 /* ---- slab files ---- */
@@ -110,8 +108,8 @@ static void remove_slab_files(struct removal removal)
     (void)fs_system()->ops->list(fs_system(), removal.folder, remove_unless_kept, &removal);
 }
 
-/* The base is renamed to base.snapshot.part first, which marks the slab files as unfinished until
- * they are gone. */
+/* base.snapshot is first renamed to base.snapshot.part, which marks the slab files as unfinished
+ * until they are gone. */
 void base_file_empty(const char *folder)
 {
     char whole[FS_PATH_MAX], part[FS_PATH_MAX];
@@ -152,8 +150,8 @@ static void note_event(void *context, const struct slab_event *event)
     unfinished->report(context, event);
 }
 
-/* Ends the process when the store is out of memory. After a slab file has failed, the store grows
- * in memory, so that disk error is reported as the likely cause. */
+/* Ends the process when the store is out of memory. If writing a slab file has failed before, that
+ * error is reported as the likely cause, because the store then grows in memory. */
 static void end_without_room(void *context, size_t size)
 {
     struct base_file *file = unfinished;
@@ -182,9 +180,9 @@ static void *sum_portions(void *argument)
     }
 }
 
-/* Creates base.snapshot.part. If an earlier attempt has left it empty, that attempt's slab files
- * are deleted: they are useless without a list, and their space may be needed. Those of a complete
- * list stay until this base is complete. */
+/* Creates base.snapshot.part, which lists the slab files. If an earlier attempt has left it empty,
+ * that attempt's slab files are deleted: they are useless without a list, and their space may be
+ * needed. The files of a complete list stay until this base is complete. */
 static int mark_folder(const struct base_file *file)
 {
     struct fs *fs = fs_system();
@@ -372,7 +370,7 @@ int base_file_sum(struct base_file *file, uint8_t ret_sum[static SHA256_BYTES], 
     return 0;
 }
 
-/* ---- the list ---- */
+/* ---- the list of slab files ---- */
 
 /* Runs a pending compaction to its end. Otherwise the member would have to finish it, and keep the
  * compacted files until then. A store that has skipped its index has no compacted records. */

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* base_file.h -- writes the first state of a new data folder: slab files, and base.snapshot, which lists them (base_image.h).
+/* base_file.h -- writes the store that a new data folder begins with, its "base".
  *
  *     base_file_open() -> base_file_take_store()  --> base_file_sum() -> base_file_write() -> base_file_name()
  *                      -> base_file_add() ...     -/
  *                      -> base_file_copy_store()  -/
  *
- * The values go to slab files while the store is built, so they are written once. The list is base.snapshot.part at first. That
- * name exists whenever slab files do, and stays after a failure, so that no member takes the folder
- * for a new one. After a failure, the slab files are deleted. Errors, with a sentence: IO, NOMEM.
+ * The base consists of slab files, and of the file base.snapshot, which lists them (base_image.h). The values go to slab files
+ * while the store is built, so they are written once. The list is named base.snapshot.part at first. That name exists whenever
+ * slab files do, and stays after a failure, so that no member takes the folder for a new one. After a failure, the slab files
+ * are deleted. Errors, with a sentence: IO, NOMEM.
  */
 #ifndef DECREE_CMD_BASE_FILE_H
 #define DECREE_CMD_BASE_FILE_H
@@ -19,11 +20,9 @@
 
 struct base_file;
 
-/*
- * Begins a base in a folder that has no base.snapshot. All pointers are borrowed until the file is
- * closed, which is needed after an error too. If there is a logger, progress is logged there
- * instead of printed.
- */
+/* Begins to write the first store ("base") of a folder that has no base.snapshot. All pointers are
+ * borrowed until base_file_close(), which is needed after an error too. If there is a logger,
+ * progress is logged there instead of printed. */
 int base_file_open(struct base_file **ret_file, const char *folder,
                    const struct memory_limit *limit, const struct logger *logger, char *sentence);
 
@@ -54,16 +53,15 @@ int base_file_copy_store(struct base_file *file, const struct kv *kv);
 int base_file_sum(struct base_file *file, uint8_t ret_sum[static SHA256_BYTES],
                   uint64_t *ret_bytes);
 
-/* Makes the slab files and their list durable, and deletes the slab files of earlier tries. */
+/* Makes the slab files and their list durable, and deletes the slab files of earlier attempts. */
 int base_file_write(struct base_file *file, const uint8_t sum[static SHA256_BYTES]);
 void base_file_close(struct base_file *file); /* NULL is fine */
 
 int base_file_name(const char *folder, char *sentence);
 
-/*
- * Both functions delete a base with its slab files, in a folder where no member has started. The
- * first leaves an empty base.snapshot.part, for a new base. A file that cannot be removed stays.
- */
+/* Both delete base.snapshot and its slab files, in a folder where no member has started.
+ * base_file_empty() leaves an empty base.snapshot.part, for a new attempt. A file that cannot be
+ * removed stays. */
 void base_file_empty(const char *folder);
 void base_file_remove(const char *folder);
 

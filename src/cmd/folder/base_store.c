@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* base_store.c -- see base_store.h. */
+/* base_store.c -- sets up memory and slab files for a command's store; see base_store.h. */
 #include "base_store.h"
 
 #include "exit_status.h"

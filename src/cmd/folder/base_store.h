@@ -15,10 +15,9 @@ struct base_store {
     struct kv_options options;
 };
 
-/*
- * The folder must exist, and is borrowed. Data that exceed the memory go to files there, and no
- * existing file is deleted. Errors: NOMEM. Release the store after an error too.
- */
+/* Sets up the store's memory and slab files. Data that exceed the memory go to files in `folder`,
+ * which must exist and is borrowed. No existing file is deleted. Errors: NOMEM. Release the store
+ * after an error too. */
 int base_store_init(struct base_store *store, const struct memory_limit *limit, const char *folder,
                     enum host_store_use use);
 void base_store_release(struct base_store *store);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_file.c -- see etcd_file.h. */
+/* etcd_file.c -- reads a file of etcd, with read-ahead; see etcd_file.h. */
 #include "etcd_file.h"
 
 #include <errno.h>
@@ -22,8 +22,8 @@
 /* Cached pages are dropped in units of this size, because Linux drops a large page only if
  * posix_fadvise() covers all of it. */
 #define DROPPED_BYTES (UINT64_C(4) << 20)
-/* Reads still count as in order if they skip this many bytes, because branch pages may lie between
- * the leaves. */
+/* Reads still count as sequential if they skip this many bytes, because the database's branch pages
+ * may lie between its leaves. */
 #define RUN_GAP_BYTES (UINT64_C(32) << 10)
 #define STRAYS_MAX 8u
 
@@ -103,9 +103,9 @@ int etcd_file_see(struct etcd_file *file, uint64_t at, size_t size, const uint8_
     return error;
 }
 
-/* Drops the pages that were read in order from the system's cache. The new slab files are read
- * again soon, so they should get that memory. In a virtual machine, memory that was just in use is
- * also faster than fresh memory. */
+/* Drops the pages that were read sequentially from the page cache. The slab files that are being
+ * written will be read again soon, so they should get that memory. In a virtual machine, memory
+ * that was just in use is also faster than fresh memory. */
 static void drop_read_pages(struct etcd_file *file, uint64_t at, size_t size)
 {
     uint64_t end;

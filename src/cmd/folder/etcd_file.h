@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_file.h -- reads a file of etcd on behalf of the parsers in src/etcd/files/. It reads ahead
- * while they read in order. */
+/* etcd_file.h -- reads a file of etcd for the parsers in src/etcd/files/. It reads ahead while they
+ * read sequentially. */
 #ifndef DECREE_CMD_ETCD_FILE_H
 #define DECREE_CMD_ETCD_FILE_H
 
@@ -22,13 +22,13 @@ struct etcd_file { /* all zero while it is closed */
     uint8_t *window;
     uint64_t window_at;
     size_t window_size, window_room, ahead;
-    /* The owner sets this if each page is read only once. Pages that etcd_file_port() has read in
-     * order are then dropped from the system's cache, up to this offset. Another thread may raise
-     * the offset. */
+    /* The owner sets this if each page is read only once. Pages that etcd_file_port() has read
+     * sequentially are then dropped from the page cache, up to this offset. Another thread may
+     * raise the offset. */
     const atomic_uint_fast64_t *needless_end;
-    /* This range of the file has been read in order, and is still cached. */
+    /* This range of the file has been read sequentially, and is still in the page cache. */
     uint64_t run_begin, run_end;
-    /* This counts the reads elsewhere since the range last grew. */
+    /* This counts the reads outside of run_begin to run_end since that range last grew. */
     unsigned strays;
 };
 

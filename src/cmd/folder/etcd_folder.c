@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_folder.c -- see etcd_folder.h. */
+/* etcd_folder.c -- opens the database and the log of a stopped etcd; see etcd_folder.h. */
 #include "etcd_folder.h"
 
 #include <errno.h>
@@ -19,7 +19,8 @@
 
 #define DIGITS 16u
 #define HEX "0123456789abcdef"
-/* A stamp covers this many bytes on each side of the log's end. */
+/* The checksum in struct etcd_stamp covers this many bytes on each side of the end of etcd's
+ * log. */
 #define STAMP_BYTES UINT64_C(4096)
 
 /* ---- names ---- */
@@ -108,10 +109,8 @@ static int read_position(struct etcd_folder *folder)
     return etcd_folder_explain(folder, &folder->database, error, bolt.reason, bolt.at);
 }
 
-/*
- * Handles an etcd that has stopped after it received a snapshot, but before that replaced its
- * database.
- */
+/* Opens INDEX.snap.db in place of db, if etcd has stopped after it received that snapshot, but
+ * before the snapshot replaced its database. */
 static int follow_snapshot(struct etcd_folder *folder)
 {
     uint64_t index = etcd_wal_snapshot(&folder->wal), applied = folder->position.index;

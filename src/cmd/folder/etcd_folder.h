@@ -26,11 +26,12 @@ struct etcd_folder {        /* The owner sets the fields up to `sentence`, and z
     const char *snap, *log; /* the paths of etcd's folders snap and wal */
     /* This advice is appended to the text of an error about damage. */
     const char *advice;
-    /* If this is set, a log that ends before the database is no error. */
+    /* If this is set, it is no error that etcd's log ends before the database's last entry. */
     bool drops_writes;
     char *sentence;
 
-    struct etcd_file database; /* This is the file db, or the one that replaces it. It is locked. */
+    /* This is the file db, or the INDEX.snap.db that was about to replace it. It is locked. */
+    struct etcd_file database;
     struct etcd_position position;
     struct etcd_wal wal;
     struct etcd_names log_names;
@@ -52,29 +53,28 @@ struct etcd_payloads etcd_folder_payloads(struct etcd_folder *folder);
 int etcd_folder_count_missing(struct etcd_folder *folder, struct kv *kv,
                               struct etcd_tail *ret_tail);
 
-/* Finds the names NUMBER-NUMBER with this ending. The caller frees the items, after an error too. Errors: IO, NOMEM. */
+/* Lists the files in `path` that are named NUMBER-NUMBER with this ending. The caller frees
+ * names->items, after an error too. Errors: IO, NOMEM. */
 int etcd_folder_list(const char *path, const char *ending, struct etcd_names *names,
                      char *sentence);
 
-/* Writes the sentence for an error that a parser has found at offset `at` of the file, and returns
- * that error. */
+/* Writes the error text for a parser's error at offset `at` of the file, and returns that error. */
 int etcd_folder_explain(const struct etcd_folder *folder, const struct etcd_file *file, int error,
                         const char *reason, uint64_t at);
 
-/*
- * A stamp shows cheaply whether etcd has worked on a folder since an earlier stamp. 0 stands for a
- * file that is missing or cannot be read.
- */
+/* A stamp is a cheap fingerprint of etcd's folder. If two stamps differ, etcd has worked on the
+ * folder between them. A field is 0 if its file is missing or cannot be read. */
 struct etcd_stamp {
     uint64_t log_end;  /* the offset of the log's end in its last file */
     uint64_t log;      /* a checksum of that file's name, and of the bytes around the end */
     uint64_t database; /* the index of db's last entry, plus 1 */
 };
 
-/* Fills the stamp. The caller has set stamp->log_end. */
+/* Takes the fingerprint of etcd's folders snap and wal. The caller has set stamp->log_end. */
 void etcd_stamp_take(const char *snap, const char *log, struct etcd_stamp *stamp);
 
-/* Opens and locks db. Errors: LOCKED, IO. Close the file after an error too. */
+/* Opens and locks etcd's database, the file db in the folder `snap`. Errors: LOCKED, IO. Close the
+ * file after an error too. */
 int etcd_folder_lock(const char *snap, struct etcd_file *file, char *sentence);
 
 #endif

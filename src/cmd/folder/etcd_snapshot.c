@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_snapshot.c -- see etcd_snapshot.h. A thread checks the SHA-256 while the caller's thread walks through the trees. */
+/* etcd_snapshot.c -- reads a snapshot or a database of etcd; see etcd_snapshot.h. A thread checks
+ * the SHA-256 while the caller's thread reads the database's B-trees. */
 #include "etcd_snapshot.h"
 
 #include <errno.h>
@@ -30,7 +31,7 @@
 
 struct sum_check {
     int descriptor;
-    uint64_t size; /* the file's size without the sum */
+    uint64_t size; /* the file's size without its SHA-256 */
     pthread_t thread;
     bool has_thread;
     atomic_uint_fast64_t done;
@@ -91,11 +92,10 @@ static bool sum_follows_pages(struct etcd_file *file, const struct bolt *bolt)
     return first != 0 && first != bolt->page_count;
 }
 
-/*
- * Sets has_sum and sum_at. A database has whole sectors, and its sum follows them. A transfer may
- * have added bytes behind the sum, such as a line end or padding, and these must not hide it. A
- * database that a member takes over was never transferred, so it has no such bytes.
- */
+/* Looks for the SHA-256 after the database, and sets has_sum and sum_at. A database has whole
+ * sectors, and the SHA-256 follows them. A transfer may have appended more bytes, such as a line
+ * end or padding, and these must not hide it. A database that a member takes over was never
+ * transferred, so it has no such bytes. */
 static int sum_find(struct etcd_snapshot *snapshot, const struct bolt *bolt)
 {
     struct etcd_file *file = &snapshot->file;

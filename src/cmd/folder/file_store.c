@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* file_store.c -- see file_store.h. */
+/* file_store.c -- loads a snapshot file into a store; see file_store.h. */
 #include "file_store.h"
 
 #include <libgen.h>
@@ -11,8 +11,8 @@
 #include "etcd_snapshot.h"
 #include "given_snapshot.h"
 
-/* Chooses the folder for the store's values: that of `near`, or else a temporary one. /dev, as for
- * /dev/stdout, is avoided, because files there take memory. */
+/* Chooses the folder for the store's values: the one that has the file `near`, or else a temporary
+ * one. It avoids /dev, the folder of /dev/stdout, because files there take memory. */
 static void file_store_choose_folder(struct file_store *store, const char *near)
 {
     const char *temporary = environment_setting("TMPDIR"), *folder;

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* file_store.h -- loads a snapshot of either format, or a bare database of etcd, into a store, for
- * commands that work without a server. It keeps to the memory budget as a member does. */
+/* file_store.h -- loads a file into a store, for commands that work without a server.
+ *
+ * The file is a snapshot of either format, or a bare database of etcd. The store keeps to the
+ * memory budget as a member does.
+ */
 #ifndef DECREE_CMD_FILE_STORE_H
 #define DECREE_CMD_FILE_STORE_H
 
@@ -9,7 +12,7 @@
 
 struct file_store {
     struct base_store base;
-    char folder[4096]; /* Nameless files in this folder hold the store's values. */
+    char folder[4096]; /* The store keeps its values in unnamed files here. */
     struct kv *kv;
     struct snapshot_annex annex;
 };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* folder_layout.c -- see folder_layout.h. */
+/* folder_layout.c -- finds and prepares the layout of a data folder; see folder_layout.h. */
 #include "folder_layout.h"
 
 #include <errno.h>
@@ -96,11 +96,10 @@ static int stop_at_remains(void *context, const char *name)
     return 1;
 }
 
-/*
- * Returns true if the folder has only leftovers of a member. If it has any of the main files, the
- * start itself finds what is missing. Slab files beside a base, or beside a part of one, belong to
- * that base, unless the file "events" shows that a member has run.
- */
+/* Returns true if the folder has only leftovers of a member, and writes the name of one to
+ * ret_name. A folder with one of the main files does not count, because the start itself finds what
+ * is missing. Slab files beside base.snapshot or its .part file belong to that base, unless the
+ * file "events" shows that a member has run. */
 static bool has_only_remains(const char *folder, char ret_name[static FS_NAME_MAX])
 {
     bool has_base = folder_has(folder, SNAPSHOT_BASE_NAME) ||
@@ -131,7 +130,7 @@ static bool has_etcd_database(const char *member)
     return !position.is_blank;
 }
 
-/* Notes the path of a saved state. Returns true if it is the first one. */
+/* Notes a path that has a member's data. Returns true if it is the first one in this folder. */
 static bool note_state(struct folder_layout *layout, const char *path)
 {
     bool is_first = layout->first == NULL;
@@ -161,8 +160,8 @@ static void name_paths(struct folder_layout *layout)
     (void)snprintf(layout->journal, LAYOUT_PATH_BYTES, "%.*s/decree", most, layout->wal_dir);
 }
 
-/* Chooses the layout of a folder without a state by where its leftover files lie, so that the start
- * finds them. */
+/* Chooses the layout of a folder that has only leftover files of a member. It goes by where they
+ * lie, so that the start finds them. */
 static void follow_remains(struct folder_layout *layout)
 {
     char name[FS_NAME_MAX];
@@ -194,7 +193,8 @@ void folder_layout_find(struct folder_layout *layout, const char *given, const c
         layout->kind = LAYOUT_FLAT;
     if (has_state(layout->member) && note_state(layout, layout->member))
         layout->kind = LAYOUT_NESTED;
-    /* Earlier releases have ignored --wal-dir, so a log that is left there is no second state. */
+    /* Earlier releases have ignored --wal-dir, so a log of etcd there counts only if the folder has
+     * no other data. */
     layout->has_etcd |= layout->first == NULL && folder_has_ending(layout->etcd_log, ".wal");
     if ((is_taken || layout->has_etcd) &&
         note_state(layout, is_taken ? layout->taken : layout->etcd_state))
@@ -298,8 +298,8 @@ static int make_file(const char *top, const char *folder, const char *name, cons
     return error == 0 ? 0 : sentence_fail(sentence, error, "%s", failure.text);
 }
 
-/* A folder that was taken over from etcd gets the placeholders only when the files of etcd are
- * gone. */
+/* A folder that was taken over from etcd gets member/wal and member/snap/db only when etcd's own
+ * files are gone. */
 int folder_layout_mark(struct folder_layout *layout, char *sentence)
 {
     int error;

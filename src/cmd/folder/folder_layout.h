@@ -33,9 +33,11 @@ struct folder_layout {
     const char *given, *wal_dir;  /* borrowed; wal_dir may be NULL */
     char home[LAYOUT_PATH_BYTES]; /* the folder with decree's files */
     char member[LAYOUT_PATH_BYTES], etcd_log[LAYOUT_PATH_BYTES];
-    bool has_etcd;           /* The folder has files of etcd. */
-    bool awaits_inheritance; /* No member has started from etcd's files yet. */
-    /* These are the paths of the first two states that were found in the folder, or NULL. */
+    bool has_etcd; /* The folder has files of etcd. */
+    /* The folder has data of etcd, and no member has started from them yet. */
+    bool awaits_inheritance;
+    /* A folder may hold data in several layouts. These are the paths of the first two that were
+     * found, or NULL. */
     const char *first, *second;
     char etcd_state[LAYOUT_PATH_BYTES], taken[LAYOUT_PATH_BYTES];
     /* folder_layout_mark() and folder_layout_open_journal() use the following fields. */
@@ -56,13 +58,11 @@ void folder_layout_find(struct folder_layout *layout, const char *given, const c
  * with a sentence of SENTENCE_BYTES: as start_check_place(). */
 int folder_layout_check(const struct folder_layout *layout, char *sentence);
 
-/*
- * Makes the member/wal and the placeholder that scripts expect in a nested folder. Errors, with a
- * sentence: IO.
- */
+/* Makes the empty member/wal and the placeholder member/snap/db, which start scripts for etcd
+ * expect. Errors, with a sentence: IO. */
 int folder_layout_mark(struct folder_layout *layout, char *sentence);
 
-/* Undoes folder_layout_mark() if the folder has no state, as after a start that has failed. */
+/* Undoes folder_layout_mark() if the folder has no data, as after a start that has failed. */
 void folder_layout_unmark(const struct folder_layout *layout);
 
 /*
@@ -71,16 +71,14 @@ void folder_layout_unmark(const struct folder_layout *layout);
  */
 int folder_layout_open_journal(struct folder_layout *layout, struct fs **ret_fs, char *sentence);
 
-/* Returns true if the journal is not with the other files. */
+/* Returns true if the journal is in another folder than the member's other files (--wal-dir). */
 bool folder_layout_is_split(const struct folder_layout *layout);
 
 /* Returns true if the folder has a checkpoint, a slab file or a base. */
 bool folder_has_saved_state(const char *folder);
 
-/*
- * Works like fs_make_directories(). The path begins with `top`, and each new directory below that
- * inherits its owner (fs_owner.h).
- */
+/* Works like fs_make_directories(). `path` begins with `top`, and each new directory below `top`
+ * gets the owner of its parent (fs_owner.h). */
 int folder_make_below(const char *top, const char *path);
 
 bool folder_is_placeholder(const char *path);

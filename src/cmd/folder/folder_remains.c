@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* folder_remains.c -- see folder_remains.h. checkpoint.h, loader.h, paxos/save.h and machines.h define the bytes of a checkpoint. */
+/* folder_remains.c -- reads what is left in a damaged data folder; see folder_remains.h.
+ * checkpoint.h, loader.h, paxos/save.h and machines.h define the bytes of a checkpoint. */
 #include "folder_remains.h"
 
 #include <stdio.h>
@@ -58,9 +59,9 @@ static int find_journal(struct folder_remains *remains, const struct folder_layo
     return 0;
 }
 
-/* Makes up an identity for a folder whose own is missing or damaged. The journal's checksums depend
- * on the folder's incarnation, so that is taken from the first segment's header. Without a segment,
- * any number will do. */
+/* Invents an identity for a folder whose file "identity" is missing or damaged. The journal's
+ * checksums depend on the folder's incarnation, so that is taken from the first segment's header.
+ * Without a segment, any number will do. */
 static int make_up_identity(const struct directory *directory, struct identity *ret_identity)
 {
     struct segment_header header = {.incarnation = 0};
@@ -82,7 +83,8 @@ static int make_up_identity(const struct directory *directory, struct identity *
         free(data);
     if (header.incarnation == 0 && folder_has_saved_state(directory->path)) {
         header.incarnation = 1;
-        /* The trial's journal would refuse these checkpoints as those of another folder. */
+        /* The journal would refuse these checkpoints as those of another folder. Removing them
+         * changes no real file, because this is a trial file system (fs_trial.h). */
         fs_remove_numbered(directory->fs, directory->path, CHECKPOINT_ENDING, UINT64_MAX);
     }
     if (header.incarnation == 0)
@@ -168,8 +170,8 @@ static int compare_commands(const void *left, const void *right)
                                       : compare_slots(left, right);
 }
 
-/* Empties the commands that the core would skip. It performs a command once, and not after one from
- * a later start of its origin (paxos/requests.h). */
+/* Empties the commands that the Paxos core would skip. The core applies a command only once, and
+ * not after a command from a later start of the same origin (paxos/requests.h). */
 static void drop_skipped_commands(struct decree_pvalue *votes, size_t count)
 {
     decree_slot first_of_later = UINT64_MAX, first = UINT64_MAX;
@@ -258,9 +260,9 @@ static size_t join_pieces(uint8_t *file, size_t file_size)
     return size;
 }
 
-/* Finds the slot of a checkpoint that may be damaged. The core's part has the slot under a checksum
- * of its own, and the part "DLOC" before it has the slot again. Either is proof enough. The names
- * of the earlier parts may be damaged, so each possible offset is tried. */
+/* Finds the slot of a checkpoint that may be damaged. The slot is stored twice: in the Paxos core's
+ * part, under a checksum of its own, and in the part "DLOC" before it. Either is proof enough. The
+ * names of the earlier parts may be damaged, so each possible offset is tried. */
 static void find_slot(struct folder_remains *remains, const uint8_t *contents, size_t size)
 {
     static const size_t places[] = {SUM_BYTES + MARK_BYTES, MARK_BYTES, SUM_BYTES, 0};
@@ -283,9 +285,9 @@ static void find_slot(struct folder_remains *remains, const uint8_t *contents, s
     }
 }
 
-/* Appends the store's bytes to `saved`, without the size that precedes each portion. After a
- * damaged size the later ones cannot be found. The rest is then copied as it is, and the chunks
- * between two sizes stay whole. */
+/* Appends the store's bytes from a checkpoint to `saved`. They come in portions, and the size
+ * before each is left out (machines.h). After a damaged size the later ones cannot be found. The
+ * rest is then copied as it is, and the store's chunks between two sizes stay whole. */
 static void join_portions(struct byte_buffer *saved, const uint8_t *at, const uint8_t *end)
 {
     while ((size_t)(end - at) > PORTION_HEAD_BYTES) {

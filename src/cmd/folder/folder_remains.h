@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* folder_remains.h -- reads the saved store and the commands of a data folder, however damaged it is. No file is changed. */
+/* folder_remains.h -- reads the saved store and the journal's commands from a data folder, however
+ * damaged it is. No file is changed. */
 #ifndef DECREE_CMD_FOLDER_REMAINS_H
 #define DECREE_CMD_FOLDER_REMAINS_H
 
@@ -9,12 +10,10 @@
 #include "folder_layout.h"
 
 struct folder_remains { /* The struct is all zero at first, and must not be moved. */
-    /*
-     * These are the bytes of the store from the latest checkpoint, or else from the base. No
-     * checksum has been compared.
-     */
+    /* These are the bytes of the store from the latest checkpoint, or else from base.snapshot. No
+     * checksum has been compared. */
     struct byte_buffer saved;
-    bool is_base; /* `saved` is the base, in either form. */
+    bool is_base; /* `saved` is from base.snapshot. */
     /* `saved` has the format of a snapshot, not that of a checkpoint's image. */
     bool is_snapshot;
     /* No store is saved, and none is needed, because the journal has the whole history. */
@@ -22,10 +21,8 @@ struct folder_remains { /* The struct is all zero at first, and must not be move
     bool knows_slot;  /* `slot` is exact. */
     decree_slot slot; /* The saved store has at least the commands up to this slot. */
 
-    /*
-     * These are the undamaged votes, one per slot, sorted by slot. A command that the core would
-     * skip has no value.
-     */
+    /* These are the journal's undamaged votes, one per slot, sorted by slot. A command that the
+     * Paxos core would skip has no value. */
     struct decree_pvalue *votes;
     size_t vote_count, vote_capacity;
     decree_slot last_slot; /* the highest slot that is known to have had a vote */
@@ -50,7 +47,8 @@ struct folder_remains { /* The struct is all zero at first, and must not be move
 int folder_remains_read(struct folder_remains *remains, const struct folder_layout *layout,
                         char *sentence);
 
-/* Works like folder_remains_read(), but reads only the votes, and leaves the folder unlocked. */
+/* Works like folder_remains_read(), but reads only the journal's votes, and leaves the folder
+ * unlocked. */
 int folder_remains_read_votes(struct folder_remains *remains, struct fs *fs, const char *data_dir,
                               char *sentence);
 void folder_remains_release(struct folder_remains *remains);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* folder_salvage.c -- see folder_salvage.h. */
+/* folder_salvage.c -- builds a store from a damaged data folder; see folder_salvage.h. */
 #include "folder_salvage.h"
 
 #include <errno.h>
@@ -138,9 +138,8 @@ static void repeat_command(struct kv_backend *backend, const struct decree_pvalu
 }
 
 /* Applies the journal's commands to the salvaged store. If the slot of the saved store is not
- * known, commands that it already has are applied again. Plain writes then end as they did the
- * first time, because all later ones follow. The keys of all other writes are logged as
- * doubtful. */
+ * known, commands that it already has are applied again. That does no harm to plain writes, because
+ * all later writes are repeated too. The keys of all other writes are logged as doubtful. */
 static void repeat_commands(const struct folder_remains *remains, struct kv_backend *backend)
 {
     struct lost_commands lost = {remains, backend->stores.logger, remains->slot + 1};
@@ -199,8 +198,9 @@ static bool save_store(const struct kv *kv, struct byte_buffer *saved)
     return is_sound;
 }
 
-/* Salvages the slab files too, if they have later revisions than the store. That happens when their
- * checkpoint is lost: the base and the beginning of the journal may end long before them. */
+/* Salvages the slab files too, if they have later revisions than the store. That happens when the
+ * checkpoint that names them is lost, because base.snapshot and the beginning of the journal may be
+ * much older. */
 static int add_later_files(struct folder_salvage *work, char *sentence)
 {
     struct kv_backend *backend = &work->store.store.backend;

@@ -2,7 +2,7 @@
 /* folder_salvage.h -- builds a store from the undamaged parts of a data folder that no recovery can
  * use. It changes no file there.
  *
- * It salvages the saved store (kv_salvage.h), and repeats the journal's commands on it (kv_doubts.h). Each loss, and each key that
+ * It salvages the saved store (kv_salvage.h), and applies the journal's commands to it (kv_doubts.h). Each loss, and each key that
  * may be wrong, gets a line on standard error.
  */
 #ifndef DECREE_CMD_FOLDER_SALVAGE_H

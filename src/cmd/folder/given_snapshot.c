@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* given_snapshot.c -- see given_snapshot.h. */
+/* given_snapshot.c -- reads a native snapshot, or a base.snapshot; see given_snapshot.h. */
 #include "given_snapshot.h"
 
 #include <libgen.h>
@@ -24,8 +24,8 @@ struct image_reading {
     uint8_t portion[PORTION_BYTES];
 };
 
-/* Loads the store of the image. Its slab files are beside the file itself, not beside a link to
- * it. */
+/* Loads the store that a base.snapshot describes. Its slab files are beside the file itself, not
+ * beside a link to it. */
 static int open_store(struct image_reading *reading, uint8_t ret_sum[static SHA256_BYTES])
 {
     const struct memory_limit limit = memory_limit_find("", 0);
@@ -85,8 +85,8 @@ static int judge_outcome(const struct image_reading *reading, enum snapshot_erro
     return 0;
 }
 
-/* Passes the image's store as a snapshot to the loader, or to the reader if ret_kv is NULL, and
- * fills the summary. */
+/* Turns the store of a base.snapshot into the bytes of a snapshot, and fills the summary. The bytes
+ * go to reading->loader, or to reading->reader if ret_kv is NULL. */
 static int read_store(struct image_reading *reading, struct kv **ret_kv,
                       struct snapshot_summary *ret_summary)
 {

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* given_snapshot.h -- reads the file that a command is given as a snapshot of decree.
+/* given_snapshot.h -- reads a file that the user has given to a command as a native snapshot.
  *
- * That may be the base.snapshot of a new data folder, which is an image (base_image.h). Its store is then loaded with the slab files
- * beside it, and gives the bytes of the snapshot that it was made from. No file of that folder changes.
+ * The file may also be the base.snapshot of a new data folder, which only lists slab files
+ * (base_image.h). Its store is then loaded from the slab files beside it, and yields the bytes of
+ * the snapshot that it was made from. No file of that folder changes.
  */
 #ifndef DECREE_CMD_GIVEN_SNAPSHOT_H
 #define DECREE_CMD_GIVEN_SNAPSHOT_H

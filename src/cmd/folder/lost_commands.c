@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* lost_commands.c -- see lost_commands.h. */
+/* lost_commands.c -- logs the commands that a damaged journal lacks; see lost_commands.h. */
 #include "lost_commands.h"
 
 #include <inttypes.h>
@@ -72,7 +72,7 @@ static void log_command(const struct place *place, const char *name, const char 
 }
 
 /* Logs each write in the command, and returns the number of lines. Nothing shows which branch a txn
- * has taken, so both count. */
+ * has taken, so the writes of both branches are logged. */
 static size_t log_writes(const struct place *place, const char *name, const struct command *op)
 {
     const struct command_txn_body *body = &op->u.txn_body;

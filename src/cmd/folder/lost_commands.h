@@ -12,14 +12,15 @@
 struct lost_commands { /* both pointers are borrowed */
     const struct folder_remains *remains;
     const struct logger *logger;
-    decree_slot next; /* the caller sets the first slot that is needed */
+    decree_slot next; /* the next slot to check; the caller sets the first */
 };
 
-/* Logs the slots before `end` that have no undamaged vote. Returns true if there were any. */
+/* Logs a lost command for each slot before `end` that has no undamaged vote. Returns true if there
+ * were any. */
 bool lost_commands_log_before(struct lost_commands *lost, decree_slot end, int64_t revision);
 
-/* Logs all remaining slots that have no undamaged vote, and warns if later commands may be gone
- * without a trace. */
+/* Logs a lost command for each remaining slot that has no undamaged vote. It warns if later
+ * commands may be gone without a trace. */
 void lost_commands_log_rest(struct lost_commands *lost, int64_t revision);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* recovery_trial.c -- see recovery_trial.h. */
+/* recovery_trial.c -- tries a recovery, and loads the resulting store; see recovery_trial.h. */
 #include "recovery_trial.h"
 
 #include <errno.h>
@@ -32,8 +32,8 @@ struct recovery_trial {
     const struct recovery_trial_options *options;
     /* This is the first missing slot that an earlier trial has found, or 0. */
     decree_slot first_missing;
-    /* This logs the lost commands. lost.remains is set only if an earlier trial has found
-     * damage. */
+    /* This logs the lost commands. lost.remains is set only in the second trial, which runs if the
+     * first has found damage. */
     struct lost_commands lost;
     struct recovery_spares *spares;
     struct host_recovery recovery;
@@ -46,11 +46,12 @@ struct recovery_trial {
     int base_error, load_error;
     int next_error; /* the error from the latest portion of a load */
     char base_text[SENTENCE_BYTES];
-    /* This is the first damage that would stop a start. Its file is 0 if there is none. */
+    /* This is the first damage in a slab file that would stop a start. damage.file is 0 if there is
+     * none. */
     struct kv_damage damage;
 };
 
-/* ---- the server's machine; its failures are judged afterwards ---- */
+/* ---- the server's state machine; judge() looks at its failures afterwards ---- */
 
 /* Notes a damaged slab in trial->damage. A read error is preferred to other damage, because no flag
  * lets a start accept it. */
@@ -195,10 +196,8 @@ static int open_machines(struct recovery_trial *trial)
     return error;
 }
 
-/*
- * Returns true if too little of the journal is left. The new cluster would then be empty, a copy of
- * its base, or the beginning of its history, although files of a later state exist.
- */
+/* Returns true if too little of the journal is left for a recovery. The new cluster would then have
+ * an empty or an early state, although files of a later state exist. */
 static bool is_without_log(const struct recovery_trial *trial)
 {
     const struct engine_recovery *log = &trial->recovery.log;
@@ -211,9 +210,9 @@ static bool is_without_log(const struct recovery_trial *trial)
             folder_has_ending(trial->options->data_dir, CHECKPOINT_ENDING));
 }
 
-/* Returns the error with which the server's start would fail, or 0. A bad base does not matter if
- * there is a checkpoint. A checkpoint that does not load counts as another program's, unless it has
- * slab files beside it. */
+/* Returns the error with which the server's start would fail, or 0. A bad base.snapshot does not
+ * matter if there is a checkpoint. A checkpoint that does not load counts as another program's,
+ * unless it has slab files beside it. */
 static int judge(const struct recovery_trial *trial, char *error_text)
 {
     const char *data_dir = trial->options->data_dir;
@@ -282,8 +281,8 @@ static int try_recovery(struct recovery_trial *trial, struct fs *fs, char *error
     return error != 0 ? error : judge(trial, error_text);
 }
 
-/* Runs one trial. On entry *log has the result of an earlier trial, and on return that of this one.
- * `remains` is NULL in the first trial. */
+/* Tries the recovery once. On entry *log has the result of an earlier trial, and on return that of
+ * this one. `remains` is NULL in the first trial. */
 static int run_once(const struct recovery_trial_options *options, struct fs *fs,
                     const struct folder_remains *remains, struct engine_recovery *log,
                     struct recovery_spares *spares, char *error_text)
@@ -315,8 +314,9 @@ static int run_once(const struct recovery_trial_options *options, struct fs *fs,
     return error;
 }
 
-/* Runs a second trial, which logs the lost commands and their effects. The first trial must find
- * the gap, because a machine cannot tell a missing slot from an empty one. */
+/* Tries the recovery a second time, and logs the lost commands and their effects. It needs the
+ * first trial to find the gap in the journal, because a state machine cannot tell a missing slot
+ * from an empty one. */
 static int list_losses(const struct recovery_trial_options *options, struct fs *fs,
                        struct engine_recovery *log, struct recovery_spares *spares,
                        char *error_text)

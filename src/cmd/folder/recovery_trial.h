@@ -22,11 +22,9 @@ struct recovery_trial_options { /* all borrowed */
     const struct logger *logger;
 };
 
-/*
- * Runs the trial. A folder without a valid identity passes, because nothing recovers it. So does
- * the state of a program that is no server. Errors, with a text of SENTENCE_BYTES: as
- * host_recover(), and as snapshot_base_load().
- */
+/* Tries the recovery, to see whether a server would start afterwards. A folder without a valid
+ * identity passes, because nothing recovers it. So does the folder of another program than the
+ * server. Errors, with a text of SENTENCE_BYTES: as host_recover(), and as snapshot_base_load(). */
 int recovery_trial_run(const struct recovery_trial_options *options, char *error_text);
 
 #define RECOVERY_DESPITE_DAMAGE "--force-new-cluster --accept-damaged-values"
@@ -37,10 +35,8 @@ enum recovery_outlook {
     RECOVERY_FAILS         /* Too much of the folder is damaged. */
 };
 
-/*
- * Predicts whether a recovery would work, so that a refusal can choose its advice. It changes no
- * file, and the options should have no logger.
- */
+/* Predicts whether a recovery would work, so that a refused start can give the right advice. It
+ * changes no file, and the options should have no logger. */
 enum recovery_outlook recovery_trial_foresee(const struct recovery_trial_options *options,
                                              bool *ret_is_log_damaged);
 

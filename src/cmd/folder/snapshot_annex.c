@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* snapshot_annex.c -- see snapshot_annex.h. */
+/* snapshot_annex.c -- reads decree's own buckets of a snapshot; see snapshot_annex.h. */
 #include "snapshot_annex.h"
 
 #include <inttypes.h>
@@ -32,8 +32,8 @@ static int read_input(void *context, uint64_t at, uint8_t *data, size_t size)
     return got == (ssize_t)size ? 0 : fail_input(work, got < 0 ? (int)got : 0);
 }
 
-/* Opens the snapshot, and passes decree's own buckets to the reader. The caller must still write
- * the sentence for NOMEM, and for errors of the reader's `take`. */
+/* Opens the snapshot, and passes decree's own buckets to the reader. It writes no error text for
+ * NOMEM, nor for errors of the reader's `take`; the caller must do that. */
 static int walk_input(struct annex_work *work, struct annex_reader *reader)
 {
     struct bolt_file file = {.context = work, .read = read_input};

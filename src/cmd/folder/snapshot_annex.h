@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* snapshot_annex.h -- lets commands read the buckets that decree adds to a file of etcd's format
- * (etcd/files/annex.h). Errors come with a sentence of SENTENCE_BYTES.
+/* snapshot_annex.h -- lets commands read decree's own data in a snapshot of etcd's format, such as
+ * registers and the ordered log.
+ *
+ * They are in additional buckets of the database (etcd/files/annex.h). Errors come with a sentence
+ * of SENTENCE_BYTES.
  */
 #ifndef DECREE_CMD_SNAPSHOT_ANNEX_H
 #define DECREE_CMD_SNAPSHOT_ANNEX_H
@@ -8,7 +11,8 @@
 #include "base_annex.h"
 
 struct snapshot_annex {
-    /* These are also true if all registers were deleted, or all items dropped. */
+    /* These say that the file has registers, or an ordered log. They are true even if all registers
+     * were deleted, or all items dropped. */
     bool has_registers, has_log;
     struct register_totals registers;
     uint64_t log_items, alarms;
@@ -26,7 +30,7 @@ int snapshot_annex_read(const char *path, struct kv *kv, struct snapshot_annex *
 /* Passes decree's own buckets to the caller's reader. Errors: as snapshot_annex_read(). */
 int snapshot_annex_walk(const char *path, struct annex_reader *reader, char *sentence);
 
-/* Prints what a person should know before the registers or the log are used. */
+/* Prints what the user should know before using the snapshot's registers or its ordered log. */
 void snapshot_annex_warn(const struct snapshot_annex *annex);
 
 /* Restores the registers and the ordered log to the data folder, as the files that base_annex.h

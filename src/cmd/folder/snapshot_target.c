@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* snapshot_target.c -- see snapshot_target.h. */
+/* snapshot_target.c -- writes a snapshot to a file, a pipe or a device; see snapshot_target.h. */
 #include "snapshot_target.h"
 
 #include <errno.h>

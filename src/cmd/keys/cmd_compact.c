@@ -110,7 +110,8 @@ static enum grpc_status disarm_no_space(struct client *client)
     return code;
 }
 
-/* Compacts at the newest revision, which it notes in the request, unless that is done already. Then it disarms NOSPACE. */
+/* Compacts at the newest revision, and stores that revision in the request. It is no error if the
+ * store is compacted there already. Then it disarms the alarm NOSPACE. */
 static enum grpc_status compact_newest(struct client *client,
                                        Etcdserverpb__CompactionRequest *request)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* cmd_del.c -- decree del KEY [RANGE_END]. */
+/* cmd_del.c -- decree del KEY [RANGE_END]: deletes a key, or a range of keys. */
 #include "command_line.h"
 #include "commands.h"
 #include "key_request.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* cmd_get.c -- decree get KEY [RANGE_END]. */
+/* cmd_get.c -- decree get KEY [RANGE_END]: reads a key, or a range of keys. */
 #include <string.h>
 #include <strings.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* cmd_put.c -- decree put KEY VALUE. */
+/* cmd_put.c -- decree put KEY VALUE: writes a key. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -43,7 +43,7 @@ static bool compare_is_quote(char letter)
     return letter == '"' || letter == '\'' || letter == '`';
 }
 
-/* Skips blanks and the word, if it comes next. */
+/* Skips blanks. If `word` comes next, it skips that too, and returns true. */
 static bool compare_skip(char **at, const char *word)
 {
     *at += strspn(*at, BLANKS);
@@ -93,8 +93,8 @@ static const char *compare_read_result(Etcdserverpb__Compare *compare, char **at
     return "a compare needs =, !=, < or >, and then a space";
 }
 
-/* Parses the value of a compare. All numbers of the union share one address, so it does not matter
- * which one is set. */
+/* Parses the value of a compare. All numeric fields of the compare's union share one address, so it
+ * does not matter which one is set. */
 static const char *compare_set_value(Etcdserverpb__Compare *compare, char *word, size_t size)
 {
     bool is_lease = compare->target == ETCDSERVERPB__COMPARE__COMPARE_TARGET__LEASE;
@@ -168,7 +168,7 @@ struct txn_line {
     char text[];
 };
 
-/* Returns NULL when out of memory. */
+/* Allocates an empty transaction. Returns NULL when out of memory. */
 static struct txn_lines *txn_lines_new(void)
 {
     struct txn_lines *txn = calloc(1, sizeof(*txn));
@@ -208,7 +208,8 @@ static const char *txn_read_request(struct txn_line *line, unsigned number)
     return NULL;
 }
 
-/* Adds a copy of a line that is not blank. Returns NULL, or the problem. A request's wrong options end the process. */
+/* Adds a copy of a line, which is not blank, to this part of the transaction. Returns NULL, or the
+ * text of an error. Wrong options in a request end the process. */
 static const char *txn_lines_add(struct txn_lines *txn, enum txn_part part, unsigned number,
                                  const char *text)
 {
@@ -360,8 +361,8 @@ static const char *txn_read_part(struct txn_lines *txn, enum txn_part part,
                : NULL;
 }
 
-/* Checks that no text follows the third part. Such text shows that a stray empty line has moved
- * requests to the wrong part. */
+/* Checks that no text follows the transaction's last part, the requests for a failure. Such text
+ * shows that a stray empty line has moved requests to the wrong part. */
 static const char *txn_read_rest(struct text_lines *lines)
 {
     for (const char *line = txn_next_line(lines); line != NULL; line = txn_next_line(lines))

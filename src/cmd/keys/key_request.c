@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* key_request.c -- see key_request.h. */
+/* key_request.c -- runs a put, get or del, and prints its answer; see key_request.h. */
 #include "key_request.h"
 
 #include <inttypes.h>
@@ -80,9 +80,9 @@ static void key_command_print_simple(const struct key_command *command,
     }
 }
 
-/* Prints the response. It is wrapped as a txn's response, which works because each kind has the
- * same number in the unions of requests and responses, and all messages of a union share one
- * address. */
+/* Prints the response of a put, get or del, which it wraps as one operation of a txn. That works
+ * because each kind has the same number in the unions of requests and responses, and all messages
+ * of a union share one address. */
 static void key_command_print(const void *context, const ProtobufCMessage *message)
 {
     const struct key_command *command = context;

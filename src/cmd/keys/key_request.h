@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* key_request.h -- parses a put, get or del, and prints its answer. These three commands share it
- * with the lines of `decree txn`. */
+/* key_request.h -- parses a put, get or del, and prints its answer. `decree put`, `get`, `del` and
+ * `txn` use it. */
 #ifndef DECREE_CMD_KEY_REQUEST_H
 #define DECREE_CMD_KEY_REQUEST_H
 

@@ -314,7 +314,7 @@ static void lab_server_set_url(struct lab_server *server, const char *host, uint
                    (unsigned)port, fragment);
 }
 
-/* Returns 0 or libuv's error. */
+/* Makes the lab's web server listen. Returns 0 or libuv's error. */
 static int lab_server_listen(struct lab_server *server, const struct lab_arguments *arguments)
 {
     struct sockaddr_storage address;

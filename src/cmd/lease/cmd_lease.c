@@ -64,10 +64,10 @@ static const char doc[] =
 
 /* ---- printing ---- */
 
-/* This is a lease's ID as text.
+/* This holds a lease's ID as text.
  *
- * The output of this part is that of etcdctl. Its JSON for leases differs from the API's messages:
- * the header's fields are mixed with the others, which have different names. */
+ * The functions below print what etcdctl prints. etcdctl's JSON for leases differs from the API's
+ * messages: the header's fields are mixed with the others, which have different names. */
 
 struct lease_text {
     char digits[18];
@@ -247,7 +247,7 @@ static int tell_gone(const struct lease_arguments *arguments)
                         arguments->lease);
 }
 
-/* Prints and frees the answer to a renewal, and sets *ret_ms to the lease's new time. */
+/* Prints and frees the answer to a renewal, and sets *ret_ms to the lease's new time to live. */
 static int on_renewal(const struct lease_arguments *arguments,
                       Etcdserverpb__LeaseKeepAliveResponse *response, uint64_t *ret_ms)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* cmd_lock.c -- decree lock NAME [COMMAND ARG...]. */
+/* cmd_lock.c -- decree lock NAME [COMMAND ARG...]: holds a lock while a command runs, or until
+ * Ctrl-C. */
 #include <argp.h>
 #include <errno.h>
 #include <inttypes.h>

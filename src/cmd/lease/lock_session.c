@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* lock_session.c -- see lock_session.h. */
+/* lock_session.c -- keeps the lease of `decree lock` and `decree elect` alive; see
+ * lock_session.h. */
 #include "lock_session.h"
 
 #include <assert.h>
@@ -194,7 +195,8 @@ static void lock_session_print_pairs(const void *context, const ProtobufCMessage
             output_pair(response->kvs[i], settings->hex);
 }
 
-/* `held` is set first, because a reader of the printed key may send a signal at once. */
+/* `held` is set before the key is printed, because a script that reads the key may send a signal at
+ * once. */
 int lock_session_print(struct lock_session *session)
 {
     Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* cmd_defrag.c -- decree defrag: for scripts of etcdctl, and for servers that are etcd. */
+/* cmd_defrag.c -- decree defrag: asks servers to defragment. It exists for scripts that use
+ * etcdctl, and for servers that are etcd. */
 #include <stdio.h>
 
 #include "client_connection.h"

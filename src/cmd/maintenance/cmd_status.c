@@ -187,8 +187,8 @@ static int status_run(const char *command, bool native, int argc, char **argv)
     const struct client_settings *client = &arguments.each.client;
 
     command_line_parse(&argp, command, argc, argv, &arguments);
-    /* Scripts count the rows and columns that release 0.2.0 prints. So output to a pipe gets the
-     * fuller table only with --names. */
+    /* Scripts count the rows and columns that release 0.2.0 prints. So a pipe gets the table with
+     * the members' names only with --names. */
     if (client->format == OUTPUT_DEFAULT && command_hooks().show_status != NULL &&
         (arguments.names || (native && client->native && isatty(STDOUT_FILENO))))
         return command_hooks().show_status(&arguments.each);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcdutl.c -- see etcdutl.h. It has the commands of etcdutl 3.5 to 3.7. Those that make sense only
- * for etcd's files print an explanation. */
+/* etcdutl.c -- the commands of etcdutl 3.5 to 3.7. Those that make sense only for etcd's files
+ * print an explanation. */
 #include "etcdutl.h"
 
 #include <inttypes.h>

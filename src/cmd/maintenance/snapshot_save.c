@@ -214,7 +214,7 @@ static int save(struct saving *saving, const struct save_arguments *arguments)
     return snapshot_series_trim(arguments->file, arguments->pattern, arguments->kept_count);
 }
 
-/* Returns 0 if the server does not tell its revision. */
+/* Asks a server for its store's revision. Returns 0 if the server does not tell it. */
 static int64_t ask_revision(const struct client_settings *settings)
 {
     Etcdserverpb__StatusResponse *response;
@@ -235,7 +235,8 @@ static int64_t ask_revision(const struct client_settings *settings)
     return revision;
 }
 
-/* A balancer has no servers while their cluster lacks a quorum, which is when a backup is needed most. */
+/* Saves the snapshot from the fallback server with the highest revision. A load balancer has no
+ * servers while their cluster lacks a quorum, which is when a backup is needed most. */
 static int save_from_fallback(struct saving *saving, const struct save_arguments *arguments)
 {
     struct save_arguments other = *arguments;
@@ -281,7 +282,7 @@ int snapshot_save(int argc, char **argv)
             etcdctl_status(EXIT_USAGE, ETCDCTL_EXIT_INTERRUPTED),
             "decree snapshot save: a snapshot comes from one server; name one endpoint only\n");
     status = save(&saving, &arguments);
-    /* A pipe cannot take back the bytes that it has got. */
+    /* Fall back only if no bytes have gone to a pipe, because they cannot be taken back. */
     if (status == EXIT_UNAVAILABLE && arguments.fallback != NULL &&
         (saving.size == 0 || saving.target.part[0] != '\0'))
         status = save_from_fallback(&saving, &arguments);

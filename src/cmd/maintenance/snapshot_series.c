@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* snapshot_series.c -- see snapshot_series.h. */
+/* snapshot_series.c -- deletes old snapshots that newer ones replace; see snapshot_series.h. */
 #include "snapshot_series.h"
 
 #include <dirent.h>
@@ -121,7 +121,8 @@ static int64_t series_read(const char *path)
     return revision;
 }
 
-/* Counts the sound files that are newer than this one by their date, and not older by their revision. */
+/* Counts the undamaged snapshots that have a later date than the one at `index`, and at least its
+ * revision. */
 static uint64_t series_count_successors(const struct series *series, size_t index,
                                         int64_t saved_revision)
 {
@@ -133,8 +134,8 @@ static uint64_t series_count_successors(const struct series *series, size_t inde
     return count;
 }
 
-/* Deletes the files for which `kept` newer sound ones exist, from the oldest on, until more than
- * `bytes` are gone. */
+/* Deletes the snapshots for which `kept` newer undamaged ones exist. It begins with the oldest, and
+ * stops when more than `bytes` are gone. */
 static int series_delete_replaced(struct series *series, const char *file, uint64_t kept,
                                   uint64_t bytes)
 {

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* snapshot_series.h -- deletes the oldest of the snapshots beside a file whose names match a pattern.
+/* snapshot_series.h -- deletes old snapshots, for `decree snapshot save --rotate`.
  *
- * A snapshot is deleted only when enough others replace it. These are read first, and must be sound. They must have a later date
- * and at least its revision, so that neither a wrong clock nor an emptied cluster displaces the good ones.
+ * It looks at the files beside the new snapshot whose names match a pattern. One is deleted only when enough others replace it.
+ * These are read first, and must be sound. They must have a later date and at least its revision, so that neither a wrong clock
+ * nor an emptied cluster displaces the good ones.
  *
  * Only a plain file with the size of a whole snapshot counts, so that other files stay.
  * NAME.part is deleted when no save has written to it for ten minutes.

@@ -243,7 +243,7 @@ static void member_parse_argument(struct member_arguments *arguments, char *text
         arguments->member = arguments->spec.members[0].name;
 }
 
-/* As in etcdctl, a wrong URL fails before a server is asked. */
+/* Checks a peer URL. As in etcdctl, a wrong one fails before a server is asked. */
 static void member_check_url(const char *url, struct argp_state *state)
 {
     struct endpoints parsed;

@@ -43,7 +43,7 @@ static void member_fill(struct table *table, const Etcdserverpb__MemberListRespo
     }
 }
 
-/* As in etcdctl, an empty line follows each member. */
+/* Prints the members in the format "fields". As in etcdctl, an empty line follows each member. */
 static void member_print_fields(const Etcdserverpb__MemberListResponse *response)
 {
     if (response->header != NULL)
@@ -64,7 +64,8 @@ static void member_print_json_urls(const char *name, char *const *urls, size_t c
     fputs(count > 0 ? "]" : "null", stdout);
 }
 
-/* etcdctl 3.5 writes "clientURLS" with a capital S, and leaves isLearner out. */
+/* Prints a member as JSON, with its id in hexadecimal. etcdctl 3.5 writes "clientURLS" with a
+ * capital S, and leaves isLearner out. */
 static void member_print_hex_item(Etcdserverpb__Member member, bool native)
 {
     uint64_t id = member.id;
@@ -169,8 +170,8 @@ static int add_print(const struct member_arguments *arguments,
     return EXIT_OK;
 }
 
-/* Prints the result of adding a member. Standard output is that of etcdctl, so decree's own command
- * goes to standard error. */
+/* Prints the result of adding a member. Standard output is that of etcdctl, so decree's command for
+ * starting the member goes to standard error. */
 static int add_print_report(const struct member_arguments *arguments, struct client *client,
                             const Decree__V1__MembersReport *report)
 {
@@ -277,10 +278,9 @@ static int member_choose(const Decree__V1__MembersReport *report, const char *te
     return EXIT_OK;
 }
 
-/*
- * Finds a member's id. Only a name needs an up-to-date list of members. An etcd server has no
- * report, and accepts only ids. The caller frees the report.
- */
+/* Finds the id of the member that `text` names. It asks for decree's report on the members, which
+ * must be up to date only for a name. An etcd server has no such report, so only an id works there.
+ * The caller frees the report. */
 static int member_look_up(struct client *client, const char *text, uint64_t *ret_id,
                           Decree__V1__MembersReport **ret_report)
 {

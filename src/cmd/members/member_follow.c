@@ -25,13 +25,14 @@
 /* The command gives up when no server has answered for this long, unless --timeout is given. */
 #define UNREACHABLE_MS 15000u
 #define RETRY_NS 50000000
-/* In a pipe, the lag is printed at most this often. */
+/* If the output is no terminal, the members' lag is printed at most this often. */
 #define LAG_LINE_MS 2000u
 
 struct follow {
     const struct member_arguments *arguments;
     const Decree__V1__MembersReport *plan, *latest;
-    /* This owns the latest report. It is NULL while `latest` is still the plan. */
+    /* This owns the latest report from a server. It is NULL while `latest` is still the first
+     * report, `plan`. */
     Decree__V1__MembersReport *received;
     char servers[2 * ENDPOINTS_MAX][ENDPOINT_NAME_BYTES + sizeof("http://")];
     size_t server_count;
@@ -268,8 +269,8 @@ int member_follow(const struct member_arguments *arguments, const struct client 
     follow_learn_servers(&follow, plan);
     sigaction(SIGINT, &action, NULL);
     sigaction(SIGTERM, &action, NULL);
-    /* The plan has the commands that start the new members. It is shown only after the stream of
-     * reports is open, so that the stream misses nothing. */
+    /* Show the plan, which has the commands that start the new members, only after the stream of
+     * reports is open. Then the stream misses nothing. */
     follow_servers(&follow);
     if (!follow.has_shown)
         follow_show(&follow, plan);

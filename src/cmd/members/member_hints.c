@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* member_hints.c -- see member_hints.h. */
+/* member_hints.c -- prints what to do for members that come or go; see member_hints.h. */
 #include "member_hints.h"
 
 #include <string.h>

@@ -23,7 +23,7 @@ static int plan_show(const struct member_arguments *arguments, const struct clie
     return EXIT_OK;
 }
 
-/* Shows the answer to a change, and frees it. */
+/* Shows the server's answer to a request for a change of members, and frees `plan`. */
 static int plan_show_answer(const struct member_arguments *arguments, const struct client *client,
                             enum grpc_status code, Decree__V1__MembersReport *plan)
 {
@@ -36,7 +36,8 @@ static int plan_show_answer(const struct member_arguments *arguments, const stru
     return status;
 }
 
-/* Returns the member of this entry that is not about to leave, or NULL. */
+/* Returns the member that matches the entry's name and address and is not about to leave, or
+ * NULL. */
 static const Decree__V1__MemberReport *plan_find_staying(const Decree__V1__MembersReport *report,
                                                          const struct cluster_member *entry)
 {

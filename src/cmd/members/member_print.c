@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* member_print.c -- see member_print.h. */
+/* member_print.c -- prints a server's report on the members; see member_print.h. */
 #include "member_print.h"
 
 #include <inttypes.h>
@@ -11,7 +11,7 @@
 #include "roster.h"
 #include "table.h"
 
-/* Prints the names of the chosen members, and returns their number. */
+/* Prints the names of the members for which is_chosen() is true, and returns their number. */
 static uint32_t print_member_names(FILE *stream, const Decree__V1__MembersReport *report,
                                    bool (*is_chosen)(const Decree__V1__MemberReport *member))
 {

@@ -13,16 +13,14 @@
  */
 int member_print_status(const Decree__V1__MembersReport *report, bool simple);
 
-/*
- * Prints the differences between two reports. If `before` is NULL, it prints the plan, and all that
- * the plan waits for.
- */
+/* Prints the differences between two reports on the members. If `before` is NULL, it prints the
+ * planned change, and all that it waits for. */
 void member_print_news(const Decree__V1__MembersReport *before,
                        const Decree__V1__MembersReport *report);
 
 void member_print_done(const Decree__V1__MembersReport *report);
 
-/* Prints how to follow the plan, and how to cancel it. */
+/* Prints how to follow the change of members that is under way, and how to cancel it. */
 void member_print_pending(FILE *stream, const Decree__V1__MembersReport *report);
 
 /* Prints "PROBLEM 'TEXT'" and the members on stderr. Returns EXIT_FAILED. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* member_report.c -- see member_report.h. */
+/* member_report.c -- answers questions about a report on the members; see member_report.h. */
 #include "member_report.h"
 
 #include <stdlib.h>

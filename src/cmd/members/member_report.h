@@ -17,7 +17,8 @@ bool member_will_leave(const Decree__V1__MemberReport *member);
 /* Returns the member's name, or its address if it has no name yet. */
 const char *member_label(const Decree__V1__MemberReport *member);
 
-/* Returns true if the member has the entry's name, and its address if it has one. */
+/* Returns true if the member has the entry's name. If the entry has an address, that must match
+ * too. */
 bool member_matches(const Decree__V1__MemberReport *member, const struct cluster_member *entry);
 
 bool member_id_parse(const char *text, uint64_t *ret_id);
@@ -38,7 +39,7 @@ const Decree__V1__MemberReport *report_find_id(const Decree__V1__MembersReport *
 const Decree__V1__MemberReport *report_find(const Decree__V1__MembersReport *report,
                                             const char *text);
 
-/* NULL is fine. */
+/* Frees a report. NULL is allowed. */
 void report_free(Decree__V1__MembersReport *report);
 
 #endif

@@ -22,7 +22,7 @@
 
 /* ---- the mirror ---- */
 
-/* Copies the keys under a prefix to another cluster, and then each change of them.
+/* A mirror copies the keys under a prefix to another cluster, and then each change of them.
  *
  *     Range at revision R, page by page  -->  one put for each key
  *     Watch from R + 1                   -->  one txn for each revision
@@ -56,9 +56,9 @@ struct mirror {
     const struct mirror_options *options;
     struct client *source, *destination;
     atomic_size_t *count;
-    ProtobufCBinaryData first, end; /* the source's range */
+    ProtobufCBinaryData first, end; /* the range of keys at the source */
     int64_t next_revision;          /* the destination has all changes before it */
-    Etcdserverpb__TxnRequest txn;   /* not sent yet */
+    Etcdserverpb__TxnRequest txn;   /* the changes that are not sent yet */
     /* This has one entry for each operation of the txn. Each entry owns its put.key. */
     struct mirror_change *changes;
     int status;
@@ -84,10 +84,8 @@ static bool mirror_check(struct mirror *mirror, const struct client *client, enu
 
 /* ---- writing ---- */
 
-/*
- * Makes a read, which is safe to repeat, so that a connection that has ended is replaced before a
- * write. It needs no right to its key.
- */
+/* Checks the connection to the destination with a read. Unlike a write, a read is safe to repeat,
+ * so a connection that has ended gets replaced. The user needs no right to the key. */
 static enum grpc_status mirror_reach(struct mirror *mirror)
 {
     Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
@@ -197,8 +195,8 @@ static bool mirror_copy_page(struct mirror *mirror, const Etcdserverpb__RangeRes
     return true;
 }
 
-/* Prepares the request for the next page, which begins behind this one's last key. The number of
- * keys is chosen from the size of this page's values. */
+/* Prepares the request for the next page of keys, which begins after the last key of `page`. The
+ * number of keys is chosen from the size of this page's values. */
 static bool mirror_turn_page(struct mirror *mirror, const Etcdserverpb__RangeResponse *page,
                              Etcdserverpb__RangeRequest *request, uint8_t **cursor)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* busy_port.c -- see busy_port.h. */
+/* busy_port.c -- finds out which program holds a port; see busy_port.h. */
 #include "busy_port.h"
 
 #include <errno.h>
@@ -53,7 +53,8 @@ static bool busy_port_find_endpoint(const struct sockaddr_storage *address, uint
     return endpoints_parse(text, ret_endpoints, &reason) == 0;
 }
 
-/* Both etcd and decree serve etcd's API, but only decree has metrics named decree_. */
+/* Returns true if the server has metrics named decree_*. That tells decree from etcd, which serve
+ * the same API. */
 static bool has_metrics_of_decree(const struct endpoint *endpoint)
 {
     struct http_answer answer;

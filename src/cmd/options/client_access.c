@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* client_access.c -- from options and variables to TLS settings and a login. */
+/* client_access.c -- turns options and environment variables into TLS settings and a login. */
 #include "client_access.h"
 
 #include <stdlib.h>
@@ -15,7 +15,8 @@
 
 #define ACCESS_KEY_BASE 0x180
 
-/* X(name of the variable, option, argument, flags, help) */
+/* These are the options for TLS and the user. Each row is X(name of the variable, option, argument,
+ * flags, help). */
 #define ACCESS_OPTIONS(X)                                                                         \
     X(CERTS, "certs", "DIR", 0,                                                                   \
       "Folder with ca.pem, client.pem and client-key.pem, from `decree cert client`")             \
@@ -200,8 +201,9 @@ bool client_access_common_name(char ret_name[static TLS_NAME_BYTES])
     return index >= 0;
 }
 
-/* Returns the password, which may be cut off NAME:PASSWORD. A password from a source of lower
- * priority is ignored then, because servers would log the whole word as a name. */
+/* Returns the password, from its own option or from --user NAME:PASSWORD. With NAME:PASSWORD, a
+ * password from a source of lower priority is ignored, because servers would otherwise log the
+ * whole word as a user's name. */
 static const char *access_find_password(struct argp_state *state)
 {
     const struct access_value *password = &given.values[ACCESS_PASSWORD];

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* client_access.h -- the options for TLS and the user, which all client commands have.
  *
- * A value comes from the command line, else from DECREE_NAME, else from ETCDCTL_NAME. The helps of commands hide
- * these options; `decree help connection` explains them.
+ * A value comes from the command line, else from a variable DECREE_*, else from ETCDCTL_*. The commands' --help
+ * hides these options; `decree help connection` explains them.
  *
  * A process has one set of them, which comes from the first command line that it parses. The
  * password prompt is the last step of that parsing. So it appears once, and before a command reads
@@ -32,7 +32,8 @@ struct client_access {
 /* This parses the options for TLS and the user. Its input is a struct client_access. */
 extern const struct argp client_access_argp;
 
-/* Reads the common name of the given certificate, which may be empty. Returns false if none can be read. */
+/* Reads the common name of the certificate that the options give. The name may be empty. Returns
+ * false if no certificate can be read. */
 bool client_access_common_name(char ret_name[static TLS_NAME_BYTES]);
 
 /* Prints the help for the options of client_access_argp, and for those of `more`. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* client_connection.c -- see client_connection.h. */
+/* client_connection.c -- makes a command's client, and reports its failed calls. */
 #include "client_connection.h"
 
 #include <assert.h>
@@ -54,9 +54,10 @@ int client_endpoints(const struct client_settings *settings, struct endpoints *r
                                                               : bad_endpoints(text, reason);
 }
 
-/* Probes whether the servers speak plain HTTP. With --insecure-skip-tls-verify alone, etcdctl 3.5
- * uses no TLS and 3.6 does, and scripts exist for both. So the first server that answers decides,
- * once for the process. An impostor gains nothing by that, since any certificate would pass. */
+/* Returns true if the servers speak plain HTTP. With --insecure-skip-tls-verify alone, etcdctl 3.5
+ * uses no TLS and 3.6 does, and scripts exist for both. So this asks the servers, and the first
+ * that answers decides, once for the process. An impostor gains nothing by that, since any
+ * certificate would pass. */
 static bool servers_are_plain(const struct endpoints *servers)
 {
     enum { UNASKED, PLAIN, NOT_PLAIN };
@@ -179,8 +180,8 @@ static void explain_silence(const struct client *silent)
     client_free(client);
 }
 
-/* Returns true if the server has refused the request for its size. The second text comes from
- * gRPC's own limit, which is half a MiB above that of the store. */
+/* Returns true if the server has refused the request for its size. That is either the store's
+ * limit, or gRPC's own, which is half a MiB higher. */
 static bool is_too_large(const struct client *client, enum grpc_status code)
 {
     static const char of_store[] = "request is too large", of_grpc[] = "received message larger";

@@ -19,10 +19,12 @@ int client_endpoints(const struct client_settings *settings, struct endpoints *r
 const char *client_choose_url(const struct client_settings *settings, char *const *urls,
                               size_t count);
 
-/* Makes a client of these servers. Returns 0, or an exit status after an error text on stderr. */
+/* Makes a client for the servers that the settings name. Returns 0, or an exit status after an
+ * error text on stderr. */
 int client_connect(const struct client_settings *settings, struct client **ret_client);
 
-/* Prints the error and its hint to stderr, and asks no server. Returns false if there is no hint. */
+/* Prints the client's last error and a hint for it to stderr, without asking a server. Returns
+ * false if there is no hint. */
 bool client_print_error(const struct client *client, enum grpc_status code);
 
 /* Prints to stderr why a call failed, and returns the exit status for it. */

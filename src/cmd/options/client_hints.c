@@ -29,8 +29,8 @@ static const struct hint plain_hints[] = {
     {NULL, NULL},
 };
 
-/* These hints are for failed TLS handshakes. The texts of the other failures name the right options
- * themselves. */
+/* These hints are for failed TLS handshakes. Other TLS errors need none, because their texts name
+ * the right options. */
 static const struct hint tls_hints[] = {
     {"its port uses TLS", TRY_PLAIN},
     {"perhaps it does not speak TLS", TRY_PLAIN},

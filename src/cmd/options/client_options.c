@@ -35,7 +35,8 @@ enum {
     OPTION_INSECURE_DISCOVERY
 };
 
-/* X(option, key, argument, flags, help); only `decree help connection` shows these. */
+/* Only `decree help connection` shows these options. Each row is X(option, key, argument, flags,
+ * help). */
 #define RARE_OPTIONS(X)                                                                           \
     X("discovery-srv", 'd', "DOMAIN", 0,                                                          \
       "Take the servers from the SRV records _etcd-client-ssl._tcp and _etcd-client._tcp")        \

@@ -23,13 +23,12 @@ struct client_settings { /* A field is NULL or 0 if its option is not given. */
     uint64_t request_bytes_max, answer_bytes_max;
     enum output_format format;
     bool native; /* Print decree's own output where that of etcdctl differs. */
-    /*
-     * --native itself was given, not just --json. That also selects decree's own hash and snapshot
-     * format.
-     */
+    /* --native itself was given, not just --json, which also sets `native`. That selects decree's
+     * own hash and snapshot format too. */
     bool names_native;
     bool hex, debug;
-    /* This has a bit for each option on the command line, which overrides its variable. */
+    /* This has a bit for each option that is on the command line, and so overrides its environment
+     * variable. */
     unsigned given;
     struct srv_query discovery;
     struct client_access access;
@@ -41,7 +40,8 @@ struct client_settings { /* A field is NULL or 0 if its option is not given. */
 };
 
 extern const struct argp client_options_argp;
-extern const struct argp_child client_options_alone[]; /* for a command that has no other child */
+/* These are the argp children of a command that needs only client_options_argp. */
+extern const struct argp_child client_options_alone[];
 
 /*
  * Switches keepalive pings on, with default times where none are given. Pings are off by default,

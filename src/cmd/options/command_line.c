@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* command_line.c -- see command_line.h. It wraps argp, sets the exit status of its errors, and
- * refuses invalid values. */
+/* command_line.c -- wraps argp: sets the exit status of its errors, and refuses invalid values. */
 #include "command_line.h"
 
 #include <assert.h>
@@ -18,7 +17,8 @@
 /* The script's line that is being parsed, or NULL. Only the main thread parses. */
 static const struct command_line_place *place;
 
-/* argp has no hook for its errors. So under the name etcdctl it writes them here, and they are printed at the exit. */
+/* argp has no hook for its errors. So under the name etcdctl argp writes them to this buffer, and
+ * they are printed at the exit. */
 static struct {
     FILE *stream;
     char *text;

@@ -11,15 +11,13 @@
 #include "etcdctl_name.h"
 #include "go_flags.h"
 
-/* Parses a command's line. The process ends after an error or --help, as with argp_parse(). `command` stands
- * before the arguments in the usage line, such as "decree put"; argv[0] becomes it. */
+/* Parses a command's line. The process ends after an error or --help, as with argp_parse().
+ * `command`, such as "decree put", begins the usage line, and replaces argv[0]. */
 void command_line_parse(const struct argp *argp, const char *command, int argc, char **argv,
                         void *input);
 
-/*
- * Works like command_line_parse(), with flags for argp. A client's line accepts the forms of
- * go_flags.h, and ARGP_IN_ORDER ends its options at the second argument.
- */
+/* Works like command_line_parse(), with flags for argp. A client command also accepts etcdctl's
+ * forms of flags (go_flags.h). With ARGP_IN_ORDER, its options end at the second argument. */
 void command_line_parse_as(const struct argp *argp, unsigned flags, const char *command, int argc,
                            char **argv, void *input);
 
@@ -30,11 +28,13 @@ struct command_line_place {
     enum go_dashes dashes;
 };
 
-/* Parses a line of a script. Errors name the place, and --help is an error. */
+/* Parses a line of a script, as for `decree txn`. Error texts name the line, and --help is an
+ * error. */
 void command_line_parse_at(const struct argp *argp, const struct command_line_place *at,
                            const char *command, int argc, char **argv, void *input);
 
-/* The key of an option that only sets a field of its parser's input, `struct tag`, and so needs no case in the parser:
+/* Makes the argp key for an option that only sets a field of its parser's input, `struct tag`. Such an option needs no
+ * case in the parser:
  *
  *     {"keys", FIELD_KEY(lease_arguments, keys), 0, 0, "Also print the keys", 1},
  *
@@ -51,14 +51,16 @@ void command_line_parse_at(const struct argp *argp, const struct command_line_pl
 enum field_type { FIELD_BOOL = 1, FIELD_PROTOBUF_BOOL, FIELD_TEXT, FIELD_GO_NUMBER };
 
 /* A parser calls this in its default case. If the key is a FIELD_KEY in `options`, which may be
- * NULL, it sets that field. At ARGP_KEY_INIT it passes the parser's input on to the first child. So
- * that input must begin with the child's, unless the parser handles ARGP_KEY_INIT itself. */
+ * NULL, it sets that field.
+ *
+ * At ARGP_KEY_INIT it passes the parser's input on to the first child parser. So the child's struct
+ * must be the first field of that input, unless the parser handles ARGP_KEY_INIT itself.
+ */
 error_t command_line_default(const struct argp_option *options, int key, const char *text,
                              struct argp_state *state);
 
-/*
- * This stands for etcdctl's exit status for an unreadable flag, which depends on where the flag is.
- */
+/* Pass this to command_line_fail() for a flag that cannot be parsed. It stands for etcdctl's exit
+ * status, which depends on where the flag is. */
 #define COMMAND_LINE_BAD_FLAG (-1)
 
 /*
@@ -74,8 +76,8 @@ __attribute__((format(printf, 3, 4))) _Noreturn void command_line_fail(
  */
 void command_line_surplus(const char *argument, const struct argp_state *state);
 
-/* A parser calls this at ARGP_KEY_INIT, so that the texts of argp_error() and argp_failure() begin as those of command_error().
- * They must then end the process. */
+/* Makes the texts of argp_error() and argp_failure() begin with the prefix of command_error(). A
+ * parser calls this at ARGP_KEY_INIT. Those two functions must then end the process. */
 void command_line_catch_errors(struct argp_state *state);
 
 /* Returns an option's number as Go reads it, such as -1, 0x10 or 1_000. Only under the name etcdctl is 010 octal. */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* command_words.c -- see command_words.h. */
+/* command_words.c -- finds the command and the subcommand in a command line; see
+ * command_words.h. */
 #include "command_words.h"
 
 #include <assert.h>

@@ -7,17 +7,19 @@
 
 #include <stdbool.h>
 
-/* Returns the index of the word, or of the only word that it abbreviates; otherwise -1. The list ends with NULL. */
+/* Returns the index of `word` in `words`, or of the only entry that it abbreviates; otherwise -1.
+ * The list ends with NULL. */
 int command_word_find(const char *const *words, const char *word);
 
 /* Moves the first word that is neither a flag nor a flag's value to argv[0]. The command's own flags are not known
- * yet, so the word after one counts as its value unless it is in the list. Returns false if there is no such word. */
+ * yet, so the word after a flag counts as its value unless it is in `words`. Returns false if there is no such
+ * word. */
 bool command_word_move_forward(const char *const *words, int argc, char **argv);
 
 /* Returns the command of etcdctl that the word abbreviates, or else the word. */
 const char *subcommand_expand(const char *word);
 
-/* Moves the command's word before the flags. Returns false if there is no such word. */
+/* Moves the command's name in argv before the flags. Returns false if there is no such word. */
 bool subcommand_move_forward(int argc, char **argv);
 
 bool command_asks_for_help(const char *word);

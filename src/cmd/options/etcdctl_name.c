@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* etcdctl_name.c -- see etcdctl_name.h. */
+/* etcdctl_name.c -- tells whether the program was started as etcdctl or etcdutl. */
 #include "etcdctl_name.h"
 
 #include <errno.h>

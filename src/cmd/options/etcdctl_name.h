@@ -25,10 +25,8 @@ bool etcdutl_is_name(void);
 /* Returns as_etcdctl if the program was started as etcdctl or etcdutl, and otherwise as_decree. */
 int etcdctl_status(int as_decree, int as_etcdctl);
 
-/*
- * Works like etcdctl_status() for a status of exit_status.h, with the status that etcdctl usually
- * has for it.
- */
+/* Takes a status of exit_status.h. Under the name etcdctl, it returns the status that etcdctl
+ * usually has in that case, and otherwise the status itself. */
 int etcdctl_usual_status(int status);
 
 #endif

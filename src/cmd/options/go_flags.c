@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* go_flags.c -- see go_flags.h. */
+/* go_flags.c -- rewrites etcdctl's forms of flags for argp; see go_flags.h. */
 #include "go_flags.h"
 
 #include <ctype.h>
@@ -224,8 +224,8 @@ static void go_flags_write(struct go_flags *flags, bool arguments)
     }
 }
 
-/* The result has the flags first, because with POSIXLY_CORRECT argp takes a flag after an argument
- * for another argument. */
+/* The rewritten line has the flags first, because with POSIXLY_CORRECT argp treats a flag after an
+ * argument as another argument. */
 bool go_flags_rewrite(struct go_flags *flags, int argc, char **argv)
 {
     size_t room = 2;

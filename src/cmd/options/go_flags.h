@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* go_flags.h -- rewrites a line of flags as etcdctl takes them into the forms of argp.
+/* go_flags.h -- rewrites a command line from the forms that etcdctl accepts to those of argp.
  *
  *     KEY --prefix=true -iw=json --prev-kv --prev-kv=0     becomes     --prefix -i -w json -- KEY
  *
@@ -20,7 +20,7 @@ enum go_dashes {
 };
 
 struct go_flags {
-    /* The caller sets these, and leaves the others zero. */
+    /* The caller sets the fields up to `dashes`, and leaves the others zero. */
     const struct argp *argp;
     bool has_help;
     bool has_program; /* the second argument and all later words belong to another program */
@@ -41,7 +41,8 @@ bool go_flags_rewrite(struct go_flags *flags, int argc, char **argv);
 
 void go_flags_release(struct go_flags *flags);
 
-/* Returns how many words a flag takes with its value, or 0 if the word does not name a flag in full. */
+/* Returns how many words the flag in `word` takes, including its value. Returns 0 if the word is
+ * not the full name of a flag. */
 int go_flags_words(const struct argp *argp, const char *word);
 
 #endif

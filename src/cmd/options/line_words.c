@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* line_words.c -- see line_words.h. An escape is never shorter than its bytes, so words are decoded in place. */
+/* line_words.c -- splits a line into words; see line_words.h. An escape is never shorter than its
+ * bytes, so words are decoded in place. */
 #include "line_words.h"
 
 #include <ctype.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* password_input.c -- see password_input.h. It reads byte by byte, so that no buffer of stdio keeps
- * a copy. */
+/* password_input.c -- reads passwords. It reads byte by byte, so that no buffer of stdio keeps a
+ * copy. */
 #include "password_input.h"
 
 #include <errno.h>
@@ -21,7 +21,8 @@
 
 static const int prompt_signals[] = {SIGINT, SIGQUIT, SIGTERM, SIGHUP, SIGTSTP};
 
-static struct { /* for the signal handler */
+/* The signal handler needs this to restore the terminal during a prompt. */
+static struct {
     int descriptor;
     struct termios normal, silent;
     const char *prompt;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* user_program.c -- see user_program.h. */
+/* user_program.c -- starts the user's program for `decree lock` and `decree watch`. */
 #include "user_program.h"
 
 #include <fcntl.h>

@@ -27,7 +27,7 @@ static const uint32_t invisible[][2] = {
     {0xfff9, 0xfffb},   {0x110bd, 0x110bd}, {0x110cd, 0x110cd}, {0x13430, 0x1343f},
     {0x1bca0, 0x1bca3}, {0x1d173, 0x1d17a}, {0xe0001, 0xe007f}, {0xf0000, 0x10ffff}};
 
-/* This locale knows which characters are assigned. A system may lack it. */
+/* This locale tells which Unicode characters are assigned. It is NULL if the system lacks it. */
 static locale_t unicode;
 
 static void go_quote_load_unicode(void)

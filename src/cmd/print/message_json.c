@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* message_json.c -- the style in which etcdctl writes JSON. */
+/* message_json.c -- prints protobuf messages as JSON, in etcdctl's style. */
 #include "message_json.h"
 
 #include <assert.h>
@@ -17,7 +17,8 @@ static const struct protobuf_json_style etcdctl_style = {
     .keeps_wrapped_names = true,
 };
 
-/* The process exits if memory runs out, so that a partial answer cannot pass for a whole one. */
+/* Prints a value as JSON. The process exits if memory runs out, so that a partial answer cannot
+ * pass for a whole one. */
 static void message_json_print_value(FILE *stream, ProtobufCType type, const void *value,
                                      const struct protobuf_json_style *style)
 {

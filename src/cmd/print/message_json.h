@@ -3,7 +3,7 @@
  *
  * Names are those of the .proto file, 64-bit numbers and enums are plain numbers, bytes are base64, and
  * fields with their default value are left out. An answer to a txn is {"Response":{"response_put":...}}.
- * Without memory for the text the process ends with a sentence on stderr.
+ * If memory runs out, the process prints an error and ends.
  */
 #ifndef DECREE_CMD_MESSAGE_JSON_H
 #define DECREE_CMD_MESSAGE_JSON_H

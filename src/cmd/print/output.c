@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* output.c -- lines, JSON and tables on stdout. */
+/* output.c -- prints lines, JSON and tables on stdout; see output.h. */
 #include "output.h"
 
 #include <assert.h>
@@ -25,7 +25,7 @@
 
 #define HEAD_BYTES 128u
 
-/* Adds a heading, and turns "CreateRevision" into "CREATE REVISION". */
+/* Adds a column heading to the table. It turns "CreateRevision" into "CREATE REVISION". */
 static void add_head(void *context, const char *name, const char *value)
 {
     char head[HEAD_BYTES];
@@ -69,7 +69,8 @@ static bool is_flat(const ProtobufCMessageDescriptor *descriptor)
     return true;
 }
 
-/* Returns the message's list, if it has one whose elements are simple, and otherwise NULL. */
+/* Returns the message's repeated field that can become the rows of a table, or NULL. Such a field
+ * is not empty, and its elements are flat messages. */
 static const ProtobufCFieldDescriptor *list_of(const ProtobufCMessage *message)
 {
     for (unsigned i = 0; i < message->descriptor->n_fields; i++) {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* output.h -- answers on stdout, as etcdctl prints them: bytes as they are, JSON in one line,
- * a field a line, or a table. */
+/* output.h -- prints answers on stdout in etcdctl's formats: simple, JSON, fields, table and
+ * protobuf. */
 #ifndef DECREE_CMD_OUTPUT_H
 #define DECREE_CMD_OUTPUT_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* output_finish.c -- see output_finish.h. */
+/* output_finish.c -- flushes standard output, and handles its errors; see output_finish.h. */
 #include "output_finish.h"
 
 #include <errno.h>
@@ -42,7 +42,7 @@ static int end_quietly(void)
 
 int output_finish(void)
 {
-    static bool is_reported; /* main() asks again at the end of the process */
+    static bool is_reported; /* main.c calls this again at the exit */
     int error;
 
     errno = 0;

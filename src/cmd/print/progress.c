@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* progress.c -- see progress.h. */
+/* progress.c -- prints the progress of long work; see progress.h. */
 #include "progress.h"
 
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* screen.c -- see screen.h. */
+/* screen.c -- draws on the terminal, and reads single keys; see screen.h. */
 #include "screen.h"
 
 #include <poll.h>

@@ -17,7 +17,7 @@ struct screen_size screen_size(void);
  * SIGTERM then end the process with success. */
 void screen_begin(void);
 
-/* Replaces what the terminal shows by as much of the lines as fits. */
+/* Replaces what the terminal shows by these lines. What does not fit is cut off. */
 void screen_draw(const char *lines);
 
 /* Waits for `ms` milliseconds, or for a key. Returns false if that key is q. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* short_text.c -- see short_text.h. */
+/* short_text.c -- formats sizes, lists and checksums; see short_text.h. */
 #include "short_text.h"
 
 #include <assert.h>

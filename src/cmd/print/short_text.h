@@ -11,14 +11,14 @@
 /* Writes "1.2 MB": a number of bytes, in powers of 1000 as in etcdctl. */
 void short_text_size(char *target, size_t target_bytes, double bytes);
 
-/* Writes "a,b". What does not fit is left out. */
+/* Joins the texts with commas, as in "a,b". What does not fit is left out. */
 void short_text_list(char *target, size_t target_bytes, char *const *texts, size_t count);
 
 /* Works like short_text_list(), with another separator. */
 void short_text_join(char *target, size_t target_bytes, const char *separator, char *const *texts,
                      size_t count);
 
-/* Writes 2 * size hexadecimal digits and a zero. */
+/* Writes the data as 2 * size hexadecimal digits, and a final zero byte. */
 void short_text_hex(char *target, const uint8_t *data, size_t size);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* table.c -- see table.h. */
+/* table.c -- collects the cells of a table, and prints it in one of several forms; see table.h. */
 #include "table.h"
 
 #include <assert.h>
@@ -26,8 +26,10 @@
 struct cell_word {
     char *text;
     size_t width;
-    uint64_t cost; /* the cost of the best breaks from this word on */
-    size_t next;   /* With those breaks, the next line begins at this word. */
+    /* This is the cost of the best line breaks for the text from this word on. */
+    uint64_t cost;
+    /* With the best line breaks, the next line begins at the word with this index. */
+    size_t next;
 };
 
 /*
@@ -301,7 +303,8 @@ static struct layout layout_of(const struct table *table, const char *sides, siz
     return layout;
 }
 
-/* Prints the text from the column start on, and breaks it at the width: at a blank, or else within a word. */
+/* Prints a text that begins in screen column `start`, and wraps it at `width`. It breaks at a
+ * blank, or else within a word. */
 static void print_broken(FILE *stream, const char *text, size_t start, size_t width)
 {
     while (*text != '\0') {

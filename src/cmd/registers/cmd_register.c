@@ -32,7 +32,7 @@ struct register_arguments {
     bool no_newline;
 };
 
-struct ask { /* one run of the command */
+struct ask { /* the state of one `decree register` command */
     const struct register_arguments *arguments;
     struct client *client;
     uint8_t *value; /* the value for `set` and `cas` */
@@ -204,7 +204,8 @@ static int compare_and_set(const struct ask *ask)
     return status;
 }
 
-/* Prints the versions of one answer, and advances *from and *left. */
+/* Prints the versions in one answer to a history request. It advances *from, the next version to
+ * ask for, and reduces *left, the number still wanted. */
 static int print_page(const struct ask *ask, const Decree__V1__RegisterHistoryResponse *page,
                       uint64_t *from, uint64_t *left, bool *first)
 {
@@ -226,7 +227,8 @@ static int print_page(const struct ask *ask, const Decree__V1__RegisterHistoryRe
     return EXIT_OK;
 }
 
-/* Fetches page after page, until it has the latest version or as many as the user wants. */
+/* Runs `decree register history`. It fetches page after page, until it has the latest version or as
+ * many as the user wants. */
 static int history(const struct ask *ask)
 {
     Decree__V1__RegisterHistoryRequest request = DECREE__V1__REGISTER_HISTORY_REQUEST__INIT;
@@ -316,7 +318,7 @@ static const struct argp_option compact_options[] = {
     {0},
 };
 
-/* Each verb has a row with its names, arguments, options and help. */
+/* Each subcommand ("verb") has a row with its names, arguments, options and help. */
 static const struct verb {
     const char *word, *command, *arguments;
     int (*run)(const struct ask *ask);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* data_folder.c -- see data_folder.h. */
+/* data_folder.c -- looks at a data folder before a member starts; see data_folder.h. */
 #include "data_folder.h"
 
 #include <assert.h>
@@ -16,7 +16,8 @@
 #include "logger.h"
 #include "start.h"
 
-/* The search reads at most this many entries of one directory. */
+/* The search for a member's data in other folders reads at most this many entries of a
+ * directory. */
 #define ENTRIES_MAX 4096u
 #define FOUNDERS_BYTES \
     ((DECREE_MEMBERS_MAX + 1) * (CLUSTER_NAME_BYTES + CLUSTER_ADDRESS_BYTES) + SNAPSHOT_TOKEN_BYTES)
@@ -99,10 +100,8 @@ bool data_folder_read_members(const char *folder, struct folder_members *members
     return true;
 }
 
-/*
- * Returns true if the member would accept the folder as its own. The journal makes the same
- * comparison.
- */
+/* Returns true if the member would accept the folder as its own. The journal makes the same check
+ * when it opens. */
 static bool data_folder_is_own(const char *folder, const struct serve_options *options)
 {
     char token[SNAPSHOT_TOKEN_BYTES], cluster[CLUSTER_IDENTITY_BYTES], error_text[SENTENCE_BYTES];
@@ -168,10 +167,8 @@ static bool search_above(struct search *search)
     return home != NULL && home[0] == '/' && try_folder(search, home, search->name);
 }
 
-/*
- * Splits the folder's path. Returns false if its parent does not exist, because then nothing can be
- * beside it.
- */
+/* Prepares the search by splitting the folder's path into parent and name. Returns false if the
+ * parent does not exist, because then no folder can be beside it. */
 static bool begin_search(struct search *search, const char *folder)
 {
     const char *slash = strrchr(folder, '/');
@@ -188,7 +185,7 @@ void data_folder_log_other(const struct serve_options *options)
 {
     struct search search = {.options = options};
 
-    /* A folder with a base has data before its member has an identity. */
+    /* A restored folder has data in base.snapshot before it has the file "identity". */
     if (has_file(options->data_dir, "identity") ||
         has_file(options->data_dir, SNAPSHOT_BASE_NAME) ||
         !begin_search(&search, options->given_dir))

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* data_folder.h -- looks at a data folder before a member starts with it.
  *
- * The file DIR/founders has the token and the members that a restore was given. As in etcd, a restored member can
- * start without these flags. It is text:
+ * A restore writes the cluster token and the members to the file DIR/founders. So a restored member can start
+ * without these flags, as in etcd. The file is text:
  *
  *     NAME\n                   of the folder's member
  *     NAME=HOST:PORT,...\n     as for --cluster
@@ -20,7 +20,7 @@
 
 #define FOUNDERS_NAME "founders"
 
-/* Returns true for the folder of a member, or of a restore. */
+/* Returns true if the folder has a member's data, or a restored store. */
 bool data_folder_has_data(const char *folder);
 
 /* Returns true after a restore without a list of members, until the first start. */
@@ -30,9 +30,10 @@ bool data_folder_awaits_members(const char *folder);
  * start reports the latter. */
 bool data_folder_read_members(const char *folder, struct folder_members *members);
 
-/* If the member's folder has no data, and another one holds data that this same member could serve, logs where that is: it
- * may have been started from another working directory. Folders beside it are searched, and those of the same name in
- * the directories above and in $HOME. */
+/* Helps a user who has started the member from another working directory. If the member's data
+ * folder is empty, this looks for another folder with data of the same member, and logs where that
+ * is. It searches the folders beside it, and those of the same name in the directories above and in
+ * $HOME. */
 void data_folder_log_other(const struct serve_options *options);
 
 /* Returns true if the data belong to a cluster that was founded with this token. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_config_file.c -- see etcd_config_file.h. */
+/* etcd_config_file.c -- parses etcd's configuration file with libyaml; see etcd_config_file.h. */
 #include "etcd_config_file.h"
 
 #include <assert.h>
@@ -31,10 +31,8 @@ struct yaml_text {
     char *error_text;  /* holds SENTENCE_BYTES */
 };
 
-/*
- * These limits are needed because libyaml's time grows with the square of the depth, and of the
- * number of anchors.
- */
+/* These limit the size of a YAML document, because libyaml's time grows with the square of the
+ * depth, and of the number of anchors. */
 #define DEPTH_MAX 16
 #define EVENTS_MAX 10000u
 
@@ -174,7 +172,7 @@ static int yaml_text_load(const struct yaml_text *text, yaml_document_t *ret_doc
 /* ---- the settings ---- */
 
 #define VALUES_BYTES_MAX (1u << 18)
-/* At most this many mappings are read. Each use of an anchor counts. */
+/* At most this many YAML mappings are read. Each use of an anchor counts. */
 #define MAPPINGS_MAX 64u
 #define CONFIG_FILE_FLAG FLAG(SETTING(config_file), FLAG_ETCD)
 
@@ -380,7 +378,7 @@ static bool entry_asks_for_tls(const struct config_entry *entry)
     return entry_asks(entry) && name_concerns_tls(entry->key);
 }
 
-/* Returns true if a later entry uses the node through its anchor. */
+/* Returns true if the entry's value is used again through a YAML anchor. */
 static bool config_is_template(struct config *config, const struct config_entry *entry)
 {
     const yaml_document_t *document = &config->document;

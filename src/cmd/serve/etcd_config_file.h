@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_config_file.h -- the file that etcd's --config-file names: its flags, as YAML or JSON.
+/* etcd_config_file.h -- reads the file of --config-file, which has etcd's flags as YAML or JSON.
  *
  *     name: n1                       a flag without its dashes
  *     cipher-suites: [A, B]          the same as A,B
  *     peer-transport-security:       or client-transport-security
  *       cert-file: peer.pem          the same as --peer-cert-file
  *
- * A time may also be a number of nanoseconds. An unknown key is a warning; it is an error if it concerns TLS,
- * because a port would stay open. The same holds for a flag of the command line that the file lacks.
+ * A time may also be a number of nanoseconds. An unknown key gives a warning, or an error if it concerns TLS,
+ * because a port would stay unprotected. The same holds for a flag of the command line that the file lacks.
  */
 #ifndef DECREE_CMD_ETCD_CONFIG_FILE_H
 #define DECREE_CMD_ETCD_CONFIG_FILE_H

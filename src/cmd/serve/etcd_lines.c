@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_lines.c -- see etcd_lines.h. */
+/* etcd_lines.c -- logs the lines of etcd that start scripts wait for; see etcd_lines.h. */
 #include "etcd_lines.h"
 
 #include <limits.h>
@@ -34,8 +34,9 @@ static void lines_tell_serving(const struct etcd_lines *lines)
                  "msg=\"serving client traffic insecurely; this is strongly discouraged!\"");
 }
 
-/* Notes a peer that reports another cluster. One such peer may itself have the wrong data. So the
- * mismatch is logged only when so many refuse that no majority is left. */
+/* Notes a peer that says it belongs to another cluster. One such peer may itself have the wrong
+ * data. So "cluster ID mismatch" is logged only when so many peers refuse that no majority is
+ * left. */
 static void lines_note_refusal(struct etcd_lines *lines, const char *details)
 {
     uint32_t count = lines->options->cluster.count;

@@ -23,15 +23,19 @@ struct etcd_lines {
     const struct log_outputs *outputs;
     const struct serve_options *options;
     /* Only events from the member's loop change the following fields. */
-    uint32_t refusing; /* has a bit for each peer's seat that reports another cluster */
+    /* This has a bit for the seat of each peer that has reported that it belongs to another
+     * cluster. */
+    uint32_t refusing;
     bool has_link, is_serving, has_told_link, has_told_mismatch;
 };
 
-/* Borrows `outputs` and `options`. */
+/* Sets up lines->logger, which passes events on to `outputs`. It borrows `outputs` and
+ * `options`. */
 void etcd_lines_init(struct etcd_lines *lines, const struct log_outputs *outputs,
                      const struct serve_options *options);
 
-/* Call this when the member has ended with an error. */
+/* Logs the "fatal" line that makes a start script delete the data, if that is the remedy. Call this
+ * when the member has ended with an error. */
 void etcd_lines_tell_failure(const struct etcd_lines *lines, int error, const char *sentence);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_urls.c -- see etcd_urls.h. */
+/* etcd_urls.c -- parses the lists of URLs and members in etcd's flags; see etcd_urls.h. */
 #include "etcd_urls.h"
 
 #include <assert.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_urls.h -- addresses as etcd's flags have them: "http://10.0.0.1:2379,http://[::1]:2379", and for
- * members "n1=http://10.0.0.1:2380,n2=...". */
+/* etcd_urls.h -- parses the addresses in etcd's flags: "http://10.0.0.1:2379,http://[::1]:2379", and
+ * for members "n1=http://10.0.0.1:2380,n2=...". */
 #ifndef DECREE_CMD_ETCD_URLS_H
 #define DECREE_CMD_ETCD_URLS_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* flag_rows.c -- see flag_rows.h. */
+/* flag_rows.c -- defines the table of the flags of `decree serve`; see flag_rows.h. */
 #include "flag_rows.h"
 
 #include <assert.h>

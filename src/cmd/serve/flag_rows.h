@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* flag_rows.h -- the flags of `decree serve`: a row for each setting of setting_table.h, and then one for each
- * flag of etcd 3.4 to 3.7 that has no effect or is refused.
+/* flag_rows.h -- the table of the flags of `decree serve`. It has a row for each setting of setting_table.h,
+ * and then one for each flag of etcd 3.4 to 3.7 that has no effect or is refused.
  *
  * A row has up to three names. Each name is a flag with a value of its own, and the first one that is given
  * counts:
@@ -15,14 +15,16 @@
 
 #include "setting_table.h"
 
-/* This gives the number of a setting's row from the name of its field. */
+/* This gives the number of a setting's row in flag_rows, from its field's name in struct
+ * settings. */
 #define SETTING(field) SETTING_OF_##field
 #define SETTING_NUMBER(field, ...) SETTING(field),
 enum setting { SETTING_TABLE(SETTING_NUMBER) SETTING_COUNT };
 
 enum flag_name { FLAG_OWN, FLAG_ETCD, FLAG_OLDER, FLAG_NAMES };
 
-/* Each flag has a number below FLAG_COUNT. Some of these numbers are unused. */
+/* Each name of each row is a flag, with a number below FLAG_COUNT. Some of these numbers are
+ * unused. */
 #define FLAG_ROWS (SETTING_COUNT + 100u)
 #define FLAG_COUNT (FLAG_ROWS * FLAG_NAMES)
 #define FLAG(setting, name) ((unsigned)(setting)*FLAG_NAMES + (name))
@@ -63,41 +65,39 @@ enum flag_sharing { /* The value 0 means that each member has its own setting. *
 
 struct flag_row {
     const char *own, *etcd, *older;
-    /* This is the environment variable for the flag's name in `own`. If it is NULL, that name has
-     * none. */
+    /* This is the environment variable for decree's own name of the flag (`own`). It may be
+     * NULL. */
     const char *variable;
-    /*
-     * These are the flag's keys in the configuration file, under client-transport-security and
-     * peer-transport-security. older_key is a second name there.
-     */
+    /* These are the flag's keys in the configuration file, in the sections
+     * client-transport-security and peer-transport-security. older_key is a second name for the
+     * key. */
     const char *client_key, *peer_key, *older_key;
-    /*
-     * This flag counts even with a configuration file, which replaces all other flags with etcd's
-     * names.
-     */
+    /* If this is set, the flag counts even with --config-file. That file replaces all other flags
+     * that have etcd's names. */
     bool wins_over_file;
     char letter; /* a short option */
 
     enum flag_kind kind;
-    size_t offset;       /* the offset of its field in struct settings */
-    const char *as_etcd; /* the default of a text when decree runs in place of etcd */
+    size_t offset; /* the offset of its field in struct settings */
+    /* For a text, this is the default when decree runs in place of etcd. */
+    const char *as_etcd;
     const char *choices; /* the allowed texts, as "a, b or c" */
     int64_t least, most; /* Numbers outside these bounds are errors. */
     bool is_lenient; /* A number outside the bounds is no error, and the default applies instead. */
-    /* A number or time beyond these limits is replaced by the limit. 0 means no limit. */
+    /* A number or time below `floor` or above `cap` is replaced by that limit. 0 means no limit. */
     int64_t floor, cap;
     bool zero_is_default;
-    const char *cap_note, *zero_note; /* warnings for the log */
+    /* These are the warnings for a value that `cap` or zero_is_default has replaced. */
+    const char *cap_note, *zero_note;
     enum flag_sharing sharing;
 
     enum flag_group group;
     const char *word; /* stands for the value in --help */
-    /*
-     * If this is NULL, --help does not list the flag. The default is appended unless the text names
-     * one.
-     */
+    /* This is the flag's text in --help, or NULL to leave it out. The default value is appended
+     * unless the text names one. */
     const char *help;
-    /* These describe etcd's name of the flag, if it is more than a synonym of the own name. */
+    /* These replace `word` and `help` for etcd's name of the flag, if that is more than a synonym
+     * of decree's name. */
     const char *etcd_word, *etcd_help;
 
     const char *why_not; /* the flag has no effect, for this reason */
@@ -127,7 +127,8 @@ static inline bool flag_is_own(unsigned flag)
  */
 unsigned flag_find(const char *name, size_t size);
 
-/* These return the value of a row's field. The second is for switches, numbers and times. */
+/* These return the value of a row's setting. flag_field_number() is for switches, numbers and
+ * times. */
 const char *flag_field_text(const struct flag_row *row, const struct settings *settings);
 int64_t flag_field_number(const struct flag_row *row, const struct settings *settings);
 

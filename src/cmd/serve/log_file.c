@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* log_file.c -- see log_file.h. */
+/* log_file.c -- writes and rotates a log file; see log_file.h. */
 #include "log_file.h"
 
 #include <dirent.h>
@@ -18,7 +18,7 @@
 
 #define DEFAULT_BYTES (UINT64_C(100) << 20)
 #define DAY_SECONDS 86400
-/* Milliseconds follow this stamp in the name of a rotated file. */
+/* This is the time in the name of a rotated file. The milliseconds follow it. */
 #define STAMP_FORMAT "-%Y-%m-%dT%H-%M-%S"
 #define ZIPPED ".gz"
 
@@ -62,9 +62,10 @@ const char *log_rotation_parse(const char *text, struct log_rotation *ret_rotati
     return NULL;
 }
 
-/* ---- backups ---- */
+/* ---- rotated files ("backups") ---- */
 
-struct backup_names { /* The parts are, for example, "/var/log/", "etcd" and ".log". */
+/* These are the parts of the log file's path, such as "/var/log/", "etcd" and ".log". */
+struct backup_names {
     char folder[PATH_MAX];
     const char *stem, *ending;
     size_t stem_size;
@@ -82,7 +83,7 @@ static void backup_names_init(struct backup_names *names, const char *path)
                    slash != NULL ? (int)(names->stem - path) : 2, slash != NULL ? path : "./");
 }
 
-/* Returns the time in the name of a backup, or 0 for any other file. */
+/* Returns the time in the name of a rotated log file, or 0 for any other file. */
 static time_t backup_time(const struct log_file *file, const struct backup_names *names,
                           const char *name)
 {
@@ -138,8 +139,8 @@ static int backup_compare(const struct dirent **left, const struct dirent **righ
     return strcmp((*right)->d_name, (*left)->d_name);
 }
 
-/* The backups are visited from the newest to the oldest. A backup and its interrupted compressed
- * copy count once. */
+/* The rotated files are visited from the newest to the oldest. A file and its interrupted
+ * compressed copy count once. */
 void log_file_tidy(struct log_file *file)
 {
     const struct log_rotation *rules = &file->rotation;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* log_file.h -- a file for the log, which may be rotated by the rules of etcd's library, lumberjack:
+/* log_file.h -- writes the member's log lines to a file, and may rotate it by the rules of etcd's library,
+ * lumberjack:
  *
  *     etcd.log --full--> etcd-2025-01-31T12-00-00.123.log --compress--> etcd-2025-01-31T12-00-00.123.log.gz
  *
@@ -39,7 +40,8 @@ int log_file_open(struct log_file *file);
 
 int log_file_append(struct log_file *file, const char *line, size_t size);
 
-/* After a start or a rotation, deletes and compresses backups. This may take seconds. */
+/* Deletes and compresses rotated files as the rules demand. It acts once after a start, and
+ * once after each rotation. This may take seconds. */
 void log_file_tidy(struct log_file *file);
 
 void log_file_close(struct log_file *file);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* log_outputs.c -- see log_outputs.h. A queue holds lines with their newlines, each behind one byte for its level. */
+/* log_outputs.c -- writes the log to the places of --log-outputs; see log_outputs.h. In a queue,
+ * each line has one byte for its level, then its text and a newline. */
 #include "log_outputs.h"
 
 #include <errno.h>
@@ -33,11 +34,12 @@ struct log_output {
     uv_mutex_t mutex;
     uv_cond_t changed;
     /* The mutex guards the following fields. */
-    char *waiting; /* gets new lines, while the thread writes the other queue */
+    /* This is the queue that gets new lines, while the output's thread writes the other one. */
+    char *waiting;
     size_t waiting_size;
     uint64_t dropped;
     bool is_writing, is_behind, is_closing, has_ended;
-    /* Only the thread uses the following fields. */
+    /* Only the output's thread uses the following fields. */
     struct log_file file; /* other kinds of output use only its descriptor and path */
     uint64_t lost;
     bool is_failing;
@@ -54,7 +56,7 @@ static size_t log_format_now(char *line, enum log_format format, enum decree_log
                            event, details);
 }
 
-/* ---- the thread of a place ---- */
+/* ---- the thread of an output ---- */
 
 static int journal_send(const struct log_output *output, enum decree_log_level level,
                         const char *line, size_t size)

@@ -36,13 +36,14 @@ struct log_outputs {
     struct log_output *list[LOG_OUTPUTS_MAX];
 };
 
-/* Opens the places. One that cannot be used is replaced by standard error, with a warning. */
+/* Opens the outputs that options->places lists. One that cannot be used is replaced by standard
+ * error, with a warning. */
 void log_outputs_open(struct log_outputs *outputs, const struct log_outputs_options *options);
 
 /* Prints the line `ready` to standard output in etcd's format, because collectors read that stream too. */
 void log_outputs_print_ready(const char *text);
 
-/* Closes the places, and waits up to a second for each to write its queue. Nobody may log
+/* Closes the outputs, and waits up to a second for each to write its queue. Nobody may log
  * afterwards. */
 void log_outputs_close(struct log_outputs *outputs);
 

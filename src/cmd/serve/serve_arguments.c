@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* serve_arguments.c -- see serve_arguments.h.
+/* serve_arguments.c -- parses the command line of `decree serve`.
  *
- * argp reads the command line, with an option for each flag of flag_rows.h. Go's flags may have one dash in
- * place of two, which argp does not know; so such words get the second one first.
+ * argp reads the command line, with an option for each flag of flag_rows.h. Go's flags may have one
+ * dash in place of two, which argp does not accept. So such words first get a second dash.
  */
 #include "serve_arguments.h"
 
@@ -22,7 +22,8 @@
 #define KEY_HELP_ALL 0x100
 #define KEY_FIRST 0x101 /* the key of the first flag, if it has no letter */
 
-/* The options are the titles of the groups, the flags, --help-all, and an empty one at the end. */
+/* argp's array of options has the titles of the groups, the flags, --help-all, and an empty entry
+ * at the end. */
 #define OPTIONS_MAX (GROUP_ETCD + FLAG_COUNT + 2)
 
 /* NOLINTBEGIN(bugprone-suspicious-missing-comma): two texts have several lines */
@@ -108,8 +109,8 @@ static struct argp_option flag_option(unsigned flag)
     return option;
 }
 
-/* Allocates the flag's help in *ret_help, with its default, and returns the size. Returns -1 if the
- * row's help needs no addition. */
+/* Allocates the flag's help text in *ret_help, with the default value appended, and returns its
+ * size. Returns -1 if the text in the flag's row needs no addition. */
 static int flag_print_help(unsigned flag, char **ret_help)
 {
     const struct flag_row *row = flag_row(flag);
@@ -129,7 +130,8 @@ static int flag_print_help(unsigned flag, char **ret_help)
                     row->kind == KIND_TIME ? "ms" : "");
 }
 
-/* This is argp's help filter. argp frees the result if it is not the text that it passed. */
+/* This is argp's help filter, which completes the help text of a flag. argp frees the result if it
+ * is not the text that it passed. */
 static char *serve_filter_help(int key, const char *text, void *input)
 {
     unsigned flag = flag_of_key(key);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* serve_flags.c -- see serve_flags.h. */
+/* serve_flags.c -- checks the flags of `decree serve`, and converts them to settings. */
 #include "serve_flags.h"
 
 #include <assert.h>
@@ -199,7 +199,8 @@ int setting_check(const struct serve_flags *flags, enum setting setting, char *e
 
 /* ---- taking values ---- */
 
-/* Returns advice if an editor has damaged the value. A path that exists is meant as it is. */
+/* Returns advice if an editor has damaged the value, as with typographic quotes, and otherwise
+ * NULL. A path that exists is meant as it is. */
 static const char *flag_value_advice(unsigned flag, const char *value)
 {
     const struct text_lookalike *lookalike = text_lookalike_in_line(value);
@@ -219,10 +220,8 @@ static int flag_check_etcds(const struct serve_flags *flags, unsigned flag, cons
     const struct flag_row *row = flag_row(flag);
     const char *advice = flag_value_advice(flag, value);
 
-    /*
-     * The cluster token is exempt, because any text is a valid token, and existing data depend on
-     * it.
-     */
+    /* The cluster token is not checked for damage by an editor, because any text is a valid token,
+     * and existing data depend on it. */
     if (advice != NULL && row != &flag_rows[SETTING(token)])
         return sentence_fail(error_text, DECREE_INVALID, "%s has %s", flag_label(flags, flag).text,
                              advice);

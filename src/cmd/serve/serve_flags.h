@@ -18,21 +18,25 @@
 
 struct serve_flags {
     bool as_etcd; /* The program was started in place of etcd, so etcd's defaults apply. */
-    /* This is a restore. It opens no port, so the flags for TLS and users are not read. */
+    /* The flags belong to `decree snapshot restore`. That opens no port, so the flags for TLS and
+     * users are not read. */
     bool is_offline;
     const char *snapshot;           /* the argument of a restore */
     const char *values[FLAG_COUNT]; /* borrowed; NULL: not given */
     bool from_variable[FLAG_COUNT];
-    /*
-     * If this path is not NULL, all flags with etcd's names come from that file, where a time may
-     * be a bare number of nanoseconds.
-     */
+    /* This is the path of --config-file, or NULL. With a file, all flags with etcd's names come
+     * from it, and a time may be a bare number of nanoseconds. */
     const char *file;
-    char *file_text; /* This holds the values from the file. serve_flags_release() frees it. */
-    bool is_ignored[FLAG_COUNT]; /* The flag was on the command line, but the file replaces it. */
-    size_t repeated_lines[FLAG_COUNT]; /* the line that sets the flag again; 0: none */
-    size_t unread_line;                /* the line where a second YAML document begins; 0: none */
-    size_t unknown_count; /* This counts the file's unknown keys. The first ones are kept below. */
+    /* This holds the values from the configuration file. serve_flags_release() frees it. */
+    char *file_text;
+    /* These flags were on the command line, but the configuration file replaces them. */
+    bool is_ignored[FLAG_COUNT];
+    /* This has the line at which the configuration file sets a flag a second time, or 0. */
+    size_t repeated_lines[FLAG_COUNT];
+    size_t unread_line; /* the line where a second YAML document begins; 0: none */
+    /* This counts the unknown keys in the configuration file. The first ones are kept in
+     * `unknown`. */
+    size_t unknown_count;
     struct {
         char key[FLAG_LABEL_BYTES];
         size_t line;
@@ -68,24 +72,23 @@ void serve_flags_release(struct serve_flags *flags);
 bool flag_is_given(const struct serve_flags *flags, unsigned flag);
 struct flag_label flag_label(const struct serve_flags *flags, unsigned flag);
 
-/* ---- one setting: the first of its flags that is given ---- */
+/* ---- one setting; it may have several flags, and the first one that is given counts ---- */
 
-/* Returns the value of the setting's first flag that is given, or NULL if none is. */
+/* Returns the text that was given for the setting, or NULL. Of several flags for it, the first
+ * counts (flag_rows.h). */
 const char *setting_text(const struct serve_flags *flags, enum setting setting);
 bool setting_has_own(const struct serve_flags *flags, enum setting setting);
 
-/* These return the setting's first flag that is given, and that flag's label. If none is given,
- * they use the setting's first flag. */
+/* These return the flag through which the setting was given, and that flag's label. If it was not
+ * given, they use the setting's first flag. */
 unsigned setting_flag(const struct serve_flags *flags, enum setting setting);
 struct flag_label setting_label(const struct serve_flags *flags, enum setting setting);
 
-/*
- * Returns a switch as 0 or 1, a number, or a time in milliseconds. The row's bounds are not applied
- * yet.
- */
+/* Returns the setting's value: a switch as 0 or 1, a number, or a time in milliseconds. The bounds
+ * in its row of flag_rows are not applied yet. */
 int64_t setting_number(const struct serve_flags *flags, enum setting setting, int64_t otherwise);
 
-/* Returns the error INVALID if the given value is outside the row's bounds or choices. */
+/* Returns the error INVALID if the given value is outside the setting's bounds or choices. */
 int setting_check(const struct serve_flags *flags, enum setting setting, char *error_text);
 
 /* Returns true for --join and for --initial-cluster-state existing. A member that has data starts whatever they say. */

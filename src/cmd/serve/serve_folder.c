@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* serve_folder.c -- see serve_folder.h. */
+/* serve_folder.c -- prepares the data folder for a start; see serve_folder.h. */
 #include "serve_folder.h"
 
 #include "command_feature.h"

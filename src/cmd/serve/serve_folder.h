@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* serve_folder.h -- makes the data folder ready for a start: inherits the data of etcd, and places the journal. */
+/* serve_folder.h -- prepares the data folder for a start. It takes over the data of etcd, and opens
+ * the journal's folder. */
 #ifndef DECREE_CMD_SERVE_FOLDER_H
 #define DECREE_CMD_SERVE_FOLDER_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* serve_members.c -- see serve_members.h. */
+/* serve_members.c -- finds the cluster's members for a start; see serve_members.h. */
 #include "serve_members.h"
 
 #include <stdio.h>
@@ -162,8 +162,8 @@ static int read_folder(struct reading *reading, struct owner_folder *folder,
 
 /* ---- the DNS ---- */
 
-/* Fails unless this member is in the SRV records, or joins. A member that joins brings its own
- * name, and has the address that it advertises. */
+/* Fails unless this member is in the DNS's SRV records, or joins the cluster. A member that joins
+ * is added with its own name and the address that it advertises. */
 static int take_place_among_discovered(struct reading *reading, const struct serve_address *own)
 {
     struct serve_options *options = reading->options;

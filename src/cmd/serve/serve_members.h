@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* serve_members.h -- the step of serve_settings.c that finds the members. It reads the flags and the folder, and owner_plan.h
- * decides between them. */
+/* serve_members.h -- finds the cluster's members for a start, as one step of serve_settings.c. It
+ * reads them from the flags and from the data folder, and owner_plan.h decides which count. */
 #ifndef DECREE_CMD_SERVE_MEMBERS_H
 #define DECREE_CMD_SERVE_MEMBERS_H
 
@@ -18,7 +18,8 @@ struct reading {
     struct settings *values;
     char *sentence;
     bool has_inherited; /* This process has taken over the data of etcd. */
-    /* The list of members may have an old address of this member, so the advertised one counts. */
+    /* The list of members may have an old address of this member, so --initial-advertise-peer-urls
+     * overrides it. */
     bool prefers_advertised;
 };
 

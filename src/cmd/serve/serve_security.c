@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* serve_security.c -- see serve_security.h. */
+/* serve_security.c -- decides on TLS for each address of a member; see serve_security.h. */
 #include "serve_security.h"
 
 #include <assert.h>
@@ -100,9 +100,9 @@ static bool is_alone(const struct serve_options *options)
     return !options->join && options->replicas.count == 0 && options->cluster.count == 1;
 }
 
-/* Decides whether the client side and the peer side may start without their TLS files. That is
- * allowed only if it exposes no port: all listening addresses of the side have http://, and so
- * admit plaintext anyway. Without such an address the peer port demands TLS, so it must then be on
+/* Decides whether the client ports and the peer ports may start without their TLS files. That is
+ * allowed only if it exposes no port: all their listening addresses have http://, and so admit
+ * plaintext anyway. Without such an address the peer port demands TLS, so it must then be on
  * loopback. */
 static void find_spare_sides(struct serve_options *options, const struct serve_flags *flags)
 {
@@ -174,10 +174,8 @@ int serve_security_read(struct serve_security *security, struct serve_options *o
     find_spare_sides(options, flags);
     tls->peers.opens_expired = serve_tls_is_on(&tls->peers) && !tls->peers_are_spare &&
                                is_alone(options);
-    /*
-     * As in etcd, the certificate must be for the domain. The host names came from DNS, so a public
-     * CA's certificate for one of them proves nothing.
-     */
+    /* As in etcd, a peer's certificate must be for the domain of --discovery-srv. The host names
+     * came from DNS, so a public CA's certificate for one of them proves nothing. */
     if (tls->peers.ca_file == NULL)
         tls->peers.server_name = security->discovered_domain;
     tls->clients.auto_hosts = tls->peers.auto_hosts = list_auto_hosts(security->auto_hosts,

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* serve_security.h -- completes the options of a member with TLS and users, and decides which address has TLS. */
+/* serve_security.h -- adds the settings for TLS and users to a member's options, and decides which
+ * addresses have TLS. */
 #ifndef DECREE_CMD_SERVE_SECURITY_H
 #define DECREE_CMD_SERVE_SECURITY_H
 
@@ -8,18 +9,19 @@
 
 #define SECURITY_HOSTS_BYTES ((3 * SERVE_ADDRESSES_MAX + 2) * CLUSTER_HOST_BYTES)
 
-struct serve_security {       /* This holds the texts that the options borrow. */
-    const char *fixtures_dir; /* The owner sets this. Self-signed certificates are kept below it. */
+/* This holds the texts that the TLS settings in struct serve_options point to. */
+struct serve_security {
+    /* Self-signed certificates are kept below this folder. The caller sets it. */
+    const char *fixtures_dir;
     struct tls_paths client_paths, peer_paths;
-    /* The caller sets this if the members of this start come from SRV records of that domain. */
+    /* If the members of this start come from the DNS's SRV records, the caller sets this to their
+     * domain. */
     const char *discovered_domain;
     char auto_hosts[SECURITY_HOSTS_BYTES];
 };
 
-/*
- * The options must already have their settings, addresses, members and data folder. Errors:
- * INVALID.
- */
+/* Adds the settings for TLS and users to the options. These must already have their settings,
+ * addresses, members and data folder. Errors: INVALID. */
 int serve_security_read(struct serve_security *security, struct serve_options *options,
                         const struct serve_flags *flags, char *error_text);
 

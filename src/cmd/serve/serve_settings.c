@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* serve_settings.c -- see serve_settings.h. */
+/* serve_settings.c -- computes a member's options from its flags; see serve_settings.h. */
 #include "serve_settings.h"
 
 #include <ctype.h>
@@ -108,10 +108,9 @@ static int listener_rank(const struct serve_address *address, const struct clust
     return (is_loopback ? 0 : 2) + (address->port == self->port ? 1 : 0);
 }
 
-/*
- * Moves the address that the peers most likely connect to from `all` to `chosen`. Only a failure to
- * listen there fails the start, and that address decides whether members may connect without TLS.
- */
+/* Chooses the main listening address for peers, and moves it from `all` to `chosen`. That is the
+ * one that the peers most likely connect to. Only a failure to listen there fails the start, and
+ * that address decides whether members may connect without TLS. */
 static void listener_choose(struct serve_addresses *all, const struct cluster_member *self,
                             struct serve_addresses *chosen)
 {
@@ -161,7 +160,8 @@ void serve_settings_fall_back(struct serve_settings *settings)
         "this machine lacks the advertised address, so the member listens on 127.0.0.1; set the flag before adding members";
 }
 
-/* Without --listen-peer-urls, the member listens on all addresses that it advertises. */
+/* Reads the listening addresses for peers. Without --listen-peer-urls, the member listens on all
+ * addresses that it advertises. */
 static int read_peers(struct reading *reading)
 {
     struct serve_options *options = reading->options;
@@ -215,8 +215,8 @@ static int read_advertised_clients(struct reading *reading)
     return 0;
 }
 
-/* Reads the cluster token. Earlier releases took its variable with quotes and blanks. If the folder
- * was made with that raw token, it stays in use. */
+/* Reads the cluster token. Earlier releases kept quotes and blanks in its environment variable. If
+ * the data folder was made with such a token, it stays in use. */
 static int read_token(struct reading *reading)
 {
     bool is_variable = reading->flags->from_variable[setting_flag(reading->flags, SETTING(token))];
@@ -274,7 +274,7 @@ static int read_hosts(struct reading *reading)
 /* ---- features and limits ---- */
 
 /* Reads one entry of --feature-gates. `gate` is NAME=BOOL, perhaps with blanks, and is modified.
- * Returns false if one of the two known gates has a value that is no BOOL. */
+ * Returns false if a gate that decree knows has a value that is no BOOL. */
 static bool read_gate(struct reading *reading, char *gate)
 {
     char *rest;
@@ -385,10 +385,8 @@ static int read_memory_limit(struct reading *reading)
     return 0;
 }
 
-/*
- * Busy polling is off by default with less than two CPUs. It would use up a small quota, and the
- * kernel would then stop the member until the next period.
- */
+/* Turns busy polling off if there are less than two CPUs, unless a flag asks for it. It would use
+ * up a small CPU quota, and the kernel would then stop the member until the next period. */
 static int read_spin(struct reading *reading)
 {
     if (!HAS_OWN(reading, spin_us) &&

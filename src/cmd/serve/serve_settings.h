@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* serve_settings.h -- turns the flags into the options of serve.h. The options include all that
- * follows from several flags together, and from the data folder. */
+/* serve_settings.h -- turns the flags of `decree serve` into the options of serve.h. That includes
+ * what follows from several flags together, and from the data folder. */
 #ifndef DECREE_CMD_SERVE_SETTINGS_H
 #define DECREE_CMD_SERVE_SETTINGS_H
 
@@ -14,7 +14,7 @@
 #include "snapshot_file.h"
 
 struct serve_settings {
-    /* This is complete except for its logger, and points into the other fields. */
+    /* These options are complete except for their logger. They point into the other fields. */
     struct serve_options options;
     struct serve_security security;
     enum decree_log_level level;
@@ -22,12 +22,13 @@ struct serve_settings {
     struct log_rotation rotation;
     /* --initial-advertise-peer-urls differs from this member's entry in --initial-cluster. */
     bool advertised_otherwise;
-    /* Each says why a flag has another effect than the user asked for, or is NULL. */
+    /* For each setting, this says why its flag has another effect than the user asked for, or is
+     * NULL. */
     const char *adjustments[SETTING_COUNT];
     char failpoints_host[CLUSTER_HOST_BYTES], log_host[CLUSTER_HOST_BYTES];
     /* This is the cluster token of a restored folder. If it is empty, the flags decide. */
     char restored_token[SNAPSHOT_TOKEN_BYTES];
-    /* This is used if the folder's name is derived from the member's. */
+    /* This holds the data folder's name if that is derived from the member's name: NAME.etcd. */
     char data_dir[CLUSTER_NAME_BYTES + 8];
     struct folder_layout layout;
     /* The restored member serves alone, although its flags list other members. */
@@ -40,16 +41,14 @@ struct serve_settings {
 int serve_settings_read(struct serve_settings *ret_settings, const struct serve_flags *flags,
                         char *sentence);
 
-/*
- * Before etcd's data are taken over, the settings have only this member. This reads them again when
- * all members have agreed on the new cluster.
- */
+/* Reads the settings again after the data of etcd are taken over, when all members have agreed on
+ * the new cluster. Until then the settings have only this member. */
 int serve_settings_read_inherited(struct serve_settings *ret_settings,
                                   const struct serve_flags *flags, char *sentence);
 
-/* Makes a single member listen for peers on localhost if its machine lacks the address that it
- * advertises, as in a container. etcd listens there by default, so such flags work with it. This
- * may resolve a name. */
+/* Makes the only member of a cluster listen for peers on localhost, if its machine lacks the
+ * address that it advertises, as in a container. etcd listens there by default, so such flags work
+ * with etcd. This may resolve a name. */
 void serve_settings_fall_back(struct serve_settings *settings);
 
 #endif

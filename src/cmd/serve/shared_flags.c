@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* shared_flags.c -- see shared_flags.h. */
+/* shared_flags.c -- writes the flags that a new member should share; see shared_flags.h. */
 #include "shared_flags.h"
 
 #include <inttypes.h>
@@ -29,8 +29,8 @@ static void shared_append_word(char *text, const char *word, size_t size)
                       word[i]);
 }
 
-/* Appends a flag with the value that is in use. A flag that has only led to the default is left
- * out. */
+/* Appends the setting's flag, with the value that is in use. A flag whose only effect is the
+ * default is left out. */
 static void shared_append_used(char *text, const struct serve_flags *flags,
                                const struct settings *settings, enum setting setting)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* srv_members.c -- see srv_members.h. */
+/* srv_members.c -- finds a cluster's members in SRV records; see srv_members.h. */
 #include "srv_members.h"
 
 #include <ctype.h>
@@ -72,8 +72,8 @@ static int srv_find_self(const struct cluster_spec *cluster,
     return 0;
 }
 
-/* Appends "target:port=URL," for the endpoints "scheme://target.:port" of one scheme. DNS ignores the case of letters,
- * and may change it. */
+/* Turns the endpoints "scheme://target.:port" of one scheme into entries "target:port=URL," and
+ * appends them to `list`. It uses small letters, because DNS may change their case. */
 static void srv_list_members(const char *endpoints, bool has_tls, char *list, size_t room)
 {
     for (const char *at = endpoints; *at != '\0'; at += strspn(at, ",")) {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* srv_members.h -- the members of a cluster from the DNS, for --discovery-srv.
+/* srv_members.h -- finds a cluster's members in the DNS, for --discovery-srv.
  *
  *     _etcd-server-ssl[-SUFFIX]._tcp.DOMAIN     https://TARGET:PORT
  *     _etcd-server[-SUFFIX]._tcp.DOMAIN         http://TARGET:PORT

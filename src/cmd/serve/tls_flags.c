@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tls_flags.c -- see tls_flags.h. */
+/* tls_flags.c -- turns the flags for TLS into settings, and checks them; see tls_flags.h. */
 #include "tls_flags.h"
 
 #include <stdio.h>
@@ -161,8 +161,9 @@ static int check_rules_apply(const struct serve_flags *flags, enum tls_side side
     return 0;
 }
 
-/* Fails if a file or a variable switches client certificates off, although --certs demands them.
- * Only the command line may do that, because sample files spell out etcd's default, false. */
+/* Fails if the configuration file or an environment variable switches client certificates off,
+ * although --certs demands them. Only the command line may do that, because sample files spell out
+ * etcd's default, false. */
 static int check_certs_demand(const struct serve_flags *flags, char *error_text)
 {
     bool is_variable = flags->from_variable[setting_flag(flags, SETTING(cert_auth))];

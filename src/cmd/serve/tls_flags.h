@@ -22,8 +22,8 @@ struct tls_flags {
     const char *data_dir;
 };
 
-/* Fills settings, except for auto_hosts and logger; they borrow from flags and paths.
- * Errors: INVALID. */
+/* Fills the TLS settings for clients or for peers, except for auto_hosts and logger. They borrow
+ * from `flags` and `paths`. Errors: INVALID. */
 int tls_flags_read(const struct tls_flags *flags, enum tls_side side, struct tls_paths *paths,
                    struct tls_settings *settings, char *error_text);
 

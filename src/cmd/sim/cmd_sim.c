@@ -29,7 +29,7 @@
 struct sim_totals {
     uint64_t runs, failures, events, operations, acknowledged, slots, crashes, leaders, virtual_ns,
         digest;
-    /* These are for runs with registers. */
+    /* These figures are counted in runs with registers. */
     uint64_t versions, ballots, longest_wait_ns, longest_gap_ns, retry_ns;
     struct sim_member_counts members;
     struct verdict verdict; /* the verdict of the last run */
@@ -40,8 +40,8 @@ struct sim_totals {
 static char replay[sizeof(SIM_COMMAND) + SIM_CHOICE_TEXT_BYTES] = SIM_COMMAND;
 static char *const replay_options = replay + sizeof(SIM_COMMAND) - 1;
 static bool opens_in_lab;
-/* The signal handler prints this beginning of a JSON object, and then the checker's name. It is
- * empty without --json. */
+/* With --json, this is the beginning of the JSON object that the signal handler prints after a
+ * crash. The checker's name follows it. It is empty without --json. */
 static char fatal_json[160];
 static const struct sim_arguments *running_arguments;
 static const struct sim_svg *running_svg; /* NULL between runs, and without --svg */
@@ -188,9 +188,10 @@ static void write_drawing(const struct sim_arguments *arguments, const struct si
     }
 }
 
-/* The code under test has failed an assertion, crashed, or used up the CPU time of a replay. Names the run, with
- * calls that are safe in a signal handler. The diagram is not safe, so it comes last:
- * another signal ends the process at once. */
+/* Handles the signal after the code under test has failed an assertion, crashed, or used up the CPU
+ * time of a replay. It prints which run that was, with calls that are safe in a signal handler.
+ * Writing the diagram of --svg is not safe, so it comes last: another signal ends the process at
+ * once. */
 static void on_fatal_signal(int number)
 {
     bool is_json = fatal_json[0] != '\0';
@@ -287,7 +288,8 @@ static void print_register_totals(const struct sim_arguments *arguments,
     print_members_and_digest(totals);
 }
 
-/* With --registers, slots are versions and leaders are ballots. */
+/* Prints the totals of all runs as JSON. With --registers, the figure for slots counts versions,
+ * and that for leaders counts ballots. */
 static void print_totals_json(const struct sim_arguments *arguments,
                               const struct sim_totals *totals, double passed)
 {
@@ -342,8 +344,7 @@ static int sim(const struct sim_arguments *arguments, struct verdict *ret_verdic
     struct sim_totals totals = {.begun_s = now_s()};
 
     if (arguments->detail != SIM_TRACE_NOTHING)
-        setvbuf(stdout, NULL, _IOLBF,
-                0); /* so that all of it is out when the code under test aborts */
+        setvbuf(stdout, NULL, _IOLBF, 0); /* no output is lost if the code under test aborts */
     catch_fatal_signal(SIGABRT);
     catch_fatal_signal(SIGSEGV);
     if (arguments->choice.scenario == NULL) {

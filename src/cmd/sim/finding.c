@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* finding.c -- writes and reads the format of finding.h. */
+/* finding.c -- writes and reads the file that replays a failed run; see finding.h. */
 #include "finding.h"
 
 #include <assert.h>

@@ -38,8 +38,8 @@ void finding_init(struct finding *finding, const struct sim_choice *choice, cons
 
 void finding_write(const struct finding *finding, FILE *out);
 
-/* Reads an untrusted file, and checks that its run is possible. The choice borrows nothing from it.
- * Errors: IO, INVALID, NOMEM; error_text holds SENTENCE_BYTES. */
+/* Reads a finding from an untrusted file, and checks that its options allow a run. *ret_choice
+ * borrows nothing from the file. Errors: IO, INVALID, NOMEM; error_text holds SENTENCE_BYTES. */
 int finding_read(const char *path, char *error_text, struct finding *ret_finding,
                  struct sim_choice *ret_choice);
 

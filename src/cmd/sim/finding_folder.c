@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* finding_folder.c -- see finding_folder.h. */
+/* finding_folder.c -- stores the files of failed runs; see finding_folder.h. */
 #include "finding_folder.h"
 
 #include <assert.h>

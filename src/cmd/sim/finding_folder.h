@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* finding_folder.h -- the folder in which soaks keep their findings, as GROUP-SEED-HASH.txt.
+/* finding_folder.h -- the folder in which `decree sim --forever` keeps its failed runs
+ * ("findings"), as GROUP-SEED-HASH.txt.
  *
- * A group is a checker, or a single assertion. Each group has a limit of its own, so a frequent failure
- * leaves room for a rare one. The hash is of the options. Several soaks may share a folder.
+ * GROUP is the checker that has failed, or a single assertion. Each group has a limit of its own,
+ * so a frequent failure leaves room for a rare one. HASH is a hash of the run's options. Several
+ * processes may share a folder.
  */
 #ifndef DECREE_CMD_FINDING_FOLDER_H
 #define DECREE_CMD_FINDING_FOLDER_H
@@ -17,8 +19,8 @@
 /* Returns NULL if files can be made in the folder, or else the reason. Leaves no new folder behind. */
 const char *finding_folder_check(const char *folder);
 
-/* Makes the folder if necessary, and writes the file whole or not at all. Returns NULL, or the reason why
- * the finding is not kept. */
+/* Writes the file of a failed run, whole or not at all, and makes the folder if necessary. Returns
+ * NULL, or the reason why the file is not kept. */
 const char *finding_folder_keep(const char *folder, const struct finding *finding,
                                 char path[PATH_MAX]);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_proto_wire.c -- see sim_proto_wire.h. */
+/* sim_proto_wire.c -- encodes simulated messages as protobuf or JSON; see sim_proto_wire.h. */
 #include "sim_proto_wire.h"
 
 #include "arena.h"

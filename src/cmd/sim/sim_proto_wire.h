@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_proto_wire.h -- simulated messages as protobuf and as JSON, for --wire.
+/* sim_proto_wire.h -- encodes simulated messages as protobuf or JSON, for --wire.
  *
  * This is no part of sim/, so that libdecree has the simulator also without protobuf.
  */

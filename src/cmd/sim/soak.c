@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* soak.c -- seeds are handed out in order, and one worker makes all runs of a seed. At the end the workers
- * finish their seeds, so the covered seeds are one range without holes.
+/* soak.c -- the main loop of `decree sim --forever`.
+ *
+ * The workers get the seeds in order, and one worker makes all runs of a seed. At the end the
+ * workers finish their seeds, so the covered seeds are one range without holes.
  */
 #include "soak.h"
 
@@ -28,8 +30,9 @@ struct soak {
     struct soak_report report;
     struct soak_worker workers[SOAK_JOBS_MAX];
     uint64_t next_seed, begun_ns;
-    uint64_t abandon_at_ns; /* This time counts from the beginning of the soak. */
-    enum soak_end end;      /* 0 while seeds are handed out */
+    /* Unfinished runs are given up at this time, which counts from begun_ns. */
+    uint64_t abandon_at_ns;
+    enum soak_end end; /* why no more seeds are started; 0 until then */
     int signals;
 };
 

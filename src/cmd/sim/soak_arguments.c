@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* soak_arguments.c -- see soak_arguments.h. */
+/* soak_arguments.c -- parses the options for `decree sim --forever`; see soak_arguments.h. */
 #include "soak_arguments.h"
 
 #include <inttypes.h>

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* soak_arguments.h -- the options of `decree sim` for a soak, and for the replay of its findings. */
+/* soak_arguments.h -- parses the options of `decree sim` for --forever, and for replaying its
+ * failed runs. */
 #ifndef DECREE_CMD_SOAK_ARGUMENTS_H
 #define DECREE_CMD_SOAK_ARGUMENTS_H
 
 #include <argp.h>
 
-/* A child of the parser of sim_arguments.c, with the same input. It completes the plan of a soak. */
+/* This is a child of the parser in sim_arguments.c, with the same input. It completes the struct
+ * soak_plan for --forever. */
 extern const struct argp soak_argp;
 
 #endif

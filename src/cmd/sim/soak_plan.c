@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* soak_plan.c -- see soak_plan.h. */
+/* soak_plan.c -- chooses the runs of `decree sim --forever`; see soak_plan.h. */
 #include "soak_plan.h"
 
 #include <assert.h>
@@ -107,7 +107,7 @@ static void soak_draw_scenario(struct sim_choice *choice, struct prng *prng)
     choice->scenario = index == count ? sim_register_scenario()->name : sim_scenarios()[index].name;
 }
 
-/* Sets the knob, unless the command line has set it. */
+/* Sets an option of the simulation ("knob"), unless the command line has set it. */
 static void soak_add_knob(struct sim_choice *choice, const char *name, uint64_t number,
                           const char *unit)
 {
@@ -118,9 +118,9 @@ static void soak_add_knob(struct sim_choice *choice, const char *name, uint64_t 
         (void)sim_override(&choice->overrides, sim_knob_index(name), text);
 }
 
-/* Draws options for reused segments and for streams. A real server uses both, but otherwise only
- * the seeds of --etcd draw them. Streams need a roster, so they are left out if the command line
- * has set `roster` or `members`. */
+/* Chooses at random whether the run reuses the journal's segments, and whether it uses streams (the
+ * option `exchange`). A real server does both, but otherwise only runs with --etcd choose them.
+ * Streams need a roster, so they are left out if the command line has set `roster` or `members`. */
 static void soak_draw_storage(struct sim_choice *choice)
 {
     struct prng prng;

@@ -2,9 +2,10 @@
 /* soak_plan.h -- the runs of `decree sim --forever` (a "soak"). Each seed of a range runs once in
  * each selected kind of simulation.
  *
- * Scenarios and the other wires are several times slower. If the log, the registers or etcd are
- * selected too, these kinds run only for the multiples of SOAK_RARE_STEP. The runs of a seed depend
- * on nothing but the seed and the options, so a range that is continued in parts has the same runs.
+ * Scenarios, and runs with other message encodings (--wire), are several times slower. If the log,
+ * the registers or etcd are selected too, the slow kinds run only for the multiples of
+ * SOAK_RARE_STEP. The runs of a seed depend on nothing but the seed and the options, so a range
+ * that is continued in parts has the same runs.
  */
 #ifndef DECREE_CMD_SOAK_PLAN_H
 #define DECREE_CMD_SOAK_PLAN_H
@@ -45,19 +46,19 @@ bool soak_has_knobs(const struct sim_choice *choice);
 /* Returns the kinds that run unless --kind selects others. */
 unsigned soak_kinds_default(const struct sim_choice *choice);
 
-/* Returns the distance between the seeds of a kind, or 0 if it is not selected. */
+/* Returns how far apart the seeds are that run with this kind of simulation, or 0 if the kind is
+ * not selected. */
 unsigned soak_plan_step(const struct soak_plan *plan, unsigned kind);
 
-/*
- * Returns the seed's next kind after `kind`, which is 0 in the first call. Returns 0 after the
- * last.
- */
+/* Returns the next kind of simulation that runs with this seed. Pass 0 as `kind` for the first.
+ * Returns 0 after the last. */
 unsigned soak_plan_next_kind(const struct soak_plan *plan, uint64_t seed, unsigned kind);
 
 struct sim_choice soak_plan_choice(const struct soak_plan *plan, uint64_t seed, unsigned kind);
 
-/* Checks that the plan can run, because options may contradict the settings that a seed draws.
- * Returns NULL if some of the first runs are possible, or else the reason against one of them. */
+/* Checks that the plan can run, because the user's options may contradict the random settings of a
+ * seed. Returns NULL if some of the first runs are possible, or else the reason against one of
+ * them. */
 const char *soak_plan_check(const struct soak_plan *plan);
 
 #endif

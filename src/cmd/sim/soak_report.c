@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* soak_report.c -- see soak_report.h. */
+/* soak_report.c -- prints the output of `decree sim --forever`; see soak_report.h. */
 #include "soak_report.h"
 
 #include <assert.h>

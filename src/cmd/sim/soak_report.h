@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* soak_report.h -- the output of a soak: progress on stderr, findings and the summary on stdout. */
+/* soak_report.h -- prints the output of `decree sim --forever`: progress on stderr, failed runs and
+ * the summary on stdout. */
 #ifndef DECREE_CMD_SOAK_REPORT_H
 #define DECREE_CMD_SOAK_REPORT_H
 
@@ -12,7 +13,7 @@ struct soak_report {
     const struct soak_plan *plan;
     bool json;
 
-    /* The soak keeps these up to date. */
+    /* soak.c keeps the fields from here to `skipped` up to date. */
     uint64_t passed_ns;
     uint64_t covered_end; /* All seeds from the first one to just before this one are finished. */
     uint64_t runs[SOAK_KINDS_END], skipped[SOAK_KINDS_END];
@@ -22,7 +23,7 @@ struct soak_report {
     bool is_terminal, has_open_line;
 };
 
-/* Prints the plan, which is borrowed. */
+/* Starts the report, and prints which runs are planned. It borrows `plan`. */
 void soak_report_begin(struct soak_report *report, const struct soak_plan *plan, bool json);
 
 /* Prints the progress if it is due. */
@@ -31,7 +32,8 @@ void soak_report_progress(struct soak_report *report);
 /* Removes the line of progress from a terminal. */
 void soak_report_clear(struct soak_report *report);
 
-/* Counts and prints a finding. problem is NULL if it is kept at path. */
+/* Counts and prints a failed run. `problem` says why its file was not kept, or is NULL if the file
+ * is at `path`. */
 void soak_report_finding(struct soak_report *report, const struct finding *finding,
                          const char *path, const char *problem);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* soak_worker.c -- both ends of a worker; see soak_worker.h. */
+/* soak_worker.c -- the worker process of `decree sim --forever`, and the functions with which its
+ * parent controls it; see soak_worker.h. */
 #include "soak_worker.h"
 
 #include <assert.h>
@@ -20,7 +21,7 @@
 
 #define ERRORS_BYTES 4096u
 
-/* Both ends are the same program, so the structs can be sent as they are. */
+/* A worker and its parent are the same program, so these structs can be sent as they are. */
 struct worker_request {
     uint64_t seed, kind;
 };
@@ -89,7 +90,7 @@ static _Noreturn void worker_serve(const struct soak_plan *plan, pid_t parent, i
     _exit(EXIT_SUCCESS);
 }
 
-/* --- in the soak --- */
+/* --- in the parent --- */
 
 static int worker_fork(struct soak_worker *worker, const struct soak_plan *plan, int errors)
 {

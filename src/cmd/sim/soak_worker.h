@@ -34,14 +34,15 @@ enum soak_outcome {
  * inherits the blocked signals. Returns 0 or a negative errno. */
 int soak_worker_ask(struct soak_worker *worker, const struct soak_plan *plan);
 
-/* Waits for the end of the run. A run that is killed twice has failed: it may have exhausted the memory. */
+/* Waits for the end of the worker's run, and returns its outcome. A run that is killed twice counts
+ * as failed, because it may have exhausted the memory. */
 enum soak_outcome soak_worker_take(struct soak_worker *worker, const struct soak_plan *plan,
                                    struct finding *ret_finding);
 
 /* Kills the process, if there is one. */
 void soak_worker_stop(struct soak_worker *worker);
 
-/* The process gets SIGPROF each time that it has used this much CPU time. 0: never. */
+/* Makes the calling process get SIGPROF after each `ns` of CPU time. 0 means never. */
 void soak_limit_cpu(uint64_t ns);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* environment.c -- see environment.h. */
+/* environment.c -- reads environment variables, and cleans their values; see environment.h. */
 #include "environment.h"
 
 #include <limits.h>
@@ -17,10 +17,9 @@ struct environment_copy {
     char text[];
 };
 
-/*
- * Keeps one copy of each text. Aborts when out of memory, because NULL would turn a setting off
- * unnoticed.
- */
+/* Returns the first `size` bytes of the text as a string that lives as long as the process. Equal
+ * texts share one copy. Aborts when out of memory, because NULL would turn a setting off
+ * unnoticed. */
 static const char *environment_keep(const char *text, size_t size)
 {
     static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
@@ -83,7 +82,8 @@ static const char *environment_closing_quote(const char *value)
     return rest[0] == '\0' || environment_is_comment(rest) ? quote : NULL;
 }
 
-/* Returns true if the place lies in the name of a file or folder that exists. */
+/* Returns true if `place`, which points into the value, lies within the path of a file or folder
+ * that exists. */
 static bool environment_is_in_path(const char *value, const char *place)
 {
     char path[PATH_MAX];

@@ -22,7 +22,7 @@ const char *environment_setting(const char *name);
  */
 const char *environment_literal(const char *name);
 
-/* Returns the name in an entry of environ, without blanks and marks around it. */
+/* Returns the name in an entry of environ, without blanks and a byte order mark around it. */
 const char *environment_entry_name(const char *entry, size_t *ret_size);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* text_file.c -- see text_file.h. */
+/* text_file.c -- reads a configuration file as UTF-8; see text_file.h. */
 #include "text_file.h"
 
 #include <errno.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* text_lines.c -- see text_lines.h. */
+/* text_lines.c -- reads lines from a descriptor; see text_lines.h. */
 #include "text_lines.h"
 
 #include <errno.h>

@@ -7,7 +7,7 @@
 #include "text_decoder.h"
 
 struct text_lines {
-    /* The caller sets these, and leaves the others zero. */
+    /* The caller sets the fields up to `context`, and leaves the others zero. */
     int descriptor;
     size_t line_bytes_max;
     /* This is optional, and is called before each read. If it returns false, the input ends. */
@@ -15,11 +15,12 @@ struct text_lines {
     void *context;
 
     unsigned number;   /* the number of the last line, or of the one with the problem */
-    char problem[160]; /* empty if there is none */
+    char problem[160]; /* the text of an error; empty if there is none */
 
     struct text_decoder decoder;
     struct byte_buffer text;
-    /* These are the offsets in `text` of the next line, and of the search for its end. */
+    /* These are offsets in `text`: where the next line begins, and how far its end has been
+     * searched for. */
     size_t begin, searched;
     bool has_ended;
 };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* text_lookalike.c -- see text_lookalike.h. */
+/* text_lookalike.c -- finds characters that only look like ASCII; see text_lookalike.h. */
 #include "text_lookalike.h"
 
 #include <stdio.h>

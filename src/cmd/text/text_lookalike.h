@@ -8,14 +8,15 @@
 struct text_lookalike {
     const char *bytes;
     char plain; /* the ASCII character that it resembles; a space if it is invisible */
-    /* This completes "the line has " with the character's name and the remedy. */
+    /* This names the character and the remedy. It is meant to follow the words "the line has ". */
     const char *advice;
 };
 
-/* Returns the lookalike at the start of the text, or NULL. */
+/* Returns the character at the start of the text if it only looks like ASCII, and otherwise
+ * NULL. */
 const struct text_lookalike *text_lookalike_at(const char *text);
 
-/* Returns the first lookalike in the first line of the text, or NULL. */
+/* Returns the first character in the text's first line that only looks like ASCII, or NULL. */
 const struct text_lookalike *text_lookalike_in_line(const char *text);
 
 /* Returns a text like text_lookalike.advice if a value is in typographic quotes, has an unusual
@@ -25,10 +26,12 @@ const char *text_value_advice(const char *value);
 /* Warns on standard error of the first argument that was damaged in a script or on a web page. */
 void text_arguments_warn(const char *command, int argc, char **argv);
 
-/* Returns the text behind its leading white space, which includes lookalikes. */
+/* Skips the white space at the start of the text, and returns the rest. Unusual and invisible
+ * spaces count too. */
 const char *text_skip_blanks(const char *text);
 
-/* Returns `size` reduced by the white space at the end of the text, which includes lookalikes. */
+/* Returns `size` reduced by the white space at the end of the text. Unusual and invisible spaces
+ * count too. */
 size_t text_trimmed_size(const char *text, size_t size);
 
 #endif

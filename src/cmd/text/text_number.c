@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* text_number.c -- see text_number.h. */
+/* text_number.c -- parses whole numbers in lenient forms; see text_number.h. */
 #include "text_number.h"
 
 #include <ctype.h>

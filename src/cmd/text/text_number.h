@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* text_number.h -- whole numbers as people and templates write them: 10_000, 100.0, 1e+06. */
+/* text_number.h -- parses whole numbers as people and templates write them: 10_000, 100.0,
+ * 1e+06. */
 #ifndef DECREE_CMD_TEXT_NUMBER_H
 #define DECREE_CMD_TEXT_NUMBER_H
 

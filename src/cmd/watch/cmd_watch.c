@@ -78,8 +78,8 @@ static bool is_watch_variable(const char *variable)
     return strncmp(variable, "ETCD_WATCH_", strlen("ETCD_WATCH_")) == 0;
 }
 
-/* Starts the user's program. The program gets our environment, with the event's variables in the
- * place of those of an outer watch. */
+/* Starts the user's program. It gets this process's environment, in which the event's variables
+ * replace any of the same names. */
 static int start_program(char **program, char *variables[VARIABLES], pid_t *ret_pid)
 {
     size_t count = 0, used = 0;
@@ -333,8 +333,8 @@ static bool on_response(void *context, const Etcdserverpb__WatchResponse *respon
     return work->status == EXIT_OK;
 }
 
-/* Returns true if the notice may be printed. Each text may appear once a minute, as long as there
- * is room to remember it. */
+/* Returns true if this notice may be printed now. The same text is printed at most once a minute,
+ * as long as there is room to remember it. */
 static bool watch_admit_notice(struct work *work, const char *text)
 {
     uint64_t now_ns = uv_hrtime();
