@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* node_wait.c -- the functions of a node that block until their request is complete.
  *
- * A request cannot be taken back, so its completion may come after the caller has timed out. The
+ * A request cannot be taken back, so its completion may come after the caller has given up. The
  * caller and the completion share a struct waiter, and the one that finishes last frees it. The
  * completion calls the caller's take() under the waiter's lock, so the caller cannot return
  * meanwhile. The caller sleeps under the lock of struct node_waits instead, so take() may call any
