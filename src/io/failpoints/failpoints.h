@@ -61,10 +61,10 @@ struct failpoints_options {
     void *die_context;
 };
 
-/* Errors: NOMEM. */
+/* Creates the failpoints of a node, with none armed. Errors: NOMEM. */
 int failpoints_new(struct failpoints **ret_failpoints, const struct failpoints_options *options);
 
-/* Call this after the node is closed. NULL is fine. */
+/* Frees the failpoints. Call this after the node is closed. NULL is allowed. */
 void failpoints_free(struct failpoints *failpoints);
 
 /* Arms a point, and replaces its earlier setting. `receivers` has the bit 1 << (id - 1) for each
@@ -81,13 +81,14 @@ enum failpoint_when failpoints_armed(const struct failpoints *failpoints, enum f
  * last unreachable. Then a message to them is not still waiting in this process when it dies. */
 bool failpoints_reaches(const struct failpoints *failpoints, uint32_t receivers);
 
-/* The fault for the store's next command, at this member only. */
+/* A fault that a test injects into the store's next command, at this member only. */
 enum failpoint_harm {
     FAILPOINT_SKIP = 1, /* the command is treated as unknown */
-    FAILPOINT_FLIP      /* a bit flips in the value that it has put */
+    FAILPOINT_FLIP      /* a bit flips in the value that the command has put */
 };
 
-/* The first plans the fault. The second returns the planned fault once, and 0 afterwards. */
+/* failpoints_plan_harm() plans a fault for the store's next command. failpoints_take_harm() returns
+ * the planned fault once, and 0 afterwards. */
 void failpoints_plan_harm(struct failpoints *failpoints, enum failpoint_harm harm);
 enum failpoint_harm failpoints_take_harm(struct failpoints *failpoints);
 
@@ -118,7 +119,7 @@ struct transport *failpoints_transport(struct failpoints *failpoints, struct tra
 struct transport_sink failpoints_sink(struct failpoints *failpoints,
                                       const struct transport_sink *sink);
 
-/* Call this from the engine's hook on_decision. */
+/* Fires the points that a decision reaches. Call this from the engine's hook on_decision. */
 void failpoints_on_decision(struct failpoints *failpoints, decree_slot slot);
 
 #endif

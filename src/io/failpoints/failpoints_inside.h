@@ -24,7 +24,7 @@ struct failpoints {
     struct failpoint_arm arms[FAILPOINTS];
     atomic_bool dead;
     enum failpoint_harm harm;
-    /* The process dies at this point when the messages of this turn are flushed. */
+    /* If this is set, the process dies at that point once the messages of this turn are flushed. */
     enum failpoint reached;
     decree_slot delivered; /* the last slot whose decision was reported */
 
@@ -32,12 +32,13 @@ struct failpoints {
      * for. */
     struct decree_ballot ballot;
     decree_slot first, last;
-    /* The node's own vote is on disk once this record is. It is 0 if no point waits for that. */
+    /* The node's own vote is on disk once the record with this number is. It is 0 if no failpoint
+     * waits for that. */
     decree_lsn vote_lsn;
 
     struct fs fs;
     struct fs_ops fs_ops;
-    atomic_int journal_file; /* the segment in use; -1: none */
+    atomic_int journal_file; /* the descriptor of the journal segment in use, or -1 */
 };
 
 void failpoints_die(struct failpoints *failpoints, enum failpoint point, enum failpoint_when when);

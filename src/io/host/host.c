@@ -10,12 +10,12 @@
 #include "spinner.h"
 #include "store_error.h"
 
-/* Completions that make new requests are served in the same turn, but only for this many
- * rounds. */
+/* A turn passes requests to the engine and runs it at most this many times. So new requests from
+ * completions are served in the same turn, but cannot prolong it for ever. */
 #define ROUNDS_PER_TURN_MAX 16u
 
-/* A round moves at most this many requests into the engine. The first commands of a long queue are
- * then sent and written while the engine takes the next ones. */
+/* At most this many requests move into the engine before it runs. The first commands of a long
+ * queue are then sent and written while the engine takes the next ones. */
 #define REQUESTS_PER_ROUND_MAX 512u
 
 static int ask(struct engine *engine, struct request *request)
@@ -44,7 +44,7 @@ static bool feed(struct host *host)
 
         if (error == DECREE_FULL)
             break;
-        /* host_submit() has checked the sizes. */
+        /* host_submit() has checked the sizes, so only a register's request can fail here. */
         assert(error == 0 || request->kind == REQUEST_REGISTER);
         if (error != 0)
             request_fail(request, error);
@@ -146,7 +146,7 @@ void host_turn(struct host *host)
     assert(host->common.is_running);
     loop_part_stay_awake(&host->common.part, false);
     if (host->has_ended) {
-        if (host->poll_transport != NULL) /* the messages are dropped */
+        if (host->poll_transport != NULL) /* incoming messages are read and dropped */
             (void)host->poll_transport(host->common.transport);
         host_lose_requests(host);
         return;

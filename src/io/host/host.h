@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* host.h -- an engine on a libuv loop, with a real clock, disk and network.
+/* host.h -- runs a member's engine on a libuv loop, with a real clock, disk and network.
  *
  *     sockets, timers, threads --> the callbacks of one iteration of the loop --> one turn
  *
@@ -38,21 +38,24 @@ struct machine_threads;
 struct spill_heap;
 struct spinner;
 
-struct host_memory {                    /* limits; 0 and NULL select the defaults */
+/* Limits for the memory of a host. 0 and NULL select the defaults. */
+struct host_memory {
     uint64_t proposal_bytes, log_bytes; /* as in decree_config */
     uint64_t vote_bytes;                /* as in engine_config */
     uint64_t link_bytes;                /* the limit for the messages that wait for one peer */
-    /* This heap is borrowed. It keeps the votes of a damaged journal in its files. */
+    /* The votes from a damaged journal are kept in this heap, which has files of its own. It is
+     * borrowed. */
     struct spill_heap *salvage;
 };
 
-struct host_options { /* copied, strings too; 0 and NULL take the defaults */
+/* The options are copied, with their strings. 0 and NULL select the defaults. */
+struct host_options {
     struct cluster_spec cluster;
     decree_node_id self;
     struct host_member_options members;
     const char *cluster_token; /* default "decree" */
     const char *data_dir;      /* NULL: nothing is stored on disk */
-    enum peer_network network; /* between members that have an address; default tcp */
+    enum peer_network network; /* the protocol between members with addresses; default tcp */
     /* The address on which to listen for peers. NULL means this member's address in `cluster`. */
     const char *listen_host;
     uint16_t listen_port;
@@ -61,24 +64,26 @@ struct host_options { /* copied, strings too; 0 and NULL take the defaults */
     /* If set, the host runs without a network until the name to listen on resolves to an address of
      * this machine. It cannot be combined with more_listen. */
     bool waits_for_name;
-    struct tls_policy tls;  /* between the members; the owner keeps the context current */
-    struct decree_hub *hub; /* if set, replaces the network with a hub in memory */
+    /* TLS between the members. The owner keeps its certificates up to date. */
+    struct tls_policy tls;
+    struct decree_hub *hub;             /* if set, replaces the network with a hub in memory */
     struct decree_transport *transport; /* if set, replaces the network */
     struct decree_machine machine;
     /* Says how peers get the machine's state (machine_exchange.h). It is used if the members can
      * change. */
     struct machine_exchange exchange;
-    /* Replaces `machine`; see engine_copy_machine(). */
+    /* A state machine on disk, which replaces `machine`; see engine_copy_machine(). */
     const struct decree_disk_machine *disk_machine;
     /* The threads that run disk_machine, which are borrowed. If NULL, the loop runs it. */
     struct machine_threads *machine_threads;
-    struct engine_versions versions; /* of either machine; see engine_copy_versions() */
-    struct engine_checks checks;     /* the machine's checks; used if the members can change */
+    /* the versions of the machine's code; see engine_copy_versions() */
+    struct engine_versions versions;
+    struct engine_checks checks; /* the machine's checks; used if the members can change */
     uint32_t prepare_quorum, vote_quorum;
     uint32_t heartbeat_ms, election_ms;
     uint32_t value_bytes_max;
     bool without_registers;
-    uint64_t register_versions; /* versions kept of each key; default: all */
+    uint64_t register_versions; /* how many versions of each register are kept; default: all */
     bool scout_on_demand;       /* as in decree_config */
     uint64_t
         journal_bytes; /* size at which a checkpoint replaces the journal; default: 64 to 192 MiB */
@@ -89,7 +94,8 @@ struct host_options { /* copied, strings too; 0 and NULL take the defaults */
     bool writes_on_loop; /* the journal has no threads, so a turn may wait for the disk */
     bool is_offline;     /* for host_recover(): the node uses no network */
     struct host_memory memory;
-    struct host_carrier *carrier;  /* see host_carrier.h; borrowed; NULL: none */
+    /* If this is set, it runs the host instead of a loop (host_carrier.h). It is borrowed. */
+    struct host_carrier *carrier;
     const struct pages *pages;     /* as in engine_config */
     struct failpoints *failpoints; /* borrowed; may be NULL; not allowed with a hub */
     /* The file system of the journal. It is borrowed, and the default is fs_system(). */
@@ -110,12 +116,14 @@ struct host_options { /* copied, strings too; 0 and NULL take the defaults */
      * another turn then follows. */
     void (*after_turn)(void *context);
     void *after_turn_context;
-    /* The loop's spinner, which only this host may use. It is borrowed, and may be NULL. */
+    /* Lets the loop poll briefly before it sleeps (spinner.h). Only this host may use it. It is
+     * borrowed, and may be NULL. */
     struct spinner *spinner;
 };
 
-/* Opens the data directory, replays it, listens and starts; does not run the loop, except to clean
- * up after a failure. sentence holds SENTENCE_BYTES. Errors: as decree_node_open(). */
+/* Opens the data directory, replays the journal, listens and starts the node. It does not run the
+ * loop, except to clean up after a failure. `sentence` has SENTENCE_BYTES, and gets the text of an
+ * error. Errors: as decree_node_open(). */
 int host_open(struct host **ret_host, uv_loop_t *loop, const struct host_options *options,
               char *sentence);
 
@@ -138,10 +146,11 @@ int host_submit_waking(struct host *host, struct request *request);
  * host is closing or its node has ended (host_members.h). */
 struct engine *host_engine(struct host *host);
 
-/* Works like engine_version(). */
+/* Returns the version of the machine that is in force; see engine_version(). */
 uint32_t host_machine_version(const struct host *host);
 
-/* Returns the newest version of engine_member_versions(). Unlike host_engine(), this asks for no turn. */
+/* Returns the newest machine version that a member supports; see engine_member_versions(). Unlike
+ * host_engine(), this causes no turn. */
 uint32_t host_member_version(const struct host *host, decree_node_id member);
 
 /* Returns the approximate size of all registers. Unlike host_engine(), it causes no further
@@ -174,7 +183,7 @@ const char *host_trouble(const struct host *host);
 /* Returns true if the journal waits for space, so that this member votes for nothing. */
 bool host_disk_is_full(const struct host *host);
 
-/* The disk guard, which watches the free space, uses these functions. All but the first only
+/* These functions are for the code that watches the free space of the disk. All but the first only
  * forward to journal_thread.h or engine.h, and cause no turn. */
 uint64_t host_segment_bytes(const struct host *host);
 struct journal_growth host_journal_growth(const struct host *host);

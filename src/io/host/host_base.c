@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* host_base.c -- loads the registers with which a restored member begins.
  *
- * They are read at each start, before the journal, until a checkpoint has replaced the base. The journal has them from then on,
- * because each checkpoint appends all registers again.
+ * They are read at each start, before the journal, until a checkpoint has replaced the restored state (the base). The journal
+ * has them from then on, because each checkpoint appends all registers again.
  */
 #include <errno.h>
 #include <stdlib.h>

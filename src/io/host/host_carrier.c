@@ -29,7 +29,8 @@ bool host_carried_has_ended(const struct host *host)
 
 static void on_closed(void *context)
 {
-    (void)context; /* without a loop, this runs before host_close() returns */
+    /* Nothing waits for this, because without a loop it runs before host_close() returns. */
+    (void)context;
 }
 
 bool host_carried_close(struct host *host)

@@ -12,7 +12,8 @@
 
 struct host;
 
-struct host_carried { /* what the carrier gets once the host has read its directory */
+/* What the carrier gets from a host that has read its data directory. */
+struct host_carried {
     struct engine *engine;
     decree_node_id self;
     struct disk_journal *disk; /* the carrier takes it over, unless it returns an error */
@@ -20,8 +21,8 @@ struct host_carried { /* what the carrier gets once the host has read its direct
 };
 
 struct host_carrier {
-    /* Requests a turn; any thread may call this. `calls` says that the host's owner has work for
-     * that turn, and `stirs` that the engine has. */
+    /* Requests a turn. Any thread may call this. `calls` says that the host's owner has work for
+     * that turn, and `stirs` says that the engine has work. */
     void (*wake)(struct host_carrier *carrier, bool calls, bool stirs);
     /* Supplies the journal and the transport. The host closes neither of them. Errors: NOMEM. */
     int (*start)(struct host_carrier *carrier, const struct host_carried *carried,
@@ -33,17 +34,18 @@ struct host_carrier {
     uint32_t first_segment_bytes, log_slots_max;
 };
 
-/* The functions of the host's owner that the carrier calls. */
-struct host_owner_calls {                         /* the first three run on the thread of a turn */
+/* The functions of the host's owner that the carrier calls. The first three run on the thread of a
+ * turn. */
+struct host_owner_calls {
     void (*on_thread)(void *context, bool is_on); /* called before and after each turn */
-    /* Called after the carrier's call() and before the host's turn. While the host is asleep, this
-     * function may only read. */
+    /* Is called before the host's turn, after the owner has asked for that with the carrier's
+     * call(). If is_awake is false, the host sleeps, and this function may only read. */
     void (*on_call)(void *context, bool is_awake);
     void (*on_stop)(void *context); /* the host is about to close */
-    void (*close)(void *context);   /* the carrier closes, so the owner must close its host */
+    void (*close)(void *context);   /* the carrier is closing, so the owner must close its host */
 };
 
-/* Returns NULL if the host has a loop of its own. */
+/* Returns the carrier that runs the host, or NULL if the host has a loop of its own. */
 struct host_carrier *host_carrier(const struct host *host);
 
 /* Runs one turn, and returns true if another is due at once. Before the call, the carrier sets the

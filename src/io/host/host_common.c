@@ -48,7 +48,7 @@ int host_common_start_journal(struct host_common *common,
     if (error != 0)
         return sentence_fail(sentence, error, "cannot start the journal's thread: %s",
                              decree_error_text(error));
-    common->disk = NULL; /* the thread owns it */
+    common->disk = NULL; /* the journal's thread owns it now */
     common->journal = journal_thread_port(common->journal_thread);
     return 0;
 }
@@ -68,7 +68,7 @@ void host_common_set_timer(struct host_common *common, uint64_t at_ns)
 
     if (common->carrier != NULL) /* the carrier asks the engine for its deadline */
         return;
-    uv_update_time(common->loop); /* the delay counts from the loop's own time */
+    uv_update_time(common->loop); /* a timer's delay counts from the loop's cached time */
     loop_part_set_timer(&common->part, delay_ms, 0);
 }
 

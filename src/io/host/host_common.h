@@ -23,12 +23,13 @@
 
 struct host_common {
     uv_loop_t *loop;
-    /* If this is set, it replaces the loop. The owner sets it before host_common_init(). */
+    /* If this is set, it runs the node instead of a loop (host_carrier.h). The owner sets it before
+     * host_common_init(). */
     struct host_carrier *carrier;
     struct loop_part part;
     struct waker waker;
     bool has_waker;
-    bool is_running;           /* from start to close */
+    bool is_running;           /* true from host_common_start() until the close */
     struct disk_journal *disk; /* set by the owner; valid until the journal has a thread */
     struct journal_thread *journal_thread; /* NULL without a data directory */
     struct journal *journal;               /* set by start_journal(), or by the owner */

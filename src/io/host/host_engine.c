@@ -102,8 +102,8 @@ static int open_engine(struct host *host, const struct host_options *options,
     config.pages = options->pages;
     config.announces_promptly = options->announces_promptly;
     config.peers_poll = options->peers_poll;
-    /* Unless its owner sets a limit, the node reuses a few pages for its log instead of touching 16
-     * MiB of new ones. */
+    /* Unless the owner sets a limit, the node keeps only recent slots in memory. It then reuses a
+     * few pages for its log, instead of touching 16 MiB of new ones. */
     config.keeps_recent = options->data_dir != NULL && options->memory.log_bytes == 0;
     if (options->carrier != NULL)
         config.core.log_slots_max = options->carrier->log_slots_max;

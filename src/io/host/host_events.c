@@ -143,7 +143,7 @@ static void note_unread_state(struct host *host)
                                                            .node = host->name, .text = host->fate});
 }
 
-/* Describes and logs the node's fate. `witness` is the peer that has revealed it. */
+/* Describes and logs why the node has ended. `witness` is the peer that has revealed the cause. */
 static void note_fate(struct host *host, const char *witness)
 {
     struct engine_comparison comparison = host_comparison(host);

@@ -19,16 +19,17 @@
 
 #define HOST_TROUBLE_BYTES 512u
 
-struct host_start {              /* needed only while the host opens */
-    struct host_options options; /* with defaults */
+/* The state that is needed only while the host opens. */
+struct host_start {
+    struct host_options options; /* the options, with their defaults filled in */
     struct host *host;
     struct start run;
-    struct roster_contact contact; /* this node's contact */
+    struct roster_contact contact; /* this node's name and addresses */
     uint64_t began_ns;             /* when the present step began */
     /* `done` counts the bytes or records that this step has read. reported_ns is the time of the
      * last progress report. */
     uint64_t done, reported_ns;
-    struct roster answer;   /* a peer's answer */
+    struct roster answer;   /* the roster that a peer has sent */
     const char *other_kind; /* why the checkpoint is not for this kind of machine */
     /* The roster from a peer that lists the founders in another order. Its count is 0 if none
      * came. */
@@ -37,7 +38,8 @@ struct host_start {              /* needed only while the host opens */
 };
 
 struct host {
-    /* Its loop part stays awake while the engine has work that was submitted between turns. */
+    /* common.part keeps the loop from sleeping while the engine has work that was submitted between
+     * turns. */
     struct host_common common;
     uint64_t timer_at_ns; /* when the timer will fire; UINT64_MAX: not set */
     uv_thread_t thread;   /* the thread that runs the loop */
@@ -49,7 +51,7 @@ struct host {
     struct machine_lane lane; /* runs a machine on disk */
     /* The network transport without its failpoints, or NULL if the host uses no network. */
     struct transport *peers;
-    struct transport solo; /* for a cluster of one without an address */
+    struct transport solo; /* a dummy transport for a cluster of one without an address */
     bool is_tls_only;
     /* The links must be updated to match the engine's peers, because the last attempt ran out of
      * memory. */
@@ -70,8 +72,8 @@ struct host {
     struct decree_value *roster_bytes; /* the encoded roster of the last answer to GET /roster */
     bool roster_due;                   /* on_roster() must be called */
     bool is_recovering;
-    bool has_ended;            /* the owner has been notified of the fate */
-    char fate[SENTENCE_BYTES]; /* the text of the fate; empty if there is none */
+    bool has_ended;            /* the owner has been notified that the node has ended */
+    char fate[SENTENCE_BYTES]; /* why the node has ended; empty while it runs */
     /* A text about the progress of the repair. It is empty if no repair is needed. */
     char repair[HOST_TROUBLE_BYTES];
     /* A text about a state that differs from the peers' (engine_compare.h), or empty. */
@@ -82,7 +84,7 @@ struct host {
     char *data_dir;     /* NULL: none */
     bool erases_folder; /* the folder is erased when the host closes */
 
-    struct cluster_spec cluster; /* a copy from the options */
+    struct cluster_spec cluster; /* a copy of host_options.cluster */
     decree_node_id self;
     char name[ROSTER_NAME_BYTES];
     const struct logger *logger;
@@ -97,13 +99,13 @@ struct host {
     struct spinner *spinner; /* NULL: none */
 };
 
-/* Hooks that log events; context is the host. */
+/* These hooks log the engine's events and the journal's errors. `context` is the host. */
 void host_on_trace(void *context, const struct decree_trace *trace);
 void host_on_trouble(void *context, int system_errno, const char *what);
 /* Reports a decision to the failpoints. Without them, this hook is not set. */
 void host_on_decision(void *context, decree_slot slot, const struct decree_command *command);
 
-/* host_metrics.c */
+/* These are in host_metrics.c. */
 void host_metrics_init(struct host *host);
 void host_count_trace(struct host *host, const struct decree_trace *trace);
 
@@ -127,7 +129,8 @@ int host_choose_order(struct host *host, struct host_options *options);
 bool host_has_other_order(const struct host_options *options, const struct roster *roster);
 void host_adopt_order(struct host *host, struct host_options *options, const struct roster *roster);
 
-/* Copies this node's id and roster from the standing into the host, and sets start->contact. */
+/* Copies this node's id and roster from the file "members" into the host, and sets
+ * start->contact. */
 void host_take_standing(struct host *host, struct host_start *start);
 
 int host_open_engine(struct host *host, const struct host_start *start); /* writes no error text */
@@ -165,8 +168,8 @@ void host_on_timer(void *context);
 
 /* ---- host_base.c ---- */
 
-/* Loads the registers of the base, after the engine is opened. Errors: IO, NOMEM, CORRUPT,
- * VERSION. */
+/* Loads the registers that a restored member begins with, after the engine is opened. Errors: IO,
+ * NOMEM, CORRUPT, VERSION. */
 int host_seed_registers(struct host *host, const struct host_options *options);
 
 #endif

@@ -20,7 +20,8 @@ struct host_member_options {
      * other members of host_options.cluster for the roster, and finds itself there by its
      * address. */
     bool join;
-    bool join_exactly; /* host_options.cluster must list all present members, as etcd demands */
+    /* With `join`, host_options.cluster must list all present members, as etcd demands. */
+    bool join_exactly;
     /* If this is not NULL, the owner has asked the peers for the roster already, and this is their
      * answer. Its count is 0 if none answered. It is borrowed while the host opens. */
     const struct roster *admission;
@@ -33,8 +34,8 @@ struct host_member_options {
     bool force_new_cluster; /* makes a new cluster of this node alone, if it has data */
     /* This founder's machine begins with a state that is not in the log. */
     bool has_base;
-    /* With has_base, this says that the machine starts empty, because a checkpoint has replaced the
-     * base. */
+    /* With has_base, this says that the machine starts empty, because a checkpoint has replaced
+     * that first state. */
     bool lacks_base;
     /* The ids that clients see for the cluster and the founders. With 0, they see the internal
      * ids. */
@@ -47,7 +48,8 @@ struct host_member_options {
      * orders the founders by name. These cannot be combined with public_ids. */
     bool adopts_order, sorts_founders;
 
-    /* Both are called between turns, after host_open() has returned, and may be NULL. */
+    /* on_roster() reports that the members have changed. It and on_fate() are called between turns,
+     * after host_open() has returned, and may be NULL. */
     void (*on_roster)(void *context);
     /* Reports that the node has ended, and should be closed. `text` says why and what to do, and is
      * logged too. Open requests have completed with LOST, new ones fail with CLOSED, and
@@ -56,7 +58,7 @@ struct host_member_options {
     /* Decides whether a learner may become a voter, as in engine_members.h. It is called during a
      * turn. */
     bool (*may_promote)(void *context, const struct roster_member *member);
-    /* Gets the query of a GET /roster, as in value_source.h. May be NULL. */
+    /* Receives the query string of a GET /roster, as in value_source.h. May be NULL. */
     void (*on_query)(void *context, const char *query, size_t size);
     void *context;
 };
@@ -80,7 +82,8 @@ struct engine_progress host_progress(const struct host *host, decree_node_id mem
 
 struct host_recovery {
     struct engine_recovery log;
-    struct roster before; /* count 0: the folder does not know its members */
+    /* The members before the recovery. Its count is 0 if the folder does not know them. */
+    struct roster before;
     struct roster now;
 };
 
@@ -96,8 +99,8 @@ int host_recover_on(struct fs *fs, const char *data_dir, struct host_recovery *r
                     char *error_text);
 
 /* Simulates a recovery, and changes no file. The member's own machine, if it is given, gets the
- * checkpoint and the commands; it must not be able to save. The base must then exist too, as at a
- * start. Errors: as host_recover(), IDENTITY. */
+ * checkpoint and the commands; it must not be able to save. The state that a restored cluster began
+ * with must then exist too, as at a start. Errors: as host_recover(), IDENTITY. */
 int host_try_recovery(struct fs *fs, const char *data_dir, const struct decree_machine *machine,
                       struct host_recovery *recovery, char *error_text);
 

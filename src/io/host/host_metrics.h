@@ -24,16 +24,17 @@ struct host_metrics {
     uint64_t traces[HOST_TRACES]; /* the number of events, by decree_trace_type */
     uint64_t votes;               /* slots in which the acceptor has voted */
     uint64_t leader_changes;      /* new leaders that this node noticed, itself included */
-    uint64_t registers_behind;    /* a number of versions; see struct engine_progress */
+    uint64_t registers_behind;    /* how many versions of registers this node may lack */
     uint64_t registers_lost;
     struct histogram turn_ns; /* durations of turns that did something */
     bool receiving;           /* a checkpoint is arriving from a peer */
     bool has_journal;         /* if false, `journal` is not set */
     struct journal_metrics journal;
     uint32_t member_count;
-    uint64_t public_ids[DECREE_MEMBERS_MAX];          /* in the order of host_roster() */
-    struct peer_traffic traffic[DECREE_MEMBERS_MAX];  /* in the same order */
-    struct histogram round_trips[DECREE_MEMBERS_MAX]; /* in the same order, in nanoseconds */
+    uint64_t public_ids[DECREE_MEMBERS_MAX];         /* in the order of host_roster() */
+    struct peer_traffic traffic[DECREE_MEMBERS_MAX]; /* in the order of host_roster() */
+    /* in the order of host_roster(), in nanoseconds */
+    struct histogram round_trips[DECREE_MEMBERS_MAX];
 };
 
 /* Returns the sizes of the journal and of the latest checkpoint; 0 without a data directory. */

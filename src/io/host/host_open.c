@@ -88,8 +88,8 @@ static void complete_options(struct host_options *options)
         options->value_bytes_max = SENT_VALUE_BYTES_MAX;
     if (options->network == 0)
         options->network = PEER_NETWORK_TCP;
-    /* The id decides whether this node is a founder. A founder of the same name may be another
-     * member. */
+    /* If an id is given, it decides whether this node is a founder, because a founder of the same
+     * name may be another member. */
     if (options->members.id != 0)
         options->self = roster_added_in(options->members.id) == 0 ? options->members.id : 0;
 }
@@ -183,7 +183,7 @@ static bool look_at_journal(void *context)
     if (!journal_thread_poll(host->common.journal_thread))
         return false;
     on_turn(host);
-    /* The loop stays awake, so that its other parts get a turn too. */
+    /* Keep the loop from sleeping, so that its other parts get a turn too. */
     loop_part_stay_awake(&host->common.part, true);
     return true;
 }
@@ -251,7 +251,8 @@ static int open_and_start(struct host **ret_host, uv_loop_t *loop, struct host_s
     host_common_start(&host->common, &part_calls, host);
     if (host->spinner != NULL && host->common.journal_thread != NULL)
         spinner_set_look(host->spinner, look_at_journal, host);
-    /* A machine's thread may write to host->lane already, and a trim could undo that write. */
+    /* Unused pages are not given back if the machine has threads. One may write to host->lane
+     * already, and pages_trim() could undo that write. */
     if (start->options.machine_threads == NULL)
         pages_trim(host->pages, host, sizeof(*host));
     if (host->common.carrier == NULL)

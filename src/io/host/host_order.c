@@ -17,7 +17,7 @@ static uint64_t order_wire_id(const struct host_options *options,
 }
 
 /* Puts the members of the settings into the order of the roster's founders. Returns true if that
- * order yields the roster's wire id. */
+ * order yields the cluster id that the roster has for the network. */
 static bool order_as_roster(const struct host_options *options, const struct roster *roster,
                             struct cluster_spec *ret_cluster)
 {
@@ -62,8 +62,8 @@ static int order_by_name(const void *a, const void *b)
                   ((const struct cluster_member *)b)->name);
 }
 
-/* Returns true if the folder was made with the order that the settings have. A folder of release
- * 0.1.0 has no standing, so only its identity file shows that. */
+/* Returns true if the folder was made with the order of founders that the settings have. A folder
+ * of release 0.1.0 has no file "members", so only its file "identity" shows that. */
 static bool folder_has_given_order(const struct host *host, const struct host_options *options)
 {
     char token[CLUSTER_IDENTITY_BYTES];

@@ -9,7 +9,8 @@
 #include "host_inside.h"
 
 #define BASE_NAME "base.snapshot"
-/* Once a checkpoint has replaced the base, only its SHA-256 stays in the file. */
+/* The file with a restored cluster's first state shrinks to this size once a checkpoint has
+ * replaced it. Only its SHA-256 stays. */
 #define SHRUNK_BASE_BYTES 32u
 /* A recovery fails if it makes no progress for this long. */
 #define STALL_NS UINT64_C(60000000000)
@@ -153,7 +154,8 @@ static int run_survivor(const struct host_options *options, struct host_recovery
     return error;
 }
 
-struct survivor { /* all borrowed */
+/* The stopped member that is recovered. All pointers are borrowed. */
+struct survivor {
     struct fs *fs;
     const char *data_dir;
     uint64_t (*public_id)(const char *token, const char *name); /* may be NULL */
@@ -206,8 +208,8 @@ int host_try_recovery(struct fs *fs, const char *data_dir, const struct decree_m
     return error;
 }
 
-/* Runs a trial, and then the real recovery. The real one sets damaged files aside before it knows
- * whether enough is left. */
+/* Runs the recovery as a trial that changes no file, and then for real. The trial is needed because
+ * a recovery sets damaged files aside before it knows whether enough is left. */
 static int try_and_recover(const struct survivor *survivor, struct host_recovery *recovery,
                            char *error_text)
 {

@@ -29,11 +29,13 @@
 /* A joining node asks its peers again after JOIN_AGAIN_MS, and gives up after JOIN_NS. */
 #define JOIN_AGAIN_MS 200u
 #define JOIN_NS UINT64_C(4000000000)
-/* Small segments reuse memory sooner, and a new node writes less before it serves. Measured with
- * 1000 proposals outstanding: 16 MiB is a third faster than 64, and 4 is no faster than 16. */
+/* The usual size of a journal segment. Small segments reuse memory sooner, and a new node writes
+ * less before it serves. Measured with 1000 proposals outstanding: 16 MiB is a third faster than
+ * 64, and 4 is no faster than 16. */
 #define SEGMENT_BYTES (16u << 20)
-#define LARGE_SEGMENT_BYTES (64u << 20) /* for hosts whose records may be large */
-#define SEGMENT_SPARE_BYTES (1u << 20)  /* the room in a segment besides the largest record */
+/* The size of a segment for hosts whose records may be large. */
+#define LARGE_SEGMENT_BYTES (64u << 20)
+#define SEGMENT_SPARE_BYTES (1u << 20) /* the room in a segment besides the largest record */
 
 /* ---- asking the peers ---- */
 
@@ -149,7 +151,8 @@ static int host_begin_replay(void *context)
 }
 
 /* Gives the engine one record that was saved from a damaged journal. The engine keeps all votes
- * until the repair ends. These may be hundreds of MiB, so their values go to the spill heap. */
+ * until the repair ends. These may be hundreds of MiB, so their values are kept in files
+ * (spill_heap.h). */
 static int host_salvage(void *context, const struct decree_record *record)
 {
     const struct host_start *start = context;

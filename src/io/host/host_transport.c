@@ -30,7 +30,8 @@ static decree_node_id peer_at(const struct host *host, uint32_t index,
     return id;
 }
 
-/* The settings can demand TLS also for a member whose address a change has set. */
+/* Returns true if a peer is reached only with TLS. The settings can demand that also for a member
+ * whose address a change of members has set. */
 static bool peer_is_https(const struct host *host, const struct roster_contact *contact)
 {
     for (uint32_t i = 0; i < host->cluster.count; i++) {

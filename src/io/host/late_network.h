@@ -14,8 +14,9 @@
 typedef void late_network_opened(void *context, struct transport *network, const char *name,
                                  const char *address);
 
-/* config and sink are copied; config has no more_listen. opened gets the sink's context. cause is libuv's error of the
- * first lookup, for the log. Errors: NOMEM. */
+/* Opens the transport. `config` and `sink` are copied, and config must have no more_listen.
+ * `opened` gets the sink's context. `cause` is libuv's error of the first lookup, for the log.
+ * Errors: NOMEM. */
 int late_network_open(struct transport **ret_transport, uv_loop_t *loop,
                       const struct peer_network_config *config, const struct transport_sink *sink,
                       int cause, late_network_opened *opened);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* request_block.c -- see request_block.h. A thread takes the open block away while it cuts a piece, so nobody waits for a lock. */
+/* request_block.c -- see request_block.h. A thread takes the current block out of request_blocks
+ * while it allocates from it, so nobody waits for a lock. */
 #include "request_block.h"
 
 #include <assert.h>

@@ -44,14 +44,15 @@ static inline const struct decree_register_request *request_of_register(
 }
 
 struct request_queue {
-    _Atomic(struct request *) shared; /* newest first */
+    _Atomic(struct request *) shared; /* the requests that threads have pushed, newest first */
     atomic_size_t bytes;              /* the size of the queued requests, for the limit */
     size_t bytes_max;
     struct request_blocks blocks;
-    uint8_t apart[64];             /* keeps the threads' fields in separate cache lines */
-    struct request *first, **last; /* the loop's list */
-    /* Popped requests count in `bytes` until their total size, popped_bytes, reaches the
-     * maximum. */
+    uint8_t apart[64]; /* keeps the threads' fields in separate cache lines */
+    /* the collected requests, oldest first; only the loop uses these */
+    struct request *first, **last;
+    /* Requests that were popped still count in `bytes`, until their total size popped_bytes reaches
+     * popped_bytes_max. */
     size_t popped_bytes, popped_bytes_max;
     uint8_t apart_too[64];
 };
@@ -77,7 +78,7 @@ void request_drop(struct request *request);
 
 void request_queue_init(struct request_queue *queue, size_t bytes_max);
 
-/* The queue must be empty. The values of its requests may outlive it. */
+/* Releases the queue, which must be empty. The values of its requests may outlive it. */
 void request_queue_release(struct request_queue *queue);
 
 /* Takes ownership of the request, or returns FULL. Any thread may call this. If *ret_wake is set,

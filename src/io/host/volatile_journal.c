@@ -2,7 +2,7 @@
 /* volatile_journal.c -- reports every record as durable at once, and stores nothing.
  *
  * A node without a data directory forgets its votes when its process ends. So its peers refuse
- * its next run (peers.h). It cannot help a peer that asks for slots
+ * it after a restart (peers.h). It cannot help a peer that asks for slots
  * which have left the memory of the core; then it logs a warning.
  */
 #include <inttypes.h>

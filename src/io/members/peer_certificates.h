@@ -10,7 +10,7 @@
 
 #include "tls_watch.h"
 
-struct peer_certificates { /* all zero: without TLS */
+struct peer_certificates { /* all zero if the node has no TLS */
     struct tls_policy policy;
     struct tls_watch *watch;
 };

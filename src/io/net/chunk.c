@@ -6,7 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* With less room at the end of a chunk, a read costs more than a new chunk. */
+/* A read needs at least this much room at the end of a chunk. A smaller read costs more than a new
+ * chunk. */
 #define ROOM_BYTES_MIN 4096u
 
 struct chunk *chunk_new(size_t capacity)

@@ -28,7 +28,8 @@
 
 #define CHUNK_BYTES (64u << 10)
 
-struct chunk { /* the count is not atomic, because one thread owns it */
+/* A buffer of received bytes. Its reference count is not atomic, because one thread owns it. */
+struct chunk {
     uint32_t refs;
     size_t capacity;
     uint8_t *data;

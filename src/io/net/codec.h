@@ -78,14 +78,15 @@
 #define FRAME_VERSION 1u
 #define FRAME_HEADER_BYTES 16u
 #define FRAME_HELLO 0u
-#define FRAME_SYNOD 32u    /* add the synod's message type */
-#define FRAME_REGISTER 64u /* add the register's message type */
+#define FRAME_SYNOD 32u    /* A synod's frame has this type plus that of its message. */
+#define FRAME_REGISTER 64u /* A register's frame has this type plus that of its message. */
 #define HELLO_PAYLOAD_BYTES 24u
 #define HELLO_FRAME_BYTES (FRAME_HEADER_BYTES + HELLO_PAYLOAD_BYTES)
 #define FRAME_BYTES_MAX_DEFAULT (64u << 20)
 #define FRAME_PVALUES_MAX (1u << 17)
 
-/* Values up to this size are copied into the frame, because a copy is cheaper than one more piece. */
+/* Values up to this size are copied into the frame, because a copy is cheaper than one more piece
+ * for writev(). */
 #define FRAME_COPY_BYTES_MAX 1024u
 
 struct frame_header {
@@ -137,7 +138,7 @@ int encoder_encode(struct encoder *encoder, const struct peer_message *message,
  * *ret_bytes. Returns NULL when out of memory. */
 struct frame *frame_new_raw(uint32_t size, uint8_t **ret_bytes);
 
-/* NULL is fine. */
+/* Frees a frame, and drops its references on values. NULL is allowed. */
 void frame_free(struct frame *frame);
 
 /* Writes the whole frame to data, which has room for frame->size bytes. */

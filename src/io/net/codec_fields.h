@@ -44,7 +44,8 @@ enum run_bit {
 
 #define RUN_ORIGINS 32u
 
-/* The expected values of the next run. Encoder and decoder update them in the same way. */
+/* The values that the next run of pvalues is expected to have; see RUN in codec.h. Encoder and
+ * decoder update them in the same way. */
 struct run_expected {
     struct decree_ballot ballot;
     decree_slot slot;
@@ -79,7 +80,7 @@ static inline uint64_t unzigzag(uint64_t number)
 
 /* ---- fields.c ---- */
 
-/* These are the largest encoded sizes of the fields. */
+/* These are the largest encoded sizes of the fields of a message. */
 #define VARINTS_BYTES_MAX(count) ((count)*VARINT_BYTES_MAX)
 #define SYNOD_FIELDS_BYTES_MAX (1u + VARINTS_BYTES_MAX(4u))
 #define REGISTER_FIELDS_BYTES_MAX (1u + VARINTS_BYTES_MAX(12u) + DECREE_REGISTER_KEY_BYTES_MAX)

@@ -15,8 +15,8 @@
 #include "value_block.h"
 
 #define PVALUES_FIRST 16u
-#define SIZE_NONE UINT32_MAX /* the pvalue has no value */
-/* Values stay in their chunk if they fill at least 1/BORROW_SHARE of it. */
+#define SIZE_NONE UINT32_MAX /* This size marks a pvalue without a value. */
+/* Values are not copied out of the receive buffer if they fill at least 1 / BORROW_SHARE of it. */
 #define BORROW_SHARE 4u
 
 void decoder_init(struct decoder *decoder)
@@ -78,7 +78,7 @@ static void read_fields(struct reader *reader, struct decree_message *message)
         reader->failed = true;
 }
 
-/* Reads the beginning of a run into the first of its pvalues. Returns the run's bits. */
+/* Reads the head of a run of pvalues (codec.h) into the first of them. Returns the run's flags. */
 static unsigned read_run_head(struct reader *reader, struct run_expected *expected,
                               struct decree_pvalue *ret_first, uint64_t *ret_count)
 {
@@ -156,7 +156,7 @@ static int read_runs(struct decoder *decoder, struct reader *reader,
     return reader->failed ? DECREE_CORRUPT : 0;
 }
 
-/* Returns the number of values; ret_size: their bytes in all. */
+/* Returns how many of the pvalues have a value, and the total size of these values in *ret_size. */
 static uint32_t count_values(const struct decoder *decoder, uint32_t count, uint64_t *ret_size)
 {
     uint32_t values = 0;

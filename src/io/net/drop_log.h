@@ -33,7 +33,7 @@ struct drop_lines { /* the arrays are indexed by reason */
 
 struct drop_log { /* begins as zero */
     struct drop_lines waiting;
-    uint64_t next_ns[DROP_REASONS]; /* the earliest time of the next line */
+    uint64_t next_ns[DROP_REASONS]; /* for each reason, the earliest time of the next line */
 };
 
 /* Counts dropped frames, and returns true if they are the first for this reason since its last log

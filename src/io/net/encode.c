@@ -12,8 +12,10 @@
 #include "checksum.h"
 #include "codec_fields.h"
 
-#define FIELDS_BYTES_MAX (1u + VARINTS_BYTES_MAX(9u)) /* all fields of a paxos message */
-#define RUN_BYTES_MAX VARINTS_BYTES_MAX(7u)           /* a run of one pvalue, with its size */
+/* The fields of a paxos message take at most this size. */
+#define FIELDS_BYTES_MAX (1u + VARINTS_BYTES_MAX(9u))
+/* A run of one pvalue (codec.h) takes at most this size, without the value's bytes. */
+#define RUN_BYTES_MAX VARINTS_BYTES_MAX(7u)
 
 /* The sizes of the parts of a frame. */
 struct layout {

@@ -11,7 +11,8 @@
  * peer and the distance than about the line. */
 #define LARGE_BYTES (32u << 10)
 
-/* After one timeout a link expects 64 KB a second, and after two 4 KB. */
+/* Each timeout raises link_pace.slowness by this step. So after one timeout a link expects 64 KB a
+ * second, and after two 4 KB. */
 #define SLOWNESS_STEP 4u
 #define SLOWNESS_MAX 8u
 

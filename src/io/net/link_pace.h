@@ -19,21 +19,21 @@
 
 /* A new link starts with all zero. */
 struct link_pace {
-    /* The line may be slower than a fast one by 2 to the power of this number. */
+    /* The network path may be slower than a fast one by 2 to the power of this number. */
     uint32_t slowness;
     /* The size of the largest call that has begun since the link was last idle. */
     uint64_t largest_bytes;
-    /* The time at which the oldest open call became the oldest. */
+    /* The time at which the oldest unanswered call became the oldest. */
     uint64_t oldest_ms;
 };
 
-/* Call this before the first call of an idle link. */
+/* Starts the measurement again. Call this before the first call of an idle link. */
 void link_pace_restart(struct link_pace *pace, uint64_t now_ms);
 void link_pace_note_call(struct link_pace *pace, uint64_t bytes);
 void link_pace_note_answer(struct link_pace *pace, uint64_t bytes, uint64_t now_ms);
 
-/* Here and in link_pace_delay_ms(), pending_bytes is the size of all calls that have no answer
- * yet. */
+/* Notes that a call has timed out. Here and in link_pace_delay_ms(), pending_bytes is the size of
+ * all calls that have no answer yet. */
 void link_pace_note_timeout(struct link_pace *pace, uint64_t pending_bytes);
 
 /* Returns the time that the next answer may take beyond the usual timeout. It is 0 on a fast line. */

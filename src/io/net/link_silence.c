@@ -4,7 +4,7 @@
 
 #include "arithmetic.h"
 
-/* A silence of at most this many checks counts as short. A busy connection gets a receipt twice
+/* A silence of at most this many checks counts as short. The peer confirms a busy connection twice
  * between two checks, and an idle one after each probe. */
 #define SHORT_CHECKS_MAX 2u
 

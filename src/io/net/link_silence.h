@@ -18,7 +18,8 @@
 
 #define LINK_CHECKS 4u
 
-/* The owner sets it to all zero whenever something comes back on the connection. */
+/* Describes how long a connection has been silent. The owner sets it to all zero whenever something
+ * comes back on the connection. */
 struct link_silence {
     /* The number of checks since something last came back. */
     uint32_t checks;
@@ -31,7 +32,7 @@ struct link_silence {
 /* The state of a link's connection at the time of a check. */
 struct link_facts {
     bool is_urgent;
-    bool has_receipts;      /* the peer has promised receipts in its hello */
+    bool has_receipts;      /* the peer's hello says that it confirms what it reads */
     bool has_backlog;       /* the kernel holds bytes that have not been acknowledged */
     bool is_peer_answering; /* the urgent link works; see link_silence_is_short() */
 };
@@ -39,7 +40,8 @@ struct link_facts {
 enum link_verdict {
     LINK_STAYS = 1,
     LINK_IS_DEAD,
-    LINK_IS_UNPROVED /* the connection is probably sound, and is renewed without a log line */
+    /* The connection is probably sound, but nothing proves it. It is renewed without a log line. */
+    LINK_IS_UNPROVED
 };
 
 enum link_verdict link_silence_check(struct link_silence *silence, struct link_facts facts);

@@ -7,14 +7,15 @@
 #include <stdint.h>
 
 #define LOG_BOUND_WINDOW_MS 1000u
-#define LOG_BOUND_LINES_MAX 5u /* the limit for one window */
+#define LOG_BOUND_LINES_MAX 5u /* At most this many lines are written in LOG_BOUND_WINDOW_MS. */
 
 struct log_bound { /* begins as zero */
     uint64_t window_ms;
     uint32_t count, suppressed;
 };
 
-/* Returns true if one more line may be written now; ret_suppressed: lines left out before it. */
+/* Returns true if one more line may be written now. *ret_suppressed is then the number of lines
+ * that were left out before it. */
 static inline bool log_bound_allows(struct log_bound *bound, uint64_t now_ms,
                                     uint32_t *ret_suppressed)
 {

@@ -24,9 +24,11 @@
 #define STABLE_MS 500u
 /* Unanswered attempts are logged after this many in a row. */
 #define SILENCES_MAX 3u
-/* A slow peer parses this many bytes in a millisecond. */
+/* A link assumes that a slow peer parses this many bytes in a millisecond. */
 #define READ_BYTES_PER_MS 1024u
-#define BACKLOG_BYTES 4096u /* see has_answers in struct peer_wire */
+/* An acknowledgement of TCP proves a peer only while this many bytes wait; see has_answers in
+ * struct peer_wire. */
+#define BACKLOG_BYTES 4096u
 
 static void on_link_timer(uv_timer_t *timer);
 
@@ -207,8 +209,8 @@ void peer_link_ready(struct peer_link *link)
     set_link_timer(link, next_check_ms(links->config.delivery_timeout_ms));
     remember_address(link);
     if (!links->wire->has_answers && !link->has_receipts)
-        /* This peer sends neither answers nor receipts, so its hello has to do as proof of the
-         * connection. */
+        /* This peer sends neither answers nor receipts (peer_links.h), so its hello has to do as
+         * proof that the connection works. */
         link->is_doubted = false;
     if (link->is_doubted)
         links->wire->probe(link);
@@ -278,7 +280,7 @@ void peer_link_closed(struct peer_link *link, bool is_refused, const char *reaso
     report_failure(link);
     peer_link_note_dropped(link, send_queue_drop_begun(&link->queue));
     if (is_refused)
-        link->silences = 0; /* the peer is gone, or was not there yet */
+        link->silences = 0; /* the peer is down, which explains the unanswered attempts */
     if (link->is_unwelcome && was_up && !link->falls_back)
         link_move_on(link);
     else if (link->is_unwelcome)
@@ -305,7 +307,8 @@ static bool is_arriving(struct peer_link *link)
     uint64_t before = link->acked_bytes;
 
     link->acked_bytes = socket_acked(socket);
-    if (link->acked_bytes == before && before != 0) /* 0: the system does not report it */
+    /* 0 means that the system does not report acknowledged bytes */
+    if (link->acked_bytes == before && before != 0)
         return false;
     return !wire->has_answers || socket_waiting(socket) >= BACKLOG_BYTES;
 }
@@ -426,7 +429,8 @@ static void check_connection(struct peer_link *link)
         break;
     case LINK_IS_UNPROVED:
         link->is_renewing = true;
-        link->falls_back = link->endpoint.tls == NULL; /* a plain connection stays plain */
+        /* a connection without TLS is renewed without TLS */
+        link->falls_back = link->endpoint.tls == NULL;
         peer_link_fail(link, "the peer sends no receipts, so the connection is renewed");
         break;
     }
@@ -519,7 +523,8 @@ bool peer_link_note_silence(struct peer_link *link)
 
     if (link->silences == SILENCES_MAX)
         return false;
-    if (link->silences > 0 && link->silence_ms == now_ms) /* another call of the same connection */
+    /* Several calls that fail together count as one attempt. */
+    if (link->silences > 0 && link->silence_ms == now_ms)
         return false;
     link->silence_ms = now_ms;
     link->silences++;

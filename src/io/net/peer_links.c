@@ -79,7 +79,8 @@ void peer_links_deliver(struct peer_links *links, const struct peer_message *mes
 
     if (peer_links_is_probe(message))
         return;
-    /* The peer that greets may have just started, and be waiting for the answer. */
+    /* Try to connect to a peer that greets at once. It may have just started, and be waiting for
+     * the answer. */
     if (greeter != NULL) {
         peer_link_hurry(greeter->ordinary);
         peer_link_hurry(greeter->urgent);

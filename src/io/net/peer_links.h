@@ -57,7 +57,7 @@
 
 struct peer_address {
     decree_node_id peer;
-    const char *host; /* has the same form as listen_host below */
+    const char *host; /* a name or an address, as in peer_links_config.listen_host */
     uint16_t port;
     bool is_https;         /* the peer is never contacted without TLS */
     const char *more_urls; /* further addresses: ",http://b:1,https://c:2"; may be NULL */
@@ -70,15 +70,16 @@ struct link_watch {
     void *context;
 };
 
-struct peer_links_config { /* 0 takes the default; strings are copied */
+/* Fields that are 0 take their defaults. Strings are copied. */
+struct peer_links_config {
     decree_node_id self;
     uint64_t cluster_id;     /* messages of another cluster are refused */
     const char *listen_host; /* a name, or an address of IPv4 or IPv6 without brackets; NULL: all */
     uint16_t listen_port;    /* 0 picks a free port; see peer_links_port() */
-    /* Further addresses, borrowed while the transport opens. One that cannot be used causes a warning. One with
-     * is_https admits no connection without TLS. */
+    /* Further addresses to listen on, which are borrowed while the transport opens. One that cannot
+     * be used causes a warning. One with is_https admits no connection without TLS. */
     const struct peer_address *more_listen;
-    uint32_t more_listen_count; /* below PEER_LISTENERS_MAX */
+    uint32_t more_listen_count; /* must be below PEER_LISTENERS_MAX */
     /* The limit for an encoded message in either direction. The default is 64 MiB, or 96 MiB
      * over http and grpc. */
     uint32_t message_bytes_max;
@@ -94,9 +95,9 @@ struct peer_links_config { /* 0 takes the default; strings are copied */
     const struct logger *logger; /* may be NULL; borrowed */
     /* Supplies the answer to GET /value. It is borrowed, and may be NULL. */
     const struct value_source *value;
-    /* Supplies the answer to GET /roster in the same way. With a roster the members can change, so
-     * the sink also gets the greetings of guests: nodes of this cluster that are not connected
-     * peers. */
+    /* Supplies the answer to GET /roster. It is borrowed, and may be NULL. With a roster the
+     * members can change, so the sink also gets the greetings of guests: nodes of this cluster that
+     * are not connected peers. */
     const struct value_source *roster;
     struct tls_policy tls;
     struct link_watch watch;
@@ -108,7 +109,9 @@ struct peer_links_counters {
     uint64_t messages_sent;
     uint64_t messages_received;
     uint64_t
-        messages_dropped; /* no room in a queue, too large, refused, or lost with a connection */
+        /* Counts the messages that were too large, were refused, found no room in a queue, or were
+         * lost with a connection. */
+        messages_dropped;
     /* This counts the system calls that wrote. Over http and grpc, it counts the requests that
      * carried messages. */
     uint64_t writes;
@@ -145,7 +148,7 @@ int peer_links_set(struct transport *transport, const struct peer_address *peers
 /* Returns the port that the transport listens on. */
 uint16_t peer_links_port(const struct transport *transport);
 
-/* The result is all zero if the peer is not connected. */
+/* Gets the counters of the traffic with a peer. They are all zero if the peer is not connected. */
 void peer_links_traffic(const struct transport *transport, decree_node_id peer,
                         struct peer_traffic *ret_traffic);
 

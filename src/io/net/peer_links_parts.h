@@ -94,17 +94,19 @@ enum peer_link_state {
 struct peer_link {
     struct peer_links *links;
     decree_node_id peer;
-    /* Carries urgent messages only. This link is rarely idle, so it also reports whether the peer is reachable. */
+    /* The link carries urgent messages only. Such a link is rarely idle, so it also reports whether
+     * the peer is reachable. */
     bool is_urgent;
-    struct peer_address address; /* as it was given; its strings are the next two fields */
+    /* The address as it was given. Its strings point to first_host and more_urls. */
+    struct peer_address address;
     char first_host[ENDPOINT_HOST_BYTES], more_urls[PEER_MORE_URLS_BYTES];
-    /* The index of the address in use, which the next three fields describe. */
+    /* The index of the address in use, which `host`, `port` and is_https describe. */
     uint32_t url_index;
     char host[ENDPOINT_HOST_BYTES];
     uint16_t port;
     bool is_https;
     bool has_proved_url; /* the peer has answered at this address since the link took it */
-    bool falls_back;     /* the handshake has failed, so the next connection has no TLS */
+    bool falls_back;     /* the TLS handshake has failed, so the next connection has no TLS */
     uint32_t tls_reason_count;
     /* These are checksums of the reasons for TLS failures that were logged since the peer last
      * answered. They keep a reason from being logged twice. */
@@ -121,14 +123,14 @@ struct peer_link {
     bool was_up;       /* the connection that is closing had been UP */
     bool has_answered; /* the peer has answered on this connection */
     bool is_unwelcome; /* the last call was refused: the address may belong to another node now */
-    bool has_receipts; /* tcp: the peer sends receipts on this connection */
+    bool has_receipts; /* for tcp: the peer confirms what it reads on this connection */
     /* A connection has timed out, and the peer has not answered on a later one yet. */
     bool is_doubted;
-    /* The connection is being replaced only because nothing has proved it lately. That is no
+    /* The connection is being replaced only because nothing has come back on it lately. That is no
      * outage. */
     bool is_renewing;
     struct link_silence quiet; /* for tcp: how long the peer has been silent here */
-    struct link_pace pace;     /* http and grpc: how slow the line may be */
+    struct link_pace pace;     /* for http and grpc: how slow the network path may be */
     uint32_t silences;         /* unanswered attempts in a row; see peer_link_note_silence() */
     uint64_t silence_ms;       /* the time of the last unanswered attempt */
     uint32_t backoff_ms;
@@ -146,7 +148,8 @@ struct peer_pair {
     uint64_t bytes_received;
 };
 
-struct peer_links { /* the first member of a transport's own struct */
+/* The links to all peers. This is the first field of a transport's own struct. */
+struct peer_links {
     struct transport transport;
     const struct peer_wire *wire;
     uv_loop_t *loop;
@@ -176,8 +179,8 @@ int peer_links_init(struct peer_links *links, const struct peer_wire *wire, uv_l
  * returns IO. */
 int peer_links_listen_failed(const struct peer_links *links, int error, char *error_text);
 
-/* The first returns the TLS policy for one address of config.more_listen. The second warns that
- * libuv's error keeps that address from being used. */
+/* peer_links_more_policy() returns the TLS policy for one address of config.more_listen.
+ * peer_links_more_failed() warns that libuv's error keeps that address from being used. */
 struct tls_policy peer_links_more_policy(const struct peer_links *links,
                                          const struct peer_address *address);
 void peer_links_more_failed(const struct peer_links *links, const struct peer_address *address,
@@ -186,16 +189,18 @@ void peer_links_more_failed(const struct peer_links *links, const struct peer_ad
 /* Closes a transport that could not listen; it frees itself later. */
 void peer_links_abandon(struct peer_links *links);
 
-/* Returns NULL if the node is not a peer. */
+/* Returns the two links to a peer, or NULL if the node is not a peer. */
 struct peer_pair *peer_links_find(struct peer_links *links, decree_node_id peer);
 
-/* Returns true if the node is a peer, or may be a guest. */
+/* Returns true if the node may connect: it is a peer, or the members can change and it may be a new
+ * one. */
 bool peer_links_admits(struct peer_links *links, decree_node_id sender);
 
 /* Returns true if this message of an admitted sender should go to the sink. */
 bool peer_links_wants(struct peer_links *links, const struct peer_message *message);
 
-/* Encodes a probe or a receipt for the peer. Returns NULL when out of memory. */
+/* Encodes the message that tests a connection (a probe), or answers such a test (a receipt).
+ * Returns NULL when out of memory. */
 struct frame *peer_links_encode_probe(struct peer_links *links, decree_node_id peer);
 bool peer_links_is_probe(const struct peer_message *message);
 
@@ -215,12 +220,12 @@ bool peer_address_at(const struct peer_address *address, uint32_t index,
 
 void peer_link_fill_endpoint(struct endpoint *ret_endpoint, const char *host, uint16_t port);
 
-/* Returns NULL when out of memory. Otherwise the caller continues with peer_link_start() or
- * free(). */
+/* Allocates a link to a peer. Returns NULL when out of memory. Otherwise the caller continues with
+ * peer_link_start() or free(). */
 struct peer_link *peer_link_new(struct peer_links *links, const struct peer_address *address,
                                 bool is_urgent);
 void peer_link_start(struct peer_link *link); /* begins to connect */
-void peer_link_hurry(struct peer_link *link); /* ends a back-off */
+void peer_link_hurry(struct peer_link *link); /* connects at once if the link is waiting to retry */
 void peer_link_close(struct peer_link *link); /* the link frees itself later */
 
 /* Sends what waits, if the link is UP. */
@@ -276,7 +281,8 @@ bool peer_link_choose_tls(struct peer_link *link);
 /* A wire calls this before peer_link_closed() if the handshake has failed. */
 void peer_link_note_tls_failure(struct peer_link *link, const char *reason);
 
-/* Call this when the first answer has come on a connection. */
+/* Warns if a connection has no TLS although this node has certificates. Call this when the first
+ * answer has come on it. */
 void peer_link_note_tls_outcome(struct peer_link *link);
 
 #endif

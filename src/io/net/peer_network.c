@@ -15,7 +15,7 @@ static const struct {
     const char *name;
     int (*open)(struct transport **ret_transport, uv_loop_t *loop,
                 const struct peer_links_config *config, const struct transport_sink *sink,
-                char *error_text); /* NULL: not built */
+                char *error_text); /* NULL if the build lacks this network */
 } NETWORKS[] = {
     [PEER_NETWORK_TCP] = {"tcp", NETWORK_OPEN_TCP},
     [PEER_NETWORK_HTTP] = {"http", NETWORK_OPEN_HTTP},

@@ -15,7 +15,7 @@ enum peer_network { PEER_NETWORK_TCP = 1, PEER_NETWORK_HTTP, PEER_NETWORK_GRPC }
 
 #define PEER_NETWORK_NAMES "tcp, http or grpc"
 
-/* Returns 0 if text is no name of a network. */
+/* Returns the network with this name, or 0 if the name is unknown. */
 enum peer_network peer_network_find(const char *text);
 
 struct peer_network_config { /* as in peer_links.h, whose other settings keep their defaults */
@@ -35,7 +35,7 @@ struct peer_network_config { /* as in peer_links.h, whose other settings keep th
 
 #define PEER_NETWORK_SENTENCE_BYTES 512u
 
-/* Errors: INVALID, if the build lacks this network. */
+/* Checks that this build has the network. Errors: INVALID. */
 int peer_network_check(enum peer_network network, char *sentence);
 
 /* Opens the transport that config->network names; see peer_links_open in peer_links.h. */

@@ -189,7 +189,8 @@ static struct decree_ballot unwrap_ballot(const Decree__V1__Ballot *ballot)
                           : (struct decree_ballot){ballot->round, ballot->node};
 }
 
-/* Makes memory for all values; NULL if the message has none. Returns false when out of memory. */
+/* Allocates one block for all values of a message, or sets *ret_block to NULL if it has none.
+ * Returns false when out of memory. */
 static bool make_value_block(const Decree__V1__PaxosMessage *paxos, struct value_block **ret_block)
 {
     uint32_t count = 0;

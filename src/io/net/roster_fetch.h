@@ -5,9 +5,11 @@
 
 #include "peer_links.h"
 
-struct roster_fetch_options { /* arguments of the callbacks are borrowed for the call */
+/* The arguments of the callbacks are borrowed for the call. */
+struct roster_fetch_options {
     uint32_t timeout_ms;
-    struct tls_policy tls; /* as for links; the context must have no open connection */
+    /* The TLS policy, as in peer_links.h. Its context must have no open connection. */
+    struct tls_policy tls;
     /* Is called for each answer with status 200. The bytes are untrusted. */
     void (*fetched)(void *context, const uint8_t *data, size_t size);
     /* Is called if the peer cannot be asked because of TLS. */

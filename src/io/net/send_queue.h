@@ -11,7 +11,7 @@
 
 struct send_queue {
     struct frame *first, *last;
-    uint64_t bytes; /* still to be written */
+    uint64_t bytes; /* the bytes that are still to be written */
     size_t written; /* the bytes of `first` that are written */
 };
 

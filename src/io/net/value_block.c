@@ -12,7 +12,7 @@ struct block_value {
 };
 
 struct value_block {
-    uint32_t refs;       /* values that are in use, or not made yet */
+    uint32_t refs;       /* the number of values that are in use, or not made yet */
     uint32_t made;       /* the number of values made so far */
     struct chunk *chunk; /* NULL: the bytes are in the block */
     uint8_t *next, *end; /* the free room for copied bytes */

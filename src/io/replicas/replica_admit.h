@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* replica_admit.h -- the leader's side of replica_plan.h: it calls back a replica that has asked to join, and proposes
- * the change.
- */
+/* replica_admit.h -- lets the leader admit a replica (replica_plan.h). It calls back a replica that
+ * has asked to join, and proposes the change. */
 #ifndef DECREE_IO_REPLICA_ADMIT_H
 #define DECREE_IO_REPLICA_ADMIT_H
 
@@ -10,12 +9,13 @@
 
 struct replica_admission {
     struct replica_admitter *admitter;
-    struct roster_change *change; /* NULL: neither a call nor a change is under way */
+    struct roster_change *change; /* NULL unless the replica is being called back or added */
     uint64_t due_ms;              /* queries before this time are ignored */
     uint64_t logged_ms;           /* when the last refusal was logged, or 0 */
 };
 
-struct replica_admitter { /* all zero: it admits nobody */
+/* If this struct is all zero, it admits nobody. */
+struct replica_admitter {
     struct host *host;
     const struct logger *logger;
     struct replica_caller caller;
@@ -29,7 +29,7 @@ void replica_admitter_open(struct replica_admitter *admitter, uv_loop_t *loop, s
                            const struct logger *logger);
 void replica_admitter_close(struct replica_admitter *admitter);
 
-/* Gets the query of each GET /roster, in which a replica may ask to join. */
+/* Takes the query string of a GET /roster, in which a replica may ask to join. */
 void replica_admitter_on_query(struct replica_admitter *admitter, const char *query, size_t size);
 
 #endif

@@ -13,7 +13,8 @@ struct replica_call {
     struct http1_call *request; /* NULL: no call is open */
 };
 
-struct replica_caller { /* borrowed by its calls */
+/* The settings for calls to replicas. They must outlive the calls. */
+struct replica_caller {
     uv_loop_t *loop;
     const struct replicas *replicas;
     struct tls_context *tls; /* NULL: none */

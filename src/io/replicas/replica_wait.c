@@ -13,10 +13,12 @@
 #include "replica_call.h"
 #include "tls_watch.h"
 
-/* Each pause between two rounds is this much longer than the last. */
+/* Each pause between two rounds of questions to the other replicas is this much longer than the
+ * last. */
 #define PAUSE_STEP_MS 50u
 #define PAUSE_MS_MAX 1000u
-/* A requester pauses briefly, so that its request ends soon after the founding. */
+/* A process that only requests the founding pauses this briefly between two rounds, so that it ends
+ * soon after the founding. */
 #define REQUESTER_PAUSE_MS 200u
 /* A reason for waiting that lasts is logged again, as a warning, at this interval. */
 #define REMINDER_MS 30000u
@@ -249,7 +251,8 @@ static int waiting_run(struct waiting *waiting)
     (void)uv_timer_init(&waiting->loop, &waiting->timer);
     waiting->timer.data = waiting;
     (void)uv_timer_start(&waiting->timer, waiting_on_timer, 0, 0);
-    /* Without memory for the watch, the replica waits with the certificates that it has. */
+    /* If the watch on the certificates' files gets no memory, the replica keeps the certificates
+     * that it has. */
     if (waiting->caller.tls != NULL)
         waiting->watch = tls_watch_start(&waiting->loop, waiting->caller.tls);
     (void)uv_run(&waiting->loop, UV_RUN_DEFAULT);

@@ -35,16 +35,16 @@ struct client_socket_calls {
     void (*connected)(void *context);
     void (*received)(void *context, const uint8_t *bytes, size_t size);
     void (*received_all)(void *context); /* the server has closed the connection; may be NULL */
-    void (*written)(void *context);      /* out is empty again */
-    void (*closed)(void *context);       /* always the last; may free the struct */
-    bool wants_http2;                    /* the protocol that a TLS handshake asks for */
+    void (*written)(void *context);      /* the buffer `out` is written, and empty again */
+    void (*closed)(void *context);       /* the last callback; it may free the struct */
+    bool wants_http2;                    /* a TLS handshake asks for HTTP/2 */
 };
 
 struct client_socket { /* the owner keeps this memory until closed() is called */
     struct loop_part part;
     const struct client_socket_calls *calls;
     void *context;
-    struct dial *dial; /* NULL: none is under way */
+    struct dial *dial; /* the running attempt to connect, or NULL */
     struct endpoint endpoint;
     struct channel channel;
     uv_write_t write;

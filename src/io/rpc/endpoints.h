@@ -30,9 +30,9 @@ struct endpoint {
     struct tls_context *tls; /* NULL: without TLS; borrowed until the connection has closed */
     /* The name that the certificate must have; NULL means `host`. It is borrowed like `tls`. */
     const char *tls_host;
-    enum endpoint_scheme scheme;    /* 0: the item has none */
-    char url[ENDPOINT_URL_BYTES];   /* the name, after https:// if the item has that scheme */
-    char given[ENDPOINT_URL_BYTES]; /* the item as it was written */
+    enum endpoint_scheme scheme;    /* 0 if the address was written without a scheme */
+    char url[ENDPOINT_URL_BYTES];   /* `name`, with https:// before it if it was given */
+    char given[ENDPOINT_URL_BYTES]; /* the address as it was written */
 };
 
 struct endpoints {
@@ -40,8 +40,8 @@ struct endpoints {
     struct endpoint items[ENDPOINTS_MAX];
 };
 
-/* Reads a list, and leaves each tls NULL. Returns 0, or INVALID with a static sentence in
- * ret_reason. */
+/* Parses a list of addresses, and leaves each `tls` NULL. Returns 0, or INVALID with a static text
+ * in *ret_reason. */
 int endpoints_parse(const char *text, struct endpoints *ret_endpoints, const char **ret_reason);
 
 #endif

@@ -29,10 +29,11 @@ struct newcomer {
     struct http_port *port;
     struct list_link link;
     uint64_t accepted_ms;
-    /* The number of bytes received so far. They are the first bytes of the preface, unless
+    /* The number of bytes received so far. They are the first bytes of HTTP/2's preface, unless
      * `waiting` is set. */
     size_t size;
-    /* If not NULL, this holds the `size` received bytes of a newcomer that is handed on later. */
+    /* If not NULL, this holds the `size` received bytes until a later turn hands the connection
+     * on. */
     uint8_t *waiting;
     bool is_http2; /* valid while `waiting` is set */
 };
@@ -124,7 +125,7 @@ static void newcomer_hand_on(struct newcomer *newcomer, size_t size, bool is_htt
     loop_part_let_go(&port->part);
 }
 
-/* Keeps the bytes until there is a turn for them. */
+/* Keeps a new connection's first bytes until a later turn has time to hand it on. */
 static void newcomer_wait(struct newcomer *newcomer, size_t size, bool is_http2)
 {
     struct http_port *port = newcomer->port;
@@ -206,7 +207,8 @@ static void note_refused(struct http_port *port)
                  port->sink.connections(port->sink.context) + port->newcomer_count, refused);
 }
 
-/* Returns false if the port has no room for its newest connection, which is counted already. */
+/* Makes room for the port's newest connection, which is counted already, by closing an older one if
+ * that is allowed. Returns false if the port stays full. */
 static bool http_port_make_room(struct http_port *port, const struct newcomer *newest)
 {
     struct newcomer *oldest = list_owner(port->newcomers.next, struct newcomer, link);

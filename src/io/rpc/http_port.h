@@ -54,21 +54,22 @@ struct http_port_sink {
 
 struct http_port {
     uv_loop_t *loop;
-    /* Each listener and each newcomer has a hold on this part. Its timer closes newcomers that stay
-     * silent too long. */
+    /* Each listener, and each connection whose protocol is not known yet, has a hold on this part.
+     * Its timer closes such connections if they stay silent too long. */
     struct loop_part part;
     const struct logger *logger;
     struct http_port_sink sink;
-    uint32_t connections_max; /* this limit includes newcomers */
+    uint32_t connections_max; /* includes connections whose protocol is not known yet */
     uint32_t greeting_ms;     /* the time within which the first bytes must come */
     uint64_t accepted, refused;
     uint64_t broken; /* connections closed for an unexpected TLS handshake */
     struct refusal_log refusals;
     struct http_port_listener listeners[HTTP_PORT_LISTENERS_MAX];
     size_t listener_count;
-    uint32_t accepts_left, greetings_left; /* what this turn may still handle */
-    struct list_link waiting;              /* newcomers that have sent their first bytes */
-    struct list_link newcomers;            /* oldest first */
+    /* how many more connections this turn may accept, and hand on */
+    uint32_t accepts_left, greetings_left;
+    struct list_link waiting;   /* new connections whose first bytes wait for a later turn */
+    struct list_link newcomers; /* connections whose protocol is not known yet, oldest first */
     uint32_t newcomer_count;
     uint8_t read_bytes[HTTP_PORT_READ_BYTES];
 };
@@ -85,13 +86,14 @@ struct http_delivery {
     uint64_t moved_ms;
 };
 
-/* Call this several times during the grace period, and after it. Returns true if the connection has
- * to close now. After the grace period, it stays open as long as its answers keep arriving.
- * has_unsent says that the server has bytes that the kernel has not taken. */
+/* Returns true if a connection of a closing server has to close now. Call it several times during
+ * the grace period, and after it. After the grace period, the connection stays open as long as its
+ * answers keep arriving. has_unsent says that the server has bytes that the kernel has not
+ * taken. */
 bool http_grace_is_over(const struct http_grace *grace, struct http_delivery *delivery,
                         const struct channel *channel, bool has_unsent);
 
-/* logger is borrowed. */
+/* Initializes a port, which does not listen yet. `logger` is borrowed. */
 void http_port_init(struct http_port *port, uv_loop_t *loop, const struct http_port_sink *sink,
                     const struct logger *logger, uint32_t connections_max, uint32_t greeting_ms);
 
@@ -102,7 +104,8 @@ void http_port_init(struct http_port *port, uv_loop_t *loop, const struct http_p
 int http_port_listen(struct http_port *port, const char *host, uint16_t number,
                      const struct tls_policy *tls, uint16_t *ret_number);
 
-/* Closes the listeners and the newcomers. closed(context) is called from the loop. */
+/* Closes the listeners, and the connections that the sink has not got yet. closed(context) is
+ * called from the loop. */
 void http_port_close(struct http_port *port, void (*closed)(void *context), void *context);
 
 /* Logs that a connection is closed for a limit or a broken protocol. */

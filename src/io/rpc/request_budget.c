@@ -3,7 +3,8 @@
 #include "request_budget.h"
 
 #define BURSTS_IN_POOL 8u
-#define EXPECTED_TIMES 4u /* how far an announced size is trusted */
+/* An announced size is trusted if at most this many times the bytes so far are still to come. */
+#define EXPECTED_TIMES 4u
 #define INFLATERS_PER_TURN 64u
 /* A client counts as stalled after this many checks, which come once a second. */
 #define STALLED_CHECKS_MAX 3u
@@ -261,7 +262,7 @@ void budget_claim_trim(struct budget_claim *claim, struct byte_buffer *body)
     size_t capacity = body->size > BUDGET_FREE_BYTES ? body->size : BUDGET_FREE_BYTES;
 
     if (body->capacity > capacity)
-        (void)body_resize(body, capacity); /* after a failure the old memory counts */
+        (void)body_resize(body, capacity); /* after a failure, the old capacity is counted */
     budget_claim_set(claim, claim->pool, body->capacity > BUDGET_FREE_BYTES ? body->capacity : 0);
 }
 

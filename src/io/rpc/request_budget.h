@@ -34,8 +34,8 @@
 #include "linked_list.h"
 
 #define BUDGET_FREE_BYTES BYTE_BUFFER_FIRST_BYTES
-/* An account with at most this many bytes is never over. While the budget is tight, reads have
- * this size too. */
+/* An account with at most this many bytes never counts as over its limit. While the pool LOOSE is
+ * full, reads have this size too. */
 #define BUDGET_SMALL_BYTES 4096u
 #define BUDGET_STALLED_TEXT "the client has stalled in a request, and others need its memory"
 
@@ -51,11 +51,12 @@ enum budget_pool {
 struct request_budget {
     size_t bytes_max;
     size_t bytes[BUDGET_POOLS];
-    size_t parked_bytes; /* the loose bytes of parked accounts */
-    /* The accounts whose next grant depends only on the pool. They are served round-robin. */
+    size_t parked_bytes; /* the bytes in the pool LOOSE of connections that are not being read */
+    /* The connections whose next request waits only for room in the pool GRANTED. They are served
+     * round-robin. */
     struct list_link accounts;
-    struct list_link bursts;    /* claims that wait for a burst, oldest first */
-    struct list_link inflaters; /* claims that wait to inflate, oldest first */
+    struct list_link bursts;    /* claims that wait for room in the pool BURST, oldest first */
+    struct list_link inflaters; /* claims that wait for room in the pool INFLATED, oldest first */
     uint32_t waiting_count;     /* the number of all waiting claims */
 };
 
@@ -63,7 +64,7 @@ struct budget_account {
     struct request_budget *budget;
     size_t bytes[BUDGET_POOLS];
     struct list_link link;
-    struct list_link claims; /* the claims that wait for a grant, oldest first */
+    struct list_link claims; /* the claims that wait for room in the pool GRANTED, oldest first */
     /* The bytes of its requests and answers that have moved since the last check for a stall. */
     size_t moved_bytes;
     uint32_t stalled_checks;
@@ -85,28 +86,30 @@ struct budget_claim {
 
 void request_budget_init(struct request_budget *budget, size_t bytes_max);
 
-/* Ends the waits that can end. To be called in each turn of the loop. */
+/* Gives room to the waiting claims that fit now, and calls their callbacks. Call it in each turn of
+ * the loop. */
 void request_budget_turn(struct request_budget *budget);
 
-/* Returns the bytes that requests use, without the room for bursts. */
+/* Returns the bytes that requests use, without the pool BURST. */
 size_t request_budget_used(const struct request_budget *budget);
 
 /* Returns true if the pool LOOSE is full. Connections are then read in pieces of
  * BUDGET_SMALL_BYTES. */
 bool request_budget_is_tight(const struct request_budget *budget);
 
-/* Returns the largest burst that an account may ask for. */
+/* Returns the most that one connection may ask of the pool BURST. */
 size_t request_budget_burst_bytes(const struct request_budget *budget);
 
-/* An account needs no release of its own, once its claims are released. */
+/* Initializes the account of a connection. It needs no release of its own, once its claims are
+ * released. */
 void budget_account_init(struct budget_account *account, struct request_budget *budget);
 bool budget_account_is_over(const struct budget_account *account);
 /* Returns true if the account has no body and waits for none. */
 bool budget_account_is_idle(const struct budget_account *account);
 
-/* To be called once a second. is_awaited says that the account holds memory for bytes that only its
- * client delays. Returns true if the client has sent next to nothing for some seconds, while claims
- * were waiting. */
+/* Returns true if the client has sent next to nothing for some seconds, while claims were waiting
+ * for room. Call it once a second. is_awaited says that the account holds memory for bytes that
+ * only its client delays. */
 bool budget_account_check_stall(struct budget_account *account, bool is_awaited);
 
 void budget_claim_init(struct budget_claim *claim, struct budget_account *account);
@@ -128,15 +131,16 @@ void budget_claim_trim(struct budget_claim *claim, struct byte_buffer *body);
  * grant that the body does not use. */
 void budget_claim_end_body(struct budget_claim *claim, struct byte_buffer *body);
 
-/* These make the claim wait. When ready() is called, it has `bytes` in the requested pool, instead
- * of its earlier bytes. */
+/* These make the claim wait for room in the pool GRANTED or BURST. When ready() is called, the
+ * claim has `bytes` in that pool, instead of its earlier bytes. */
 void budget_claim_await_grant(struct budget_claim *claim, size_t bytes, budget_ready *ready);
 void budget_claim_await_burst(struct budget_claim *claim, size_t bytes, budget_ready *ready);
 
 /* Returns true if a body may be inflated now. Otherwise the claim waits, and has to ask again when it is ready. */
 bool budget_claim_may_inflate(struct budget_claim *claim, budget_ready *ready);
 
-/* Counts headers. Returns false if they have no room; they cannot wait, because no window holds them back. */
+/* Counts the memory of a request's headers. Returns false if they have no room. They cannot wait,
+ * because flow control does not cover headers. */
 bool budget_claim_take_head(struct budget_claim *claim, size_t bytes);
 
 static inline bool budget_claim_waits(const struct budget_claim *claim)
@@ -144,7 +148,8 @@ static inline bool budget_claim_waits(const struct budget_claim *claim)
     return claim->ready != NULL;
 }
 
-/* Most requests are small, and their claims stay empty. */
+/* Returns true if the claim has no memory, and does not wait. That holds for most requests, which
+ * are small. */
 static inline bool budget_claim_is_empty(const struct budget_claim *claim)
 {
     return claim->bytes == 0 && claim->ready == NULL;

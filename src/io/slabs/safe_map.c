@@ -15,22 +15,23 @@
 
 #include "sudden_end.h"
 
-#define MAPPINGS_MAX 65536u /* about what Linux allows by default */
+#define MAPPINGS_MAX 65536u /* The most mappings; about what Linux allows by default. */
 
-/* This many bytes move to memory together, because the kernel counts each piece as a mapping. */
+/* After a fault in a writable mapping, this many bytes move to memory together, because the kernel
+ * counts each piece as a mapping. */
 #define RESCUED_BYTES ((size_t)64 << 10)
 
 #define READ_BYTES 16384u
 
 static struct mapping {
-    _Atomic uintptr_t begin; /* 0: free */
+    _Atomic uintptr_t begin; /* the mapping's address; 0 if the entry is free */
     _Atomic size_t size;
     _Atomic bool is_writable;
     uint64_t *_Atomic owners_faults;
     /* This count rises before and after a page turns into zeros. So a reader that sees the zeros
      * finds it above `healed`. */
     _Atomic uint32_t faults;
-    _Atomic uint32_t healed; /* the count at the time when the file was last mapped */
+    _Atomic uint32_t healed; /* the value of `faults` when the file was last mapped */
 } mappings[MAPPINGS_MAX];
 static _Atomic size_t mapping_count;
 static size_t next_to_trim, page_bytes;
@@ -44,7 +45,7 @@ static void *map_zeros(void *at, size_t size)
                 MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | (at != NULL ? MAP_FIXED : 0), -1, 0);
 }
 
-/* Returns NULL if no mapping has this address. */
+/* Returns the mapping that contains this address, or NULL. */
 static struct mapping *find_mapping(uintptr_t at)
 {
     for (size_t i = 0; i < mapping_count; i++) {

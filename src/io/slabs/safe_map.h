@@ -29,15 +29,16 @@ void safe_unmap(const uint8_t *mapped, size_t size);
 /* Returns true if pages have turned into zeros in the mapping that has this byte. */
 bool safe_map_has_faults(const uint8_t *byte);
 
-/* If the disk can read these mapped bytes now, the whole mapping shows the file again. Returns 0, SAFE_MAP_SHORT if the file ends
- * before them, or the errno of the read. */
+/* Retries the read of mapped bytes that have turned into zeros. If the disk can read them now, the
+ * whole mapping shows the file again. Returns 0, SAFE_MAP_SHORT if the file ends before them, or
+ * the errno of the read. */
 int safe_map_reread(int file, const uint8_t *bytes, size_t size);
 
 /* Releases the pages of one in `one_in` read-only mappings from the process's memory. The next call
  * continues with other mappings. */
 void safe_map_trim(size_t one_in);
 
-/* A thread that has blocked all signals calls this before it reads mappings. */
+/* Unblocks SIGBUS. A thread that has blocked all signals calls this before it reads mappings. */
 void safe_map_admit_thread(void);
 
 #endif

@@ -31,7 +31,8 @@
 
 #define WORKERS (2u + SLAB_CHORES_MAX)
 #define TRIM_INTERVAL_NS UINT64_C(1000000000)
-#define TRIMS_PER_ROUND 8u /* after this many trims, each mapping has had its turn */
+/* Each check of the resident memory releases the pages of one in this many mappings. */
+#define TRIMS_PER_ROUND 8u
 /* An urgent write may have this many bytes on their way to the disk. */
 #define HURRIED_BYTES (UINT64_C(4) << 20)
 /* The process's count of disk reads is checked at most once in LOOK_NS. After a read, the files
@@ -55,8 +56,8 @@ struct worker {
     pthread_t thread;
     pthread_cond_t wake;
     bool is_running;
-    bool has_job;                  /* under the mutex */
-    struct slab_job *first, **end; /* under the mutex */
+    bool has_job;                  /* the mutex protects this */
+    struct slab_job *first, **end; /* the queue of jobs; the mutex protects it */
 };
 
 struct slab_files {
@@ -67,7 +68,7 @@ struct slab_files {
     struct worker workers[WORKERS];
     pthread_mutex_t mutex;
     pthread_cond_t done;
-    bool is_closing; /* under the mutex */
+    bool is_closing; /* the mutex protects this */
     _Atomic bool is_cancelled;
     _Atomic size_t mapping_count;
     _Atomic uint64_t written_ns, loaded_ns;
@@ -77,7 +78,7 @@ struct slab_files {
     uint64_t look_ns, cold_until_ns;
 };
 
-static _Thread_local uint64_t rested_ns; /* when this worker last began to work */
+static _Thread_local uint64_t rested_ns; /* when this worker's last pause ended */
 
 /* ---- files ---- */
 
@@ -118,8 +119,8 @@ static int files_create(void *context, uint64_t number, uint64_t size, bool free
     const char *directory = files->options.directory;
     int file, error;
 
-    /* The room is checked first. A reservation that fails briefly takes all space, perhaps just
-     * when the journal needs some. */
+    /* Check the free space before reserving it. A reservation that fails briefly takes all space,
+     * perhaps just when the journal needs some. */
     if (unnamed_file_room(directory) < size + (frees_space ? 0 : 2 * UNNAMED_FILE_JOURNAL_BYTES))
         return ENOSPC;
     file = files->options.are_unnamed ? unnamed_file_open(directory, (size_t)size)
@@ -365,8 +366,8 @@ static void advise_inner_pages(uint8_t *bytes, size_t size, int advice)
         (void)madvise(bytes + before, (size - before) / page * page, advice);
 }
 
-/* Faults in a new slab's pages, but only during a burst, because otherwise the slab may stay partly
- * empty for long. Linux before 5.14 refuses this advice. */
+/* Faults in a new slab's pages, but only during a burst of commands, because otherwise the slab may
+ * stay partly empty for long. Linux before 5.14 refuses this advice. */
 static void files_prepare(void *context, uint8_t *bytes, size_t size)
 {
     const struct slab_files *files = context;

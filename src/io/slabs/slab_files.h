@@ -27,7 +27,7 @@ struct slab_files_options {
     const struct logger *logger; /* borrowed; may be NULL */
     /* The limit for the resident pages of all mapped files, including the program's own code. */
     uint64_t resident_bytes;
-    bool are_unnamed; /* the files vanish with the process, and are in no list */
+    bool are_unnamed; /* the files vanish with the process, and no checkpoint names them */
     /* Formats a key for the log. */
     void (*show_key)(struct kv_bytes key, char ret_text[static SLAB_FILES_KEY_BYTES]);
     /* Punching a hole frees no space on this file system, although the file's count of blocks
@@ -37,7 +37,7 @@ struct slab_files_options {
     uint64_t *spoiled_reads;
 };
 
-/* Errors: NOMEM. */
+/* Opens the slab files of a directory, and fills in *ret_disk. Errors: NOMEM. */
 int slab_files_open(struct slab_files **ret_files, const struct slab_files_options *options,
                     struct slab_disk *ret_disk);
 
@@ -64,10 +64,10 @@ int slab_files_try_mapping(const char *directory);
 /* Returns true if a trial shows that the directory is on a file system like btrfs, even below overlayfs. */
 bool slab_files_are_copied_on_write(const char *directory);
 
-/* From now on, jobs that write fail at once. */
+/* Makes all jobs that write fail at once, from now on. */
 void slab_files_cancel(struct slab_files *files);
 
-/* No job and no mapping may be left. NULL is fine. */
+/* Closes and frees `files`. No job and no mapping may be left. NULL is allowed. */
 void slab_files_close(struct slab_files *files);
 
 /* Writes the path of a file into path[SLAB_FILES_PATH_BYTES]. */

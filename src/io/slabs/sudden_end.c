@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-/* The longest sentence has a path and a key. */
+/* The buffer for the text must hold a path and a key. */
 #define TEXT_BYTES 8192u
 
 static void (*end_tell)(void *context, const char *sentence);

@@ -7,7 +7,7 @@
 #ifndef DECREE_SLABS_SUDDEN_END_H
 #define DECREE_SLABS_SUDDEN_END_H
 
-/* From now on, tell() gets the sentence instead of standard error. NULL undoes that. No other
+/* Makes sudden_end() pass its text to tell() instead of standard error. NULL undoes that. No other
  * thread may call sudden_end() meanwhile. */
 void sudden_end_redirect(void (*tell)(void *context, const char *sentence), void *context);
 

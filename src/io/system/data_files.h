@@ -11,7 +11,8 @@
 /* Returns true if the directory has a checkpoint from which the state machine starts. */
 bool data_files_have_checkpoint(const char *directory);
 
-/* Returns true if the folder has been in use, and lacks the first segment or the end mark of its journal. fs may be NULL. */
+/* Returns true if the folder has been in use, and lacks the first segment of its journal or the
+ * file "synced". fs may be NULL. */
 struct fs;
 bool data_files_lack_journal(struct fs *fs, const char *path);
 
@@ -19,7 +20,8 @@ bool data_files_lack_journal(struct fs *fs, const char *path);
  * stays. */
 int data_files_replace(const char *directory, const char *name, const void *data, size_t size);
 
-struct disk_space { /* UINT64_MAX: unknown */
+/* UINT64_MAX in a field means that it is unknown. */
+struct disk_space {
     uint64_t bytes, free_bytes;
 };
 

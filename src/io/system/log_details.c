@@ -26,7 +26,8 @@ const char *log_detail_next(const char *details, struct log_detail *ret_detail)
 
     if (*key == '\0')
         return NULL;
-    if (is_quoted) { /* texts of others may hold quotes too, so the first quote need not be the last */
+    /* A quoted value may contain quotes, so the next quote need not end it. */
+    if (is_quoted) {
         value++;
         while (value[size] != '\0' && !(value[size] == '"' && is_after_value(value + size + 1)))
             size++;

@@ -15,8 +15,8 @@
 enum log_format {
     LOG_FORMAT_TEXT = 1,
     LOG_FORMAT_JSON,
-    /* JSON that also has the keys of etcd's log. It begins with level and ts, and has a msg, which is the event's name in words
-     * unless the details have one. */
+    /* This format is JSON that also has the keys of etcd's log. It begins with level and ts, and
+     * has a msg, which is the event's name in words unless the details have one. */
     LOG_FORMAT_ETCD
 };
 

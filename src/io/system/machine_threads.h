@@ -18,7 +18,8 @@
 
 struct machine_threads;
 
-struct machine_lane { /* one for each engine */
+/* The connection of one engine to the threads. */
+struct machine_lane {
     struct list_link link;
     struct machine_threads *threads;
     struct runner_job *job;
@@ -27,10 +28,12 @@ struct machine_lane { /* one for each engine */
     void *context;
 };
 
-/* Starts one thread; the others start when a job finds none idle. Errors: NOMEM; IO: it cannot be started. */
+/* Creates a pool of at most count_max threads, and starts one. The others start when a job finds
+ * none idle. Errors: NOMEM; IO if no thread can be started. */
 int machine_threads_open(struct machine_threads **ret_threads, uint32_t count_max);
 
-/* Call this after the engines of all lanes are closed. NULL is allowed. */
+/* Stops and frees the threads. Call this after the engines of all lanes are closed. NULL is
+ * allowed. */
 void machine_threads_close(struct machine_threads *threads);
 
 /* Returns the runner for an engine. wake is called on one of the threads when a job is done, and not after the engine has

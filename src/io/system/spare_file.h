@@ -15,7 +15,8 @@
 /* Returns true if the file exists and has this size. */
 bool spare_file_exists(const char *directory, uint64_t bytes);
 
-/* Both return 0 or an errno. A file that cannot be completed is removed. */
+/* These create and remove the file, and return 0 or an errno. A file that cannot be completed is
+ * removed. */
 int spare_file_make(const char *directory, uint64_t bytes);
 int spare_file_remove(const char *directory);
 

@@ -21,7 +21,7 @@
 
 #define SHARED_FILE_BYTES ((size_t)1 << 20)
 #define BLOCK_BYTES_MIN ((size_t)16)
-#define CLASSES 48u /* for blocks up to 128 KiB */
+#define CLASSES 48u /* the number of size classes, for blocks up to 128 KiB */
 /* After making a file has failed, this many allocations do not try again. */
 #define TRIES_AFTER_FAILURE 1024u
 
@@ -65,7 +65,7 @@ static size_t spill_files_before(const struct spill_heap *heap, const void *addr
     return low;
 }
 
-/* Returns NULL if the block is from malloc(). */
+/* Returns the file that contains the block, or NULL if the block is from malloc(). */
 static struct spill_file *spill_file_of(const struct spill_heap *heap, const void *block)
 {
     size_t before = spill_files_before(heap, block);

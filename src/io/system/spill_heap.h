@@ -18,10 +18,11 @@
 
 struct spill_heap;
 
-/* What to do if no file can be made. */
+/* Says what an allocation does if no file can be made. */
 enum spill_last_resort { SPILL_TAKES_MEMORY = 1, SPILL_FAILS };
 
-/* directory is copied; it must exist when the first file is made. Returns NULL when out of memory. */
+/* Creates a heap. `directory` is copied, and must exist when the first file is made. Returns NULL
+ * when out of memory. */
 struct spill_heap *spill_heap_new(const char *directory, uint64_t memory_bytes_max,
                                   enum spill_last_resort last_resort);
 void spill_heap_free(struct spill_heap *heap); /* all blocks must be freed; NULL is fine */
@@ -44,9 +45,9 @@ void *spill_heap_in_file(struct spill_heap *heap, size_t size);
 uint64_t spill_heap_memory_bytes(const struct spill_heap *heap);
 uint64_t spill_heap_file_bytes(const struct spill_heap *heap);
 
-/* Use this for values that are kept for long and seldom read. Returns a reference to a copy in a
- * file, or to the value itself if there is no heap or no file can be made. value may be NULL. The
- * heap must outlive the copy. */
+/* Moves a value that is kept for long and seldom read out of memory. Returns a reference to a copy
+ * in a file, or to the value itself if there is no heap or no file can be made. `value` may be
+ * NULL. The heap must outlive the copy. */
 struct decree_value *spilled_value(struct spill_heap *heap, struct decree_value *value);
 
 #endif

@@ -5,7 +5,7 @@
 #include <openssl/err.h>
 #include <sys/socket.h>
 
-#define CHANNEL_HANDLES 3u /* tcp, wake and timer */
+#define CHANNEL_HANDLES 3u /* A channel has these libuv handles: tcp, wake and timer. */
 
 int channel_socket(const struct channel_tls *tls)
 {
@@ -31,7 +31,7 @@ static struct channel_tls *channel_add_tls(struct channel *channel, struct tls_c
         return NULL;
     tls->channel = channel;
     tls->group = group;
-    tls->phase = CHANNEL_ENDED; /* the group does not count it yet */
+    tls->phase = CHANNEL_ENDED; /* in this phase the group does not count the channel yet */
     tls->wire.output = &tls->wire.unsent;
     list_init(&tls->link);
     list_init(&tls->session_link);

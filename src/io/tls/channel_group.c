@@ -95,7 +95,8 @@ void channel_group_move(struct channel_tls *tls, enum channel_phase phase)
 
 /* ---- bounds ---- */
 
-/* Makes room for one more accepted connection, at the cost of the oldest one without a session. */
+/* Makes room for one more accepted connection, by closing the oldest one whose handshake has not
+ * begun, if necessary. */
 void channel_group_make_room(struct channel_group *group)
 {
     struct list_link *list = &group->silent;
@@ -110,9 +111,9 @@ void channel_group_make_room(struct channel_group *group)
     channel_handshake_refuse(group_channel(list->next), UV_ECONNABORTED, CROWDED);
 }
 
-/* Returns true if there is room for another session, if need be by dropping the oldest one after
- * its grace period. That counts from the first step, so a client gains nothing by sending byte
- * after byte. */
+/* Returns true if there is room for another TLS session. If necessary, it drops the oldest
+ * unfinished handshake whose grace period is over. That period counts from the first step, so a
+ * client gains nothing by sending byte after byte. */
 static bool group_make_session_room(struct channel_group *group)
 {
     struct channel_tls *oldest;

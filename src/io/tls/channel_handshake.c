@@ -86,7 +86,8 @@ void channel_handshake_begin(struct channel_tls *tls)
 
 /* ---- received bytes ---- */
 
-/* A request line begins with a method in capitals, a space, and a path or an asterisk. */
+/* Returns true if the bytes look like an HTTP request: a method in capitals, a space, and a path or
+ * an asterisk. */
 static bool handshake_is_http(const uint8_t *bytes, size_t size)
 {
     size_t at = 0;
@@ -114,8 +115,9 @@ static void handshake_take_plain(struct channel_tls *tls)
     }
 }
 
-/* A record begins with its type (1 byte), version (2) and size (2, big-endian). An impossible head counts
- * as a whole record, so that the session refuses it at once. */
+/* Returns true if a whole TLS record has arrived. A record begins with its type (1 byte), version
+ * (2) and size (2, big-endian). An impossible head counts as a whole record, so that the session
+ * refuses it at once. */
 static bool handshake_has_record(const struct channel_wire *wire)
 {
     size_t size;
@@ -171,7 +173,7 @@ void channel_handshake_step(struct channel_step *step)
         step->outcome = CHANNEL_STEP_FAILED;
         tls_session_explain(tls->session, step->reason);
     }
-    (void)channel_wire_keep(&tls->wire); /* the input is a copy already */
+    (void)channel_wire_keep(&tls->wire); /* this cannot fail, because the input is already a copy */
 }
 
 /* Opens the channel after its handshake. The CRL is checked again, because it may have changed

@@ -30,7 +30,8 @@
 #define CHANNEL_HANDSHAKE_READ_BYTES 8192u
 #define CHANNEL_RECORD_BYTES 16384u
 #define CHANNEL_JOBS 2u /* at most this many threads run handshakes at a time */
-/* A job has up to this many steps, so that a loop with long turns still keeps the threads busy. */
+/* A job for a thread has up to this many handshake steps, so that a loop with long turns still
+ * keeps the threads busy. */
 #define CHANNEL_JOB_STEPS_MAX 16u
 
 #define CHANNEL_REVOKED "the certificate of the other side is revoked"
@@ -52,12 +53,12 @@ struct channel_tls {
     struct list_link link; /* in the group's list for the phase */
     enum channel_phase phase;
 
-    bool is_in_job; /* session and wire belong to the thread of a job */
+    bool is_in_job; /* a handshake thread is using `session` and `wire` */
     SSL *session;   /* NULL before the first step, and without TLS */
     struct channel_wire wire;
 
     uv_idle_t wake;
-    /* The handshake's timer. It is closed only when the job has returned. */
+    /* The handshake's timer. It is closed only when no handshake thread has the channel. */
     uv_timer_t timer;
     uint32_t open_handles;
     uv_close_cb closed;
@@ -74,7 +75,7 @@ struct channel_tls {
 
     uv_alloc_cb allocate;
     uv_read_cb read;  /* NULL: the owner does not read */
-    uint64_t read_ms; /* the time of the turn that wire.reads_left belongs to */
+    uint64_t read_ms; /* the time of the turn in which wire.reads_left was last renewed */
     bool reads_socket, saw_end;
     size_t overhead_bytes; /* the bytes received since the last plaintext */
 
@@ -118,8 +119,9 @@ struct channel_group {
     struct channel_limits limits;
     BIO_METHOD *method;
     struct list_link silent; /* channels in phase NEW; all lists have the oldest first */
-    struct list_link first_steps, next_steps; /* QUEUED, without and with a session */
-    struct list_link open;                    /* OPEN, with TLS */
+    /* channels in phase QUEUED, without and with a session */
+    struct list_link first_steps, next_steps;
+    struct list_link open;     /* channels in phase OPEN that have TLS */
     struct list_link sessions; /* accepted channels in their handshake, by session_link */
     uint32_t session_count;
     bool takes_newest;

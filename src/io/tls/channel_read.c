@@ -7,8 +7,8 @@
 #include "channel_inside.h"
 #include "os.h"
 
-/* One channel gets this many deliveries and reads of its BIO in one turn of the loop. The rest
- * waits for the next turn. */
+/* In one turn of the loop, a channel calls its owner, and OpenSSL reads from its buffer, at most
+ * this many times. The rest waits for the next turn. */
 #define DELIVERIES_PER_TURN 32u
 #define WIRE_READS_PER_TURN 512u
 #define SUGGESTED_BYTES 65536u
@@ -82,7 +82,8 @@ static void channel_deliver_buffer(struct channel_tls *tls)
 
 static void channel_deliver_input(struct channel_tls *tls)
 {
-    /* libuv may read a socket many times in one turn; these reads share one allowance. */
+    /* libuv may read a socket many times in one turn, so the limit on reads is renewed only once in
+     * a turn. */
     if (!tls->reads_socket || tls->read_ms != channel_now_ms(tls))
         tls->wire.reads_left = WIRE_READS_PER_TURN;
     tls->read_ms = channel_now_ms(tls);
@@ -114,8 +115,8 @@ void channel_deliver(struct channel_tls *tls)
     read(channel_stream(tls->channel), tls->error != 0 ? tls->error : UV_EOF, &nothing);
 }
 
-/* A write has failed. If the server has refused this client, its alert is still in the socket, and says
- * more than the error of the write. */
+/* Reads a TLS alert from the socket after a write has failed. If the server has refused this
+ * client, its alert says more than the error of the write. */
 void channel_read_alert(struct channel_tls *tls)
 {
     uint8_t bytes[256];

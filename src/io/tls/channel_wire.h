@@ -8,15 +8,18 @@
 
 #include "byte_buffer.h"
 
-/* Bounds the replies that TLS itself owes to a peer that does not read. */
+/* This limits the output that TLS produces by itself, such as replies to key updates, while the
+ * peer does not read. */
 #define CHANNEL_WIRE_OUTPUT_BYTES_MAX (512u * 1024)
 
 struct channel_wire {
-    const uint8_t *input; /* received and not taken yet; in kept, or in a shared buffer */
+    /* The received bytes that the session has not taken yet. They are in `kept`, or in a shared
+     * buffer. */
+    const uint8_t *input;
     size_t input_size;
     /* How many more reads the session may make before it has to wait. A record takes two. */
     uint32_t reads_left;
-    /* Records read and written, counted until the connection is considered busy. */
+    /* The number of records read and written. Counting stops once the connection counts as busy. */
     uint32_t records;
     struct byte_buffer kept;
     struct byte_buffer *output; /* points to `unsent`, or to a shared buffer */
@@ -26,7 +29,8 @@ struct channel_wire {
 /* Returns a method that the caller frees with BIO_meth_free(), or NULL when out of memory. */
 BIO_METHOD *channel_wire_method(void);
 
-/* These three return false when out of memory. */
+/* channel_wire_attach(), channel_wire_add() and channel_wire_keep() return false when out of
+ * memory. */
 bool channel_wire_attach(struct channel_wire *wire, const BIO_METHOD *method, SSL *session);
 bool channel_wire_add(struct channel_wire *wire, const uint8_t *bytes, size_t size);
 /* Copies the rest of the input out of a shared buffer, or frees a copy that is used up. */

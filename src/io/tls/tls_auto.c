@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* tls_auto.c -- see tls_auto.h. A crash between the two files leaves a mismatch, which the next start
- * replaces. */
+/* tls_auto.c -- see tls_auto.h. A crash between writing the key and the certificate leaves a pair
+ * that does not match, which the next start replaces. */
 #include "tls_auto.h"
 
 #include <assert.h>
@@ -15,7 +15,7 @@
 #include "tls_save.h"
 
 struct auto_verdict {
-    const char *cause; /* NULL if the pair is kept */
+    const char *cause; /* why the pair is replaced, or NULL if it is kept */
     bool still_works;
 };
 

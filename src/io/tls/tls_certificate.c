@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tls_certificate.c -- see tls_certificate.h. Any certificate may come from a stranger. */
+/* tls_certificate.c -- see tls_certificate.h. Certificates are untrusted input. */
 #include "tls_certificate.h"
 
 #include <arpa/inet.h>

@@ -20,7 +20,7 @@
 
 struct search {
     X509_STORE_CTX *store;
-    STACK_OF(X509) *chain; /* the leaf first; it holds no references */
+    STACK_OF(X509) *chain; /* the chain so far, with the leaf first; it holds no references */
     uint32_t usage;
     int security_bits, steps;
     /* The verdict on the first chain that has failed for another reason than an unknown CA. */
@@ -222,8 +222,8 @@ static bool search_succeed(struct search *search)
     return chain != NULL;
 }
 
-/* Returns false, with the chain as it was, if no path leads from its last certificate to a trusted
- * one. */
+/* Extends the chain from its last certificate to a trusted one. Returns false, with the chain as it
+ * was, if no path leads there. */
 static bool search_on(struct search *search)
 {
     X509 *last = sk_X509_value(search->chain, sk_X509_num(search->chain) - 1);
@@ -254,7 +254,8 @@ static bool is_trusted_itself(X509_STORE_CTX *store, const X509 *certificate)
     return found;
 }
 
-/* Judges what needs no issuer: the leaf, and the form of all that was sent with it. */
+/* Checks the leaf, and the form of all certificates that were sent with it. These checks need no
+ * issuer. */
 static bool search_may_begin(struct search *search, X509 *leaf)
 {
     const STACK_OF(X509) *sent = X509_STORE_CTX_get0_untrusted(search->store);

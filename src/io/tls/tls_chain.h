@@ -25,7 +25,8 @@ struct tls_chain_verdict {
     int error; /* X509_V_OK or an X509_V_ERR_* */
     /* After an error, this is the certificate that has it, as a reference for the caller, or NULL. */
     X509 *refused;
-    /* If the code does not name the cause, this text completes the sentence "the certificate ...". Otherwise it is NULL. */
+    /* If `error` does not name the cause, this text completes the sentence "the certificate ...".
+     * Otherwise it is NULL. */
     const char *flaw;
 };
 

@@ -35,7 +35,7 @@ static int check_read_file(struct tls_check *check, struct tls_file *file, size_
     return tls_file_copy(&pipes[index], file, check->error_text);
 }
 
-/* Chains the bytes onto the check's digest. */
+/* Adds the bytes to the check's digest. */
 static void check_digest(struct tls_check *check, const void *bytes, size_t size)
 {
     struct tls_digest both[2] = {check->digest};
@@ -93,8 +93,8 @@ static void check_build(struct tls_check *check, const struct tls_files *files)
                                check->error_text, &set);
     if (check->error != 0)
         return;
-    /* A certificate that is not valid yet is refused, except at the start. Then there is no older
-     * one, and the clock may not be set yet. */
+    /* A certificate that is not valid yet is refused, except at the start. At the start there is no
+     * older one, and the clock may not be set yet. */
     if (check->number > 0 && set->start > check->now) {
         check->error = sentence_fail(
             check->error_text, DECREE_INVALID,

@@ -25,17 +25,17 @@ struct tls_check {
     struct tls_pipes *pipes;
     uint64_t number; /* 0 while the context is being opened */
     int64_t now;
-    bool is_requested; /* the operator has asked, and expects a log line */
+    bool is_requested; /* the operator has asked for this check, and expects a log line */
     /* Build a new struct tls_set even if the files are unchanged. */
     bool must_build;
-    bool takes_flaws;       /* see tls_items_decode() */
+    bool takes_flaws;       /* damaged PEM blocks may be skipped; see tls_items_decode() */
     struct tls_digest seen; /* the digest of the last check */
 
-    /* These are the outcome: a new set of certificates, an error, or neither if nothing has
+    /* The outcome of the check: a new set of certificates, an error, or neither if nothing has
      * changed. */
     struct tls_digest digest;
     struct tls_set *set;
-    const char *renewal_cause; /* set if a self-signed pair was made */
+    const char *renewal_cause; /* why a new self-signed pair was made, or NULL */
     int error;
     char error_text[SENTENCE_BYTES];
 };

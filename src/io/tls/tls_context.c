@@ -21,7 +21,8 @@ struct tls_context {
     struct tls_pipes pipes;
     struct tls_shared shared;
     struct tls_set *set;
-    struct tls_digest taken, seen; /* digests of the set's files, and of the last check's */
+    /* digests of the files in use, and of the files at the last check */
+    struct tls_digest taken, seen;
     uint64_t checks;
     int64_t next_build;
     int64_t certificate_warned, ca_warned, crl_warned;
@@ -38,8 +39,8 @@ void tls_context_begin_check(struct tls_context *context, int64_t now, bool is_r
         .now = now,
         .is_requested = is_requested,
         .must_build = is_requested || now >= context->next_build,
-        /* A damaged block is tolerated only at the start, or if the last set had one. Otherwise the
-         * file may be half written. */
+        /* A damaged PEM block is tolerated only at the start, or if the files in use had one.
+         * Otherwise the file may be half written. */
         .takes_flaws = context->set == NULL || context->set->flaw[0] != '\0',
         .seen = context->seen,
     };
@@ -60,8 +61,8 @@ static void context_refuse(struct tls_context *context, struct tls_check *check)
              context->shared.label, check->error_text);
 }
 
-/* Makes the check's set the present one. A set is built anew each day, which replaces the keys of
- * its tickets, and when a self-signed pair is due for renewal. */
+/* Puts the certificates that the check has loaded into use. They are loaded anew each day, which
+ * replaces the keys of session tickets, and when a self-signed pair is due for renewal. */
 static void context_install(struct tls_context *context, struct tls_check *check)
 {
     int64_t due = check->set->certificate_expiry.due;
@@ -252,7 +253,7 @@ SSL *tls_session_connect(struct tls_context *context, const char *host, bool wan
 bool tls_session_is_revoked(const struct tls_context *context, const SSL *session)
 {
     const STACK_OF(X509_CRL) *crls = context->set->revoked.crls;
-    const STACK_OF(X509) *chain = SSL_get0_verified_chain(session); /* NULL if resumed */
+    const STACK_OF(X509) *chain = SSL_get0_verified_chain(session); /* NULL for a resumed session */
     X509 *leaf = SSL_get0_peer_certificate(session);
 
     for (int i = 1; i < sk_X509_num(chain); i++)

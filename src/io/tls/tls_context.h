@@ -20,8 +20,9 @@
 
 enum tls_version { TLS_VERSION_1_2 = 1, TLS_VERSION_1_3 };
 
-struct tls_settings {  /* strings are copied; 0, NULL and empty strings take the default */
-    const char *label; /* "client" or "peer", for log lines and metrics */
+/* Strings are copied. 0, NULL and empty strings select the defaults. */
+struct tls_settings {
+    const char *label;                /* "client" or "peer", for log lines and metrics */
     const char *cert_file, *key_file; /* needed to accept connections */
     const char *client_cert_file,
         *client_key_file; /* presented when connecting; default: the first pair */
@@ -30,7 +31,7 @@ struct tls_settings {  /* strings are copied; 0, NULL and empty strings take the
     const char *crl_file;
     /* Accepted connections must present a certificate. A ca_file alone has that effect too. */
     bool client_cert_auth;
-    bool skip_verify;   /* connecting accepts any certificate */
+    bool skip_verify;   /* outgoing connections accept any certificate */
     bool opens_expired; /* expired certificates and CAs only cause a warning at the start */
     /* The name that a server's certificate must have. The default is the host. */
     const char *server_name;
@@ -42,8 +43,8 @@ struct tls_settings {  /* strings are copied; 0, NULL and empty strings take the
     /* Instead of given files, the context can use a self-signed pair in this folder, which it makes
      * and renews when needed. */
     const char *auto_folder;
-    const char *auto_hosts;      /* its names and addresses, with commas */
-    uint32_t auto_years;         /* default 1 */
+    const char *auto_hosts;      /* the names and addresses in that certificate, with commas */
+    uint32_t auto_years;         /* how long that certificate is valid; default 1 */
     const struct logger *logger; /* borrowed; may be NULL */
 };
 
@@ -55,10 +56,11 @@ struct tls_policy {
     bool allows_plain;           /* connections without TLS are fine too */
 };
 
-/* The certificate or list that expires first among those of one role. The texts are borrowed until
- * the files are read again. */
+/* The certificate or revocation list that expires first among those of one role. The texts are
+ * borrowed until the files are read again. */
 struct tls_ending {
-    int64_t end, due; /* the log warns from the due time on; both are 0 if there is none */
+    /* When it expires, and from when on the log warns of that. Both are 0 if the role has none. */
+    int64_t end, due;
     const char *name, *path;
 };
 
@@ -74,16 +76,16 @@ struct tls_status {
     uint32_t plain_connections; /* open connections that allows_plain has let in */
 };
 
-/* Reads the files. error_text holds SENTENCE_BYTES, and names file and cause. Errors: INVALID, IO,
- * NOMEM. */
+/* Reads the files, and creates a context. error_text has SENTENCE_BYTES, and gets the file and the
+ * cause of an error. Errors: INVALID, IO, NOMEM. */
 int tls_context_open(struct tls_context **ret_context, const struct tls_settings *settings,
                      char *error_text);
 
-/* Call this after the context's last channel has closed. NULL is fine. */
+/* Frees a context. Call this after its last channel has closed. NULL is allowed. */
 void tls_context_free(struct tls_context *context);
 
-/* Reads the files again, and logs the outcome. Returns false if the old set stays because the new one
- * is unusable. */
+/* Reads the files again, and logs the outcome. Returns false if the old certificates stay because
+ * the new files are unusable. */
 bool tls_context_reload(struct tls_context *context);
 
 void tls_context_status(const struct tls_context *context, struct tls_status *ret_status);

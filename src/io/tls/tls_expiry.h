@@ -10,7 +10,8 @@
 
 struct tls_expiry { /* all zero: nothing expires */
     int64_t end;
-    int64_t due;      /* 30 days before the end, or a quarter of the lifetime if that is less */
+    /* When warnings begin: 30 days before the end, or a quarter of the lifetime if that is less. */
+    int64_t due;
     const char *path; /* borrowed */
     struct tls_words name;
 };
@@ -19,7 +20,8 @@ void tls_expiry_add_certificate(struct tls_expiry *expiry, const X509 *certifica
                                 const char *path);
 void tls_expiry_add_crl(struct tls_expiry *expiry, const X509_CRL *crl, const char *path);
 
-/* Logs once a day from the due time on, and at the end. *warned is the time of the last line, or 0. */
+/* Warns of the expiry once a day from expiry->due on, and when it happens. *warned is the time of
+ * the last warning, or 0. */
 void tls_expiry_warn(const struct tls_expiry *expiry, const struct tls_settings *settings,
                      const char *kind, int64_t now, int64_t *warned);
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* tls_explain.c -- turns a failure of a session into words: this side has refused a certificate, the other
- * side has sent an alert, the protocol was broken, or the connection has ended. */
+/* tls_explain.c -- explains why a TLS session has failed: this side has refused a certificate, the
+ * other side has sent an alert, the protocol was broken, or the connection has ended. */
 #include <stdarg.h>
 #include <time.h>
 
@@ -10,7 +10,7 @@
 #include "tls_session_inside.h"
 #include "tls_system.h"
 
-/* The words that users of etcd search their logs for. */
+/* Error texts include these phrases of etcd, because its users search their logs for them. */
 #define ETCD_WRONG_NAME "client certificate authentication failed"
 #define ETCD_BAD_CERTIFICATE "remote error: tls: bad certificate"
 

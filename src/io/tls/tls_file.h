@@ -14,7 +14,7 @@ struct tls_file {
     const char *path;
     BUF_MEM *contents;
     bool is_pipe;        /* a pipe cannot be read again */
-    bool may_have_flaws; /* see tls_items_decode() */
+    bool may_have_flaws; /* damaged PEM blocks may be skipped; see tls_items_decode() */
 };
 
 /* Reads the file. The caller sets role and path, and releases the file even after a failure. Waits
@@ -24,7 +24,7 @@ int tls_file_read(struct tls_file *file, bool allows_pipe, char *error_text);
 /* Copies the contents of a file that was read before. Errors: NOMEM. */
 int tls_file_copy(struct tls_file *file, const struct tls_file *original, char *error_text);
 
-/* Wipes the contents. */
+/* Wipes and frees the file's contents. */
 void tls_file_release(struct tls_file *file);
 
 /* Writes "the ROLE PATH " and the text into error_text, which has SENTENCE_BYTES, and returns

@@ -10,7 +10,7 @@
 #include "tls_form.h"
 #include "tls_session_inside.h"
 
-/* Returns a reference to the present set, or NULL if there is nothing to judge. */
+/* Returns a reference to the context's present certificates, or NULL if they need no check. */
 static struct tls_set *fitness_hold_set(struct tls_context *context)
 {
     SSL *session = tls_session_accept(context, false);

@@ -10,7 +10,7 @@
  * also connects to other members, so it acts as a client too. */
 void tls_fitness_check(struct tls_context *context, bool is_peer);
 
-/* Checks that an existing SAN has the host. A wildcard address passes. */
+/* Warns if the context's certificate has a SAN that lacks this host. A wildcard address passes. */
 void tls_fitness_check_host(struct tls_context *context, const char *host);
 
 #endif

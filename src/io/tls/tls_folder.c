@@ -19,7 +19,8 @@ static void folder_join(const char *path, const char *name, char *ret_path)
                    path[strlen(path) - 1] == '/' ? "" : "/", name);
 }
 
-/* A broken link counts as a file, so it is reported and not ignored. */
+/* Returns true if the folder has this file. A broken link counts, so that it is reported and not
+ * ignored. */
 static bool folder_has(const char *path, const char *name)
 {
     char file[TLS_FOLDER_PATH_BYTES];

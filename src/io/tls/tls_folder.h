@@ -13,7 +13,8 @@
 
 #define TLS_FOLDER_PATH_BYTES 1024u
 
-struct tls_folder { /* the settings point into this struct */
+/* Storage for the paths that are derived from a folder. The settings point into it. */
+struct tls_folder {
     struct tls_folder_side {
         char ca[TLS_FOLDER_PATH_BYTES], crl[TLS_FOLDER_PATH_BYTES];
         char cert[TLS_FOLDER_PATH_BYTES], key[TLS_FOLDER_PATH_BYTES];

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* tls_form.c -- see tls_form.h. Any certificate may come from a stranger, so the work is linear in its size. */
+/* tls_form.c -- see tls_form.h. Certificates are untrusted input, so the work is linear in their
+ * size. */
 #include "tls_form.h"
 
 #include <stdbool.h>
@@ -118,7 +119,7 @@ static const char *key_unreadable(const X509 *certificate)
                                                                  : "has a key in compressed form";
 }
 
-/* Go acts on these extensions, so they may be critical. */
+/* Returns true for the extensions that Go acts on, and that may therefore be critical. */
 static bool extension_is_handled(int nid)
 {
     return nid == NID_key_usage || nid == NID_ext_key_usage || nid == NID_basic_constraints ||
@@ -128,7 +129,7 @@ static bool extension_is_handled(int nid)
            nid == NID_inhibit_any_policy;
 }
 
-/* Go reads these extensions too, but RFC 5280 forbids them to be critical. */
+/* Returns true for the extensions that Go reads, but that RFC 5280 forbids to be critical. */
 static bool extension_is_hint(int nid)
 {
     return nid == NID_authority_key_identifier || nid == NID_subject_key_identifier ||

@@ -8,7 +8,8 @@
 
 #include <openssl/x509.h>
 
-#define TLS_BACKDATE_SECONDS 3600 /* for new certificates, since another machine's clock may lag */
+/* A new certificate is valid from this long ago, because another machine's clock may lag. */
+#define TLS_BACKDATE_SECONDS 3600
 
 struct tls_pair {
     X509 *certificate;
@@ -22,7 +23,8 @@ struct tls_request {
     int64_t start, end; /* seconds since 1970 */
 };
 
-/* Without an issuer, the certificate is self-signed. Returns false if OpenSSL fails. */
+/* Makes a key and a certificate. Without an issuer, the certificate is self-signed. Returns false
+ * if OpenSSL fails. */
 bool tls_issue(const struct tls_pair *issuer, const struct tls_request *request,
                struct tls_pair *ret_pair);
 

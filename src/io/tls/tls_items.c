@@ -43,7 +43,8 @@ static bool items_add_crls(struct tls_items *items, const uint8_t *der, long siz
             X509_CRL_free(crl);
             return false;
         }
-        /* Sort now. Otherwise the first lookup would sort the list while other threads read it. */
+        /* Sort the revoked certificates now. Otherwise the first lookup would sort them while other
+         * threads read the list. */
         sk_X509_REVOKED_sort(X509_CRL_get_REVOKED(crl));
     }
     return true;
@@ -129,7 +130,8 @@ static enum tls_item_kind items_add_block(struct tls_items *items, const char *l
     return 0;
 }
 
-/* Drops the lines of headers, "Name: value", and decodes the rest. der has room for it. Returns its size, or 0. */
+/* Decodes the base64 of a PEM block, without its header lines ("Name: value"). `der` must have room
+ * for the result. Returns its size, or 0. */
 static int pem_decode_body(char *body, uint8_t *der)
 {
     size_t length = 0;

@@ -11,7 +11,8 @@
 
 enum tls_item_kind { TLS_ITEM_CERTIFICATE = 1, TLS_ITEM_KEY, TLS_ITEM_CRL };
 
-struct tls_items { /* in the order of the file */
+/* The contents of a file, in their order. */
+struct tls_items {
     STACK_OF(X509) *certificates;
     STACK_OF(X509_CRL) *crls;
     EVP_PKEY *keys[TLS_KEYS_MAX];

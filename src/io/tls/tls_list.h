@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <string.h>
 
-/* This is longer than any valid name, so a truncated entry matches nothing. */
+/* The buffer for one entry is longer than any valid name, so a truncated entry matches nothing. */
 #define TLS_ENTRY_BYTES 260u
 
 /* Copies the next entry without the spaces around it, and advances *list, which may be NULL. Skips

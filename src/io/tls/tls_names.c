@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tls_names.c -- see tls_names.h. Any name may come from a stranger, and may hold zero bytes. */
+/* tls_names.c -- see tls_names.h. Names are untrusted input, and may hold zero bytes. */
 #include "tls_names.h"
 
 #include <string.h>
@@ -62,7 +62,8 @@ bool tls_names_is_ascii(const ASN1_STRING *string)
 
 /* ---- the form of names ---- */
 
-/* A domain has visible characters and no empty label. It may be empty as a whole. */
+/* Returns true if a domain has only visible characters and no empty label. It may be empty as a
+ * whole. */
 static bool domain_is_valid(struct span domain)
 {
     for (size_t i = 0; i < domain.size; i++)
@@ -229,7 +230,7 @@ const char *tls_names_unreadable(const X509 *certificate)
 
 bool tls_names_has_unhandled_critical(const X509 *certificate)
 {
-    int names_flag, constraints_flag; /* 1: critical */
+    int names_flag, constraints_flag; /* 1 if the extension is critical */
     GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, &names_flag, NULL);
     NAME_CONSTRAINTS *constraints = X509_get_ext_d2i(certificate, NID_name_constraints,
                                                      &constraints_flag, NULL);
@@ -250,7 +251,8 @@ static bool domain_equals(struct span domain, struct span other)
     return domain.size == other.size && strncasecmp(domain.at, other.at, domain.size) == 0;
 }
 
-/* A constraint with a leading dot covers only subdomains, and an empty one covers everything. */
+/* Returns true if the constraint covers the domain. One with a leading dot covers only subdomains,
+ * and an empty one covers everything. */
 static bool domain_is_covered(struct span domain, struct span constraint)
 {
     size_t start = domain.size - constraint.size;
@@ -355,7 +357,7 @@ static int name_judge(const GENERAL_NAME *name, const NAME_CONSTRAINTS *constrai
 
 int tls_names_judge(const X509 *certificate, const X509 *ca)
 {
-    int names_flag, constraints_flag; /* -1: the extension is absent */
+    int names_flag, constraints_flag; /* -1 if the extension is absent */
     NAME_CONSTRAINTS *constraints = X509_get_ext_d2i(ca, NID_name_constraints, &constraints_flag,
                                                      NULL);
     GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, &names_flag, NULL);

@@ -18,11 +18,12 @@ struct tls_rules {
     uint32_t string_count;
 };
 
-/* The caller releases the rules even after a failure. Errors: INVALID, NOMEM. */
+/* Checks and copies the settings. The caller releases the rules even after a failure. Errors:
+ * INVALID, NOMEM. */
 int tls_rules_init(struct tls_rules *rules, const struct tls_settings *settings, char *error_text);
 void tls_rules_release(struct tls_rules *rules);
 
-/* Returns INVALID if a name in the list is not one of Go's. */
+/* Checks a list of cipher suites. Returns INVALID if a name is not one of Go's. */
 int tls_rules_check_ciphers(const char *list, char *error_text);
 
 #endif

@@ -38,7 +38,7 @@ int tls_save_folder(const char *path, char *error_text)
     return 0;
 }
 
-/* This function and the next two return 0 or a value of errno. */
+/* Writes the text to the file. This function and the next two return 0 or an errno. */
 static int save_contents(int file, BIO *text)
 {
     char *bytes;

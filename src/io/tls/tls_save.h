@@ -8,7 +8,7 @@
 
 #include "tls_issue.h"
 
-/* Makes a folder for its owner alone, and the missing folders above it. */
+/* Makes a folder that only its owner can use, and the missing folders above it. */
 int tls_save_folder(const char *path, char *error_text);
 
 /* Writes a key and then its certificate, each to its own file. */

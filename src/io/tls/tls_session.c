@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* tls_session.c -- makes sessions from a set, and answers OpenSSL's callbacks during their handshakes. */
+/* tls_session.c -- makes TLS sessions with a context's certificates, and answers OpenSSL's
+ * callbacks during their handshakes. */
 #include <assert.h>
 
 #include <openssl/err.h>
@@ -12,7 +13,8 @@ static const unsigned char protocol_h2[] = {2, 'h', '2'};
 static CRYPTO_ONCE state_once = CRYPTO_ONCE_STATIC_INIT;
 static int state_index = -1;
 
-/* OpenSSL calls this for each SSL of the process, also for those of a program that embeds decree. */
+/* Frees the state that is attached to a session. OpenSSL calls this for each SSL of the process,
+ * also for those of a program that embeds decree. */
 static void session_freed(void *parent, void *pointer, CRYPTO_EX_DATA *data, int index, long number,
                           void *argument)
 {
@@ -71,7 +73,8 @@ static bool protocol_is_offered(const unsigned char *protocol, const unsigned ch
     return false;
 }
 
-/* As in etcd, a client that does not offer h2 is connected without a chosen protocol. */
+/* Chooses the protocol by ALPN. As in etcd, a client that does not offer h2 is connected without a
+ * chosen protocol. */
 static int session_choose_protocol(SSL *session, const unsigned char **ret_name,
                                    unsigned char *ret_size, const unsigned char *offers,
                                    unsigned size, void *argument)
@@ -96,7 +99,7 @@ static int session_ticket_arrived(SSL *session, SSL_SESSION *ticket)
     struct tls_session *state = session_state(session);
 
     tls_tickets_store(state->set->tickets, state->host, ticket);
-    return 0; /* the store has made a copy */
+    return 0; /* 0 leaves the ticket to OpenSSL, since only a copy is stored */
 }
 
 void tls_session_prepare(struct tls_set *set)

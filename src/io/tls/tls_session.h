@@ -35,7 +35,7 @@ struct tls_shared {
     const struct logger *logger;
     struct tls_status status; /* channels count handshakes and connections here */
     struct channel_group *group;
-    void (*reloaded)(struct channel_group *group); /* both may be NULL */
+    void (*reloaded)(struct channel_group *group); /* This callback and the next may be NULL. */
     void (*release)(struct channel_group *group);
 };
 

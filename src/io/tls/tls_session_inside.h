@@ -16,7 +16,7 @@ struct tls_session {
     const char *flaw; /* as in struct tls_chain_verdict */
     bool offers_http2;
     bool was_asked_for_certificate;
-    char host[]; /* the dialled host; empty when accepting */
+    char host[]; /* the host that was connected to; empty when accepting */
 };
 
 /* tls_session.c: installs the callbacks of handshakes, before the set is shared. */

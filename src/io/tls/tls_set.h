@@ -13,7 +13,8 @@
 #include "tls_items.h"
 #include "tls_rules.h"
 
-struct tls_files { /* a file that is not set has no path */
+/* The files of a context. One that is not configured has no path. */
+struct tls_files {
     struct tls_file cert, key, client_cert, client_key, ca, crl;
 };
 
@@ -31,7 +32,8 @@ struct tls_set {
     char flaw[SENTENCE_BYTES];
 };
 
-/* Returns a set with one reference. It refuses certificates that have expired at the time now. Errors: INVALID, NOMEM. */
+/* Builds a set from the files' contents, and returns it with one reference. It refuses certificates
+ * that have expired at the time `now`. Errors: INVALID, NOMEM. */
 int tls_set_new(const struct tls_rules *rules, const struct tls_files *files, int64_t now,
                 char *error_text, struct tls_set **ret_set);
 

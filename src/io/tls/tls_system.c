@@ -162,7 +162,7 @@ struct known_files {
     } list[KNOWN_FILES_MAX];
 };
 
-/* Returns true for a regular file that was not known before. */
+/* Adds a file to `known`. Returns true if it is a regular file that was not known before. */
 static bool known_files_add(struct known_files *known, const char *path)
 {
     struct stat status;
@@ -185,7 +185,8 @@ static bool name_is_hash(const char *name)
            name[9 + strspn(name + 9, "0123456789")] == '\0';
 }
 
-/* As in Go, a file without certificates is passed over. */
+/* Adds a file's certificates to the trusted roots. As in Go, a file without certificates is
+ * skipped. */
 static void roots_add_file(X509_STORE *store, const char *path)
 {
     char ignored[SENTENCE_BYTES];

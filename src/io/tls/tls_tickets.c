@@ -22,7 +22,7 @@ struct tls_tickets {
     uint32_t next;
 };
 
-/* Only this process can read the ticket, so the byte order does not matter. */
+/* The time is stored in the machine's byte order, because only this process can read the ticket. */
 bool tls_tickets_limit(SSL *session, int64_t end)
 {
     return SSL_SESSION_set1_ticket_appdata(SSL_get_session(session), &end, sizeof(end)) == 1;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* tls_verify.c -- judges the other side's certificates: first the chain, then the CRL and the
- * names. No check looks a name up. */
+/* tls_verify.c -- verifies the other side's certificates: first the chain, then the CRL and the
+ * names. No check uses DNS. */
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 

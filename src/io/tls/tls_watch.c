@@ -39,7 +39,8 @@ static void watch_work(struct side_work *work)
     struct tls_watch *watch = work->data;
 
     tls_check_run(&watch->check);
-    OPENSSL_thread_stop(); /* see job_on_work() in channel_group.c */
+    /* free this thread's state of OpenSSL; see job_on_work() in channel_group.c */
+    OPENSSL_thread_stop();
 }
 
 static void watch_work_done(struct side_work *work)

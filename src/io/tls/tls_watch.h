@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* tls_watch.h -- keeps a context current: takes files whose contents have changed, renews a self-signed
- * pair, and warns of certificates that expire soon. It reads the files off the loop.
+/* tls_watch.h -- keeps a context current: reloads files whose contents have changed, renews a
+ * self-signed pair, and warns of certificates that expire soon. It reads the files off the loop.
  *
  * All calls and callbacks are on the loop's thread. */
 #ifndef DECREE_TLS_TLS_WATCH_H

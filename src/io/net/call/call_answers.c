@@ -100,7 +100,8 @@ void call_note_ended(struct call_link *link, uint64_t bytes, uint32_t messages, 
     }
     if (link->base.state == PEER_LINK_CLOSED)
         return;
-    /* One call without an answer may only mean that the peer has just ended. */
+    /* Mark the link if the peer refuses calls, or has left more than one unanswered. One call
+     * without an answer may only mean that the peer has just ended. */
     link->base.is_unwelcome = is_answer ? fault != NULL : link->base.silences > 1;
     if (is_answer)
         note_answer(link, fault);
@@ -109,8 +110,8 @@ void call_note_ended(struct call_link *link, uint64_t bytes, uint32_t messages, 
     peer_link_send(&link->base);
 }
 
-/* A failure to connect counts as silence, which may mean that another program has the port. The end
- * of an established connection does not, because servers close idle ones. */
+/* A failure to connect counts as an unanswered attempt, which may mean that another program has the
+ * port. The end of an established connection does not, because servers close idle ones. */
 void call_note_closed(struct call_link *link, bool handshake_failed, const char *reason)
 {
     bool is_refused = strcmp(reason, uv_strerror(UV_ECONNREFUSED)) == 0;

@@ -23,9 +23,9 @@ struct grpc_port;
 struct call_link {
     struct peer_link base; /* must be first, so that pointers can be cast */
     void *connection;      /* the client of http or grpc; NULL: none */
-    void *sending;         /* grpc: a call that is not wholly sent */
+    void *sending;         /* for grpc: a call that is not wholly sent yet */
     uint32_t pending_calls;
-    uint64_t pending_bytes; /* the total size of these calls */
+    uint64_t pending_bytes; /* the total size of the calls without an answer */
     /* The reason why the last call was refused. It is empty if the call was accepted. */
     char refusal[PEER_LINKS_ERROR_BYTES];
 };
@@ -60,13 +60,14 @@ void call_transport_release(struct call_transport *transport);
 
 enum call_fault { CALL_MALFORMED = 1, CALL_STRANGER, CALL_ELSEWHERE };
 
-/* Checks and unwraps one message, with memory of transport->receiving. Returns true if it is whole and for this node;
- * then the caller passes it to call_deliver() or drops it. Otherwise reason, which holds PEER_LINKS_ERROR_BYTES, has
- * the text for ret_fault. */
+/* Checks and decodes one incoming message, with memory from transport->receiving. Returns true if
+ * it is valid and for this node. The caller then passes it to call_deliver(), or drops it.
+ * Otherwise this sets *ret_fault, and writes a text to `reason`, which has
+ * PEER_LINKS_ERROR_BYTES. */
 bool call_unwrap(struct call_transport *transport, const Decree__V1__Message *message,
                  struct peer_letter *ret_decoded, enum call_fault *ret_fault, char *reason);
 
-/* Hands the message to the sink, unless the transport is closing, and drops it. */
+/* Passes the message to the sink, unless the transport is closing, and then frees it. */
 void call_deliver(struct call_transport *transport, const struct peer_letter *decoded);
 
 /* Counts and logs a call that is refused. */
@@ -74,7 +75,8 @@ void call_note_refused(struct call_transport *transport, const char *reason);
 
 /* ---- call_server.c ---- */
 
-/* Opens both servers on the port. On failure, peer_links_abandon() closes them. Errors: IO, NOMEM. */
+/* Opens the HTTP/1.1 server and the gRPC server on one port. On failure, peer_links_abandon()
+ * closes them. Errors: IO, NOMEM. */
 int call_server_open(struct call_transport *transport, char *error_text);
 void call_server_close(struct peer_links *links);
 
@@ -84,7 +86,8 @@ void call_server_close(struct peer_links *links);
 bool call_may_begin(const struct call_link *link);
 void call_note_begun(struct call_link *link, uint64_t bytes, uint32_t messages);
 
-/* Returns a probe if no call is under way, else NULL. Its call has no messages. */
+/* Returns a frame that tests the connection, or NULL if a call is under way. The call that carries
+ * it counts no messages. */
 struct frame *call_new_probe(struct call_link *link);
 
 /* Reports that a call with this many messages has ended. `fault` says why they were not accepted,

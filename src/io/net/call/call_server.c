@@ -206,7 +206,8 @@ static const struct grpc_route grpc_inbound_routes[] = {
 
 /* This limits the request bodies in memory, over all connections. */
 #define REQUESTS_BYTES_MAX ((size_t)256 << 20)
-/* Each member needs two connections, and the rest is for people who inspect the port. */
+/* The port accepts at most this many connections. Each member needs two, and the rest is for people
+ * who inspect the port. */
 #define CONNECTIONS_MAX 512u
 /* A request may take this long to arrive, because a large message on a slow link takes minutes. */
 #define REQUEST_MS 600000u

@@ -31,8 +31,8 @@ static const char *judge_addresses(struct call_transport *transport,
     return peer_links_admits(&transport->links, message->sender) ? NULL : STRANGER_TEXT;
 }
 
-/* Counts the bytes from a peer. If the sender is a guest, it drops everything but a greeting.
- * Returns the fault, or NULL. */
+/* Counts the bytes from a peer, and refuses everything but a greeting from a node that is not a
+ * peer. Returns an error text, or NULL. */
 static const char *judge_contents(struct call_transport *transport,
                                   const Decree__V1__Message *message,
                                   const struct peer_letter *decoded, enum call_fault *ret_fault)

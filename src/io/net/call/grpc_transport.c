@@ -16,7 +16,7 @@ struct grpc_post { /* a call under way */
     struct grpc_client_call call;
     struct call_link *link;
     struct frame *frame;
-    uint32_t messages; /* 0 if the call is a probe */
+    uint32_t messages; /* the number of messages in the call; 0 for a probe */
 };
 
 /* ---- encoding ---- */

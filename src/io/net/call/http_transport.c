@@ -108,7 +108,7 @@ static void copy_reason(char *ret_text, size_t text_size, unsigned status, const
 {
     size_t at = 0;
 
-    if (status != 0) /* otherwise the body is the client's own text */
+    if (status != 0) /* With status 0, the body is an error text of this node's HTTP client. */
         at = (size_t)snprintf(ret_text, text_size, "status %u: ", status);
     for (size_t i = 0; i < size && at + 1 < text_size; i++)
         ret_text[at++] = body[i] < 0x20 || body[i] == '"' || body[i] == 0x7f ? ' ' : (char)body[i];

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* memory_hub.c -- one lock for each hub. It guards the list of members and all inboxes, and is held only while a few
- * pointers change.
+/* memory_hub.c -- the transport between nodes of one process. One lock for each hub guards the list of members and
+ * all inboxes, and is held only while a few pointers change.
  *
  * send() encodes a message on the sender's thread, into one piece of memory. flush() links it into the receiver's
  * inbox. poll() takes the whole inbox, and delivers from it without the lock.
@@ -36,7 +36,8 @@ struct memory_transport {
     /* The first told_count entries of `absent` have been reported to the sink. */
     uint32_t absent_count, told_count;
     decree_node_id
-        absent[DECREE_MEMBERS_MAX]; /* peers without a transport on the hub, when last sent to */
+        /* the peers that were not on the hub when this node last sent to them */
+        absent[DECREE_MEMBERS_MAX];
 };
 
 struct decree_hub {
@@ -147,7 +148,8 @@ static void hub_note_absent(struct memory_transport *memory, decree_node_id peer
         if (memory->absent[i] == peer)
             return;
     }
-    if (memory->absent_count == DECREE_MEMBERS_MAX) /* members that have left never come back */
+    /* The list may fill up with members that have left, so the oldest entry is dropped. */
+    if (memory->absent_count == DECREE_MEMBERS_MAX)
         hub_forget_absent(memory, memory->absent[0]);
     memory->absent[memory->absent_count++] = peer;
     hub_wake(memory);

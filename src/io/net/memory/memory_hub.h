@@ -23,7 +23,8 @@
 #include "logger.h"
 #include "transport.h"
 
-struct memory_config { /* 0 takes the default */
+/* Fields that are 0 take their defaults. */
+struct memory_config {
     decree_node_id self;
     uint64_t cluster_id;         /* messages of another cluster are dropped */
     const struct logger *logger; /* may be NULL; borrowed */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tcp.c -- opens the transport. */
+/* tcp.c -- opens the tcp transport; see tcp.h. */
 #include "tcp.h"
 
 #include <stdio.h>

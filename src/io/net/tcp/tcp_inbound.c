@@ -15,7 +15,8 @@
 /* TCP keep-alive eventually closes the connection of a peer that has lost power. */
 #define KEEPALIVE_S 10u
 #define TLS_LINE_INTERVAL_MS 60000u
-/* A guest's frame may be just large enough for a greeting with a roster. */
+/* A node that is not a peer may send frames of at most this size, which is just enough for a
+ * greeting with a roster. */
 #define GUEST_FRAME_BYTES_MAX (DECREE_NOTES_MAX + 4096u)
 
 static void on_inbound_closed(uv_handle_t *handle)
@@ -94,7 +95,7 @@ static const char *judge_hello(struct tcp *tcp, const struct hello *hello)
     return hello->to == config->self ? NULL : "meant for another member";
 }
 
-/* Handles the first frame. Returns its fault, or NULL. */
+/* Handles the first frame, which must be a hello. Returns an error text, or NULL. */
 static const char *take_hello(struct inbound *inbound, const struct frame_header *header,
                               const uint8_t *payload)
 {
@@ -123,7 +124,7 @@ static const char *take_hello(struct inbound *inbound, const struct frame_header
     return NULL;
 }
 
-/* Handles a frame after the first. Returns its fault, or NULL. */
+/* Handles a frame after the hello. Returns an error text, or NULL. */
 static const char *take_message(struct inbound *inbound, const struct frame_header *header,
                                 const uint8_t *payload)
 {
@@ -182,8 +183,8 @@ static bool take_frame(struct inbound *inbound)
         return false;
     }
     error = frame_header_read(&header, data, inbound_frame_bytes_max(inbound));
-    /* A guest's frame that is too large is not logged, because a guest cannot know that only its
-     * greetings are accepted. For a member that has ended, all peers are guests. */
+    /* A frame that is too large is not logged if its sender is not a peer, because that node cannot
+     * know that only its greetings are accepted. A member that has ended has no peers. */
     if (error == DECREE_TOO_LARGE && !is_stranger &&
         peer_links_find(&inbound->tcp->links, inbound->peer) == NULL) {
         inbound->tcp->links.counters.rejected++;
@@ -226,7 +227,7 @@ static void on_inbound_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *
 {
     struct inbound *inbound = stream->data;
     struct peer_pair *pair = peer_links_find(&inbound->tcp->links, inbound->peer);
-    /* This is copied before the frames are handled, so that the hello itself gets no receipt. */
+    /* The flag is read before the frames are handled, so that the hello itself gets no receipt. */
     bool takes_receipts = inbound->takes_receipts;
 
     (void)buffer;

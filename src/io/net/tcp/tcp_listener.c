@@ -17,8 +17,8 @@
 #define BACKLOG 511
 /* A connection that could not be accepted for lack of memory is tried again after this time. */
 #define ACCEPT_AGAIN_MS 100u
-/* The limit for guests' connections is enough for all members, which may all be new to a node that
- * was away. */
+/* The limit for connections from nodes that are not peers. It is enough for all members, which may
+ * all be new to a node that was away. */
 #define GUEST_CONNECTIONS_MAX 64u
 
 static void list_append_inbound(struct inbounds *list, struct inbound *inbound)
@@ -49,7 +49,8 @@ static void list_remove_inbound(struct inbounds *list, struct inbound *inbound)
     list->count--;
 }
 
-/* Sets the timer for the oldest stranger, or for the next attempt to accept. */
+/* Sets the timer for the timeout of the oldest connection without a hello, or for the next attempt
+ * to accept. */
 static void set_listener_timer(struct tcp *tcp)
 {
     const struct inbound *oldest = tcp->strangers.first;

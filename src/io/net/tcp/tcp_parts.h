@@ -27,7 +27,7 @@ struct votes_buffer {
 struct inbound { /* an accepted connection */
     struct tcp *tcp;
     struct inbound *previous, *next; /* links in tcp.strangers or tcp.members, oldest first */
-    decree_node_id peer;             /* 0: a stranger */
+    decree_node_id peer;             /* 0 until a valid hello has come */
     bool is_urgent;
     uint64_t since_ms;
     bool is_closing;
@@ -35,7 +35,7 @@ struct inbound { /* an accepted connection */
     struct inbox inbox;
     struct send_queue votes;
     bool takes_votes, takes_receipts;
-    uint64_t receipt_due_ms; /* bytes read after this time get a receipt */
+    uint64_t receipt_due_ms; /* For bytes that are read after this time, a receipt is sent back. */
     bool has_backlog;        /* the last flush could not write all votes */
 };
 
@@ -57,10 +57,10 @@ struct tcp {
     struct encoder encoder;
     struct decoder decoder;
     struct tcp_listener listeners[PEER_LISTENERS_MAX];
-    uint32_t listener_count; /* a listener that has failed keeps its place */
+    uint32_t listener_count; /* includes the listeners that have failed */
     struct inbounds strangers, members;
-    struct inbound *voted_on; /* the connection of the last vote; may be NULL */
-    uint64_t tls_line_due_ms; /* until then, an unwanted handshake is not logged again */
+    struct inbound *voted_on; /* the connection on which the last vote was sent back, or NULL */
+    uint64_t tls_line_due_ms; /* An unwanted TLS handshake is not logged again before this time. */
 };
 
 /* ---- tcp_wire.c ---- */
@@ -80,7 +80,8 @@ void tcp_listener_close(struct peer_links *links);
 
 /* Admits a connection that has sent its hello. It replaces an older one of the same kind. */
 void tcp_listener_admit(struct inbound *inbound, decree_node_id peer, bool is_urgent);
-void tcp_listener_forget(struct inbound *inbound); /* for a connection that is closing */
+/* Removes a connection that is closing from the listener's lists. */
+void tcp_listener_forget(struct inbound *inbound);
 
 /* ---- tcp_inbound.c ---- */
 
@@ -88,7 +89,8 @@ void tcp_listener_forget(struct inbound *inbound); /* for a connection that is c
 int inbound_accept(struct inbound **ret_inbound, struct tcp *tcp, struct tcp_listener *listener);
 void inbound_close(
     struct inbound *inbound); /* the struct stays until libuv has closed the socket */
-void inbound_reject(struct inbound *inbound, const char *reason); /* logs, counts, closes */
+/* logs the reason, counts it, and closes */
+void inbound_reject(struct inbound *inbound, const char *reason);
 
 /* ---- tcp_votes.c ---- */
 
@@ -113,7 +115,8 @@ bool votes_take(struct peer_link *link, struct votes_buffer *buffer, size_t coun
 /* Returns true if the bytes so far are the beginning of an HTTP request. */
 bool question_begins(const uint8_t *data, size_t size);
 
-/* Answers when the request is complete; the connection then closes by itself. */
+/* Takes the bytes of an HTTP request, and answers when it is complete. The connection then closes
+ * by itself. */
 void question_take(struct inbound *inbound, const uint8_t *data, size_t size);
 
 #endif

@@ -37,7 +37,7 @@ static void on_question_answered(uv_write_t *write, int status)
 {
     struct answer *answer = write->data;
 
-    (void)status; /* the client may have left */
+    (void)status; /* an error is ignored, because the client may have left */
     decree_value_unref(answer->value);
     inbound_close(answer->inbound);
     free(answer);

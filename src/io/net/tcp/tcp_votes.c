@@ -36,7 +36,9 @@ static bool votes_write_some(struct inbound *inbound)
     if (written == UV_EAGAIN)
         return false;
     if (written <
-        0) { /* the connection stays, because it may have messages that are not read yet */
+        /* Keep the connection despite the error, because it may have messages that are not read
+         * yet. */
+        0) {
         inbound->takes_votes = false;
         links->counters.messages_dropped += send_queue_clear(&inbound->votes);
         return false;

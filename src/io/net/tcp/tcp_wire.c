@@ -28,12 +28,12 @@ struct tcp_link {
     struct peer_link base;         /* must be first, so that pointers can be cast */
     struct address_list addresses; /* the addresses to try; empty before the lookup */
     uint32_t url_index;            /* the URL that these addresses belong to */
-    struct dial *dial;             /* NULL unless a dial is running */
+    struct dial *dial;             /* the running attempt to connect, or NULL */
     struct channel channel;
     uv_write_t write;
     /* The bytes that the request `write` is sending, or 0 while it is not in use. */
     size_t writing_bytes;
-    struct send_queue flight; /* frames that libuv writes */
+    struct send_queue flight; /* the frames that libuv is writing */
     char end_reason[PEER_LINKS_ERROR_BYTES];
     struct votes_buffer received; /* the answer to the hello, and then votes */
 };
@@ -198,7 +198,8 @@ static int say_hello(struct tcp_link *link)
     written = channel_try_write(&link->channel, &buffer, 1);
     if (written < 0)
         return written;
-    return written == (int)sizeof(data) ? 0 : UV_EPIPE; /* a new connection has room for it */
+    /* a new connection always has room for a hello */
+    return written == (int)sizeof(data) ? 0 : UV_EPIPE;
 }
 
 /* ---- connecting ---- */
@@ -284,7 +285,7 @@ static const uv_tcp_t *tcp_wire_socket(const struct peer_link *link)
 
 static void on_flight_written(uv_write_t *request, int status);
 
-/* Hands libuv what is in flight, as much of it as one call takes. */
+/* Passes the frames in link->flight to libuv, as many as one write takes. */
 static void write_flight(struct tcp_link *link)
 {
     struct iovec pieces[PIECES_MAX];
@@ -347,7 +348,8 @@ ssize_t tcp_write_queue(struct channel *channel, const struct send_queue *queue,
     return channel_try_write(channel, buffers, count);
 }
 
-/* Writes until all is written, or the kernel takes no more; then the oldest frames are in flight. */
+/* Writes the queue until it is empty, or the kernel takes no more. In that case libuv gets the
+ * oldest frames, and writes them later. */
 static void tcp_wire_send(struct peer_link *base)
 {
     struct tcp_link *link = tcp_link_of(base);

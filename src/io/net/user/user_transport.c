@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* user_transport.c -- batches, frames and the inbox; see user_transport.h.
+/* user_transport.c -- packs messages into the frames of a user's transport, and unpacks those that arrive; see
+ * user_transport.h.
  *
  * The lock guards everything that other threads use: the node on the transport, the inbox, hints, counters. It is
  * never held while the user's send or the sink is called.
@@ -16,7 +17,8 @@
 #include "drop_log.h"
 #include "user_frame.h"
 
-/* The inbox has room for the longest message, even if it comes in the smallest frames. */
+/* By default the inbox has room for the longest message, even if it comes in the smallest
+ * frames. */
 #define INBOX_BYTES_DEFAULT (80u << 20)
 #define FRAME_BYTES_DEFAULT (1u << 20)
 /* Every peer accepts a batch or a message of this size. */
@@ -25,18 +27,21 @@
 /* This many peers can be tracked at a time, which covers all members and some strangers. */
 #define PEERS_MAX 48u
 
-struct outgoing { /* message frames for one peer, until the flush */
+/* The encoded messages that wait for the next flush to one peer. */
+struct outgoing {
     decree_node_id to;
     struct frame *first, **last;
 };
 
-struct incoming { /* the entry is free while its batch has no bytes */
+/* The batch that is arriving from one sender. The entry is free while its batch has no bytes. */
+struct incoming {
     decree_node_id from;
     uint64_t used_at; /* the value of frames_taken at its last use */
     struct user_batch batch;
 };
 
-struct hints { /* peers that are unreachable */
+/* The peers that the user's program has reported as unreachable. */
+struct hints {
     uint32_t count;
     decree_node_id ids[PEERS_MAX];
 };
@@ -109,7 +114,7 @@ static void user_drop(struct decree_transport *user, enum drop_reason reason, de
     user_unlock(user);
 }
 
-/* The caller holds the lock, or is on the loop's thread. */
+/* Returns true if the id may be a peer's. The caller holds the lock, or is on the loop's thread. */
 static bool user_is_peer(const struct decree_transport *user, decree_node_id id)
 {
     return user->config.self != 0 && id != user->config.self && id >= 1 &&
@@ -237,7 +242,8 @@ static void user_flush(struct transport *transport)
 
 /* ---- receiving ---- */
 
-/* The caller holds the lock. */
+/* Returns true if the frame is for this node, and from one of its peers. The caller holds the
+ * lock. */
 static bool is_for_us(const struct decree_transport *user, const struct user_frame_head *head)
 {
     const struct user_transport_config *config = &user->config;
@@ -542,7 +548,7 @@ void decree_transport_free(struct decree_transport *transport)
 {
     if (transport == NULL)
         return;
-    assert(transport->config.self == 0); /* its node was closed */
+    assert(transport->config.self == 0); /* its node must be closed first */
     pthread_mutex_destroy(&transport->lock);
     free(transport);
 }

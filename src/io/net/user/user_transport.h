@@ -18,7 +18,8 @@
 #include "logger.h"
 #include "transport.h"
 
-struct user_transport_config { /* 0 takes the default */
+/* Fields that are 0 take their defaults. */
+struct user_transport_config {
     decree_node_id self;
     uint32_t member_count; /* the number of founders, whose ids are 1 to member_count */
     uint64_t cluster_id;

@@ -18,7 +18,7 @@
 #define GRPC_CLIENT_WINDOW_BYTES (16 * 1024 * 1024)
 
 struct grpc_client {
-    /* The socket's loop part stays awake while nghttp2 may have output. */
+    /* socket.part keeps the loop from sleeping while nghttp2 may have output. */
     struct client_socket socket;
     struct grpc_client_sink sink;
     nghttp2_session *session; /* NULL: not connected yet */
@@ -223,7 +223,7 @@ static ssize_t client_call_read_body(nghttp2_session *session, int32_t stream_id
 
     (void)source;
     (void)user;
-    if (call == NULL) /* cancelled meanwhile */
+    if (call == NULL) /* the call was cancelled meanwhile */
         return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
     call->has_left = true;
     if (call->message != NULL)
@@ -389,14 +389,15 @@ static void grpc_client_report_room(struct grpc_client *client)
         call->wants_room = false;
         if (call->writable != NULL) {
             call->writable(call);
-            link = client->calls.next; /* the callee may have ended any call */
+            /* start again, because the callback may have ended any call */
+            link = client->calls.next;
         }
     }
 }
 
 /* ---- bytes to and from nghttp2 ---- */
 
-#define FRAME_BYTES_MAX (32u * 1024) /* nghttp2 returns no more at a time */
+#define FRAME_BYTES_MAX (32u * 1024) /* nghttp2 returns at most this many bytes at a time. */
 
 /* ---- writing ---- */
 

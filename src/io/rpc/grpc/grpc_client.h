@@ -76,7 +76,7 @@ struct grpc_client_call {
     /* A stream's outgoing messages. nghttp2 has taken the bytes up to out_sent. */
     struct byte_buffer out;
     size_t out_sent;
-    size_t piece_bytes_left; /* what remains of the message that comes in pieces */
+    size_t piece_bytes_left; /* the bytes still to come of a message that arrives in pieces */
     bool half_closed, is_idle, wants_room;
     /* nghttp2 has asked for the call's body, so the server may have received some of it. */
     bool has_left;

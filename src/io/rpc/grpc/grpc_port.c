@@ -25,7 +25,7 @@ enum grpc_encoding {
     GRPC_ENCODING_UNSUPPORTED
 };
 
-/* Trailers that say what went wrong. */
+/* The trailers of a stream that ends with an error. */
 struct grpc_ending {
     struct http2_field trailers[2];
     char number[4];
@@ -544,7 +544,7 @@ static void grpc_stream_turn(struct grpc_call *call)
 
     if (!call->opened && (stream->paused || !grpc_stream_admit(call))) {
         if (!stream->answered)
-            http2_pause(stream, true); /* until grpc_offer_again() */
+            http2_pause(stream, true); /* the stream stays paused until grpc_offer_again() */
         return;
     }
     if (!stream->answered && call->wants_writable && !stream->wants_room) {

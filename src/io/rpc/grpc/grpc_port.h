@@ -19,9 +19,11 @@
 
 struct grpc_port;
 
-struct grpc_port_options { /* limits is copied, the rest borrowed until grpc_free() */
-    /* Appends the contents of a message in the format of gzip or zlib. Errors: TOO_LARGE (more than
-     * bytes_max), INVALID, NOMEM. If this is NULL, compressed messages are refused. */
+/* `limits` is copied. The other pointers are borrowed until grpc_free(). */
+struct grpc_port_options {
+    /* Decompresses a message in the format of gzip or zlib, and appends the result to `out`.
+     * Errors: TOO_LARGE (more than bytes_max), INVALID, NOMEM. If this is NULL, compressed messages
+     * are refused. */
     int (*inflate)(struct byte_buffer *out, const uint8_t *data, uint32_t size, uint32_t bytes_max);
     const struct http2_limits *limits; /* NULL: the defaults */
     /* This server gets the port's HTTP/1 connections, and may be NULL. It is closed with the port,
@@ -38,8 +40,7 @@ int grpc_open_for(struct grpc_port **ret_port, uv_loop_t *loop, struct grpc_serv
 int grpc_open(struct grpc_port **ret_port, uv_loop_t *loop, const struct grpc_options *calls,
               const struct grpc_port_options *options);
 
-/* These five functions work like their namesakes in http2.h. Closing ends the open streams at
- * once. */
+/* These functions work like their namesakes in http2.h. Closing ends the open streams at once. */
 int grpc_listen(struct grpc_port *port, const char *host, uint16_t number,
                 const struct tls_policy *tls, uint16_t *ret_number);
 void grpc_flush(struct grpc_port *port);

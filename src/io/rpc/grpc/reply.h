@@ -30,7 +30,7 @@ struct reply {
     bool has_status;             /* a grpc-status came */
     bool too_large;              /* the body was too large, and was dropped */
     enum grpc_status code;       /* set by reply_finish() */
-    char text[REPLY_TEXT_BYTES]; /* the sentence that came with an error, cut to fit */
+    char text[REPLY_TEXT_BYTES]; /* the text of an error, cut to fit */
     char hint[REPLY_TEXT_BYTES]; /* the server's advice for the error; may be empty */
     struct byte_buffer body;
 };

@@ -24,7 +24,7 @@ static bool path_fits(const char *pattern, const char *path)
     return strcmp(pattern, path) == 0;
 }
 
-/* A route for GET takes HEAD too. */
+/* Returns true if a route's method accepts the request's. A route for GET accepts HEAD too. */
 static bool method_fits(const char *wanted, const char *method)
 {
     return wanted == NULL || strcmp(wanted, method) == 0 ||

@@ -37,7 +37,7 @@ struct http_route {
     http_handle *handle;
 };
 
-/* The request. Borrowed until the call is answered. */
+/* An HTTP request. Its pointers are valid until the call is answered. */
 struct http_request {
     const char *method;
     const char *path;  /* as received, up to the question mark, and not decoded */
@@ -66,11 +66,11 @@ const char *http_call_header(const struct http_call *call, const char *name);
  * borrowed until the answer is given. */
 void http_call_add_header(struct http_call *call, struct http_field field);
 
-/* Answers. content_type may be NULL if there is no body; body is copied. */
+/* Answers the call. content_type may be NULL if there is no body. The body is copied. */
 void http_call_answer(struct http_call *call, unsigned status, const char *content_type,
                       const void *body, size_t size);
 
-/* Answers with a sentence, text/plain. */
+/* Answers the call with this status and a text, as text/plain. */
 void http_call_fail(struct http_call *call, unsigned status, const char *text);
 
 /* Frees the request's body, for a handler that keeps a copy of it. The port's memory budget counts

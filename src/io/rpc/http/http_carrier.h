@@ -49,7 +49,7 @@ struct http_call {
     struct http_field added[HTTP_ADDED_HEADERS_MAX];
     uint32_t added_count;
     uint32_t kept;
-    bool is_head; /* the answer has no body */
+    bool is_head; /* the method is HEAD, so the answer has no body */
     bool wants_writable;
 };
 

@@ -34,7 +34,8 @@ struct http1_server;
 struct http_site;
 struct request_budget;
 
-struct http1_limits {          /* 0 takes the default */
+/* Fields that are 0 take their defaults. */
+struct http1_limits {
     uint32_t connections_max;  /* default 20,000 */
     uint32_t header_bytes_max; /* for request line and headers; default 32 KiB */
     uint32_t header_count_max; /* per request; default 256 */
@@ -44,12 +45,12 @@ struct http1_limits {          /* 0 takes the default */
     /* The limit for the unsent bytes of a stream, or of pipelined answers. The default is 1 MiB. */
     size_t unsent_bytes_max;
     uint32_t request_ms; /* the time for a request to arrive; default 30,000 */
-    uint32_t unread_ms;  /* the time for the client to read; default 30,000 */
+    uint32_t unread_ms;  /* the time for the client to read an answer; default 30,000 */
     uint32_t idle_ms;    /* the time between two requests; default 120,000 */
 };
 
-struct http1_options {                 /* limits is copied, the rest borrowed until http1_free() */
-    void *context;                     /* handlers get it from http_call_context() */
+struct http1_options { /* `limits` is copied. The other pointers are borrowed until http1_free(). */
+    void *context;     /* handlers get it from http_call_context() */
     const struct http_route *routes;   /* the first match is used; a NULL path ends the list */
     const struct http1_limits *limits; /* NULL: the defaults */
     const struct logger *logger;
@@ -58,7 +59,7 @@ struct http1_options {                 /* limits is copied, the rest borrowed un
     unsigned (*admit)(struct http_call *call, const char **ret_text);
 };
 
-/* Errors: NOMEM. */
+/* Creates a server, which does not listen yet. Errors: NOMEM. */
 int http1_open(struct http1_server **ret_server, uv_loop_t *loop,
                const struct http1_options *options);
 
@@ -74,7 +75,7 @@ int http1_listen(struct http1_server *server, const char *host, uint16_t port,
 void http1_close(struct http1_server *server, uint32_t grace_ms, void (*closed)(void *context),
                  void *context);
 
-/* Call this after closed() was called and every kept call was resumed. */
+/* Frees the server. Call this after closed() was called and every kept call was resumed. */
 void http1_free(struct http1_server *server);
 
 /* Returns the number of open connections. */

@@ -93,8 +93,8 @@ static void http1_carry_answer(struct http_call *call, unsigned status, const ch
     give(connection, status, content_type, body, size);
 }
 
-/* Logs a request that has exceeded a limit. That is safe, because the texts of these statuses
- * contain no bytes from the client. */
+/* Logs a request that has exceeded a limit. The error's text is safe to log, because for these
+ * statuses it contains no bytes from the client. */
 static void log_if_limit(struct http1_connection *connection)
 {
     unsigned status = connection->wrong_status;

@@ -8,19 +8,21 @@
 
 struct http1_call;
 
-struct http1_outcome { /* borrowed for the callback */
-    unsigned status;   /* 0: no answer has come */
+/* The result of a request. Its pointers are valid during the callback. */
+struct http1_outcome {
+    unsigned status; /* 0: no answer has come */
     const uint8_t *body;
     size_t size;
-    /* These are set if no answer has come. */
+    /* These fields are set if no answer has come. */
     const char *reason;
-    bool handshake_failed; /* the server has then seen no request */
+    bool handshake_failed; /* the TLS handshake has failed, so the server has seen no request */
     /* The server has accepted the connection, and has closed it before the timeout. */
     bool was_hung_up;
 };
 
-struct http1_call_options { /* all of it is copied */
-    const char *path;       /* with its query */
+/* The options are copied, with their strings and the body. */
+struct http1_call_options {
+    const char *path; /* with its query */
     const void *body; /* a request with a body is a POST of binary data, and any other is a GET */
     size_t body_size;
     uint64_t timeout_ms;     /* includes the lookup of the name, and the handshake */
@@ -31,7 +33,8 @@ struct http1_call_options { /* all of it is copied */
     void *context;
 };
 
-/* Returns NULL, and makes no callback, when out of memory. The call frees itself in a later turn of the loop. */
+/* Begins a request. Returns NULL, and makes no callback, when out of memory. The call frees itself
+ * in a later turn of the loop. */
 struct http1_call *http1_call_begin(uv_loop_t *loop, const struct endpoint *endpoint,
                                     const struct http1_call_options *options);
 

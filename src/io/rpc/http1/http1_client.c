@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* http1_client.c -- a socket, a queue of requests, and a reader for the answers.
+/* http1_client.c -- implements http1_client.h with a socket, a queue of requests, and a reader for
+ * the answers.
  *
  *     waiting requests -> socket.out -> server     bounded by unsent_bytes_max and in_flight_max
  *     sent requests, oldest first   <- reader <- server
@@ -19,7 +20,7 @@
 
 #define UNSENT_BYTES_MAX ((size_t)4 * 1024 * 1024)
 #define ANSWER_BYTES_MAX ((size_t)4 * 1024 * 1024)
-/* The buffer keeps this much memory from one answer to the next. */
+/* The buffer for answers keeps this much memory from one to the next. */
 #define ANSWER_KEPT_BYTES 65536u
 #define IN_FLIGHT_MAX 64u
 #define HEAD_BYTES_MAX 2048u
@@ -45,7 +46,7 @@ struct http1_client {
     uint32_t in_flight;        /* the number of requests in `sent` */
     struct byte_buffer answer; /* the body that is being received */
     bool is_ready;
-    bool is_parsing; /* requests made by callbacks are sent together, afterwards */
+    bool is_parsing; /* while set, requests from callbacks are collected, to be sent together */
 };
 
 /* ---- requests ---- */

@@ -24,11 +24,12 @@ struct http1_client;
 
 struct http1_client_sink {
     void *context;
-    void (*ready)(void *context);                      /* connected; may be NULL */
+    void (*ready)(void *context);                      /* is called once connected; may be NULL */
     void (*closed)(void *context, const char *reason); /* reason is borrowed for the call */
 };
 
-struct http1_client_options { /* 0 takes the default */
+/* Fields that are 0 take their defaults. */
+struct http1_client_options {
     /* The limit for the requests that wait for the socket. The default is 4 MiB. */
     size_t unsent_bytes_max;
     /* The limit for one answer's body. A larger one ends the connection. The default is 4 MiB. */
@@ -40,7 +41,8 @@ struct http1_client_options { /* 0 takes the default */
  * then the reason. `body` is borrowed for the call. */
 typedef void http1_client_done(void *context, unsigned status, const uint8_t *body, size_t size);
 
-struct http1_client_request {  /* all of it is copied */
+/* The request is copied, with its strings and the body. */
+struct http1_client_request {
     const char *method, *path; /* path with its query */
     const char *content_type;  /* NULL if there is no body */
     const void *body;

@@ -36,7 +36,7 @@ struct http1_server {
     struct http_site site;
     struct http1_limits limits;
     struct http_port port;
-    struct loop_part part; /* its timer runs while there are connections */
+    struct loop_part part; /* its timer checks the time limits while there are connections */
     struct list_link connections;
     uint32_t connection_count;
     uint64_t broken_count; /* connections closed for what they sent */
@@ -62,7 +62,8 @@ struct http1_connection {
     enum http1_part part;    /* the part of the head that came last */
     struct byte_buffer body;
     struct budget_account account;
-    /* Accounts for the memory of `body`. While the claim waits, the socket is not read. */
+    /* Counts the memory of `body` in the port's budget. While it waits for room there, the socket
+     * is not read. */
     struct budget_claim claim;
     struct http_delivery delivery;
     /* These bytes came while a request was being served. They are parsed up to pending_at. */
@@ -81,7 +82,7 @@ struct http1_connection {
     bool begun, whole;    /* a part of the request has come, or all of it */
     bool keep_alive;      /* the connection stays open after this answer */
     bool is_http10;       /* the client knows no chunks */
-    bool busy;            /* requests are being parsed right now */
+    bool busy;            /* this connection's requests are being parsed right now */
     bool reading, saw_end, shut;
     bool failed;  /* the connection is to be closed */
     bool closing; /* its handle is being closed */

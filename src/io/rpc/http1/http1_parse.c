@@ -16,7 +16,7 @@
 
 /* A buffer keeps this much memory between two requests. */
 #define KEPT_BYTES_MAX 4096u
-#define STOP (-1) /* makes the parser return */
+#define STOP (-1) /* A callback returns this to stop the parser. */
 
 __attribute__((format(printf, 3, 4))) static int wrong(struct http1_connection *connection,
                                                        unsigned status, const char *format, ...)

@@ -13,7 +13,7 @@
 #include <stdint.h>
 
 #define HTTP1_PARSER_BYTES 128u
-/* At most this many bytes may come in a row without a byte of a body. */
+/* A message may have at most this many bytes in a row that are not part of its body. */
 #define HTTP1_FRAMING_BYTES_MAX ((size_t)80 * 1024)
 
 enum http1_kind { HTTP1_REQUESTS = 1, HTTP1_ANSWERS };
@@ -21,7 +21,8 @@ enum http1_kind { HTTP1_REQUESTS = 1, HTTP1_ANSWERS };
 enum http1_outcome {
     HTTP1_READ_MORE = 1, /* all bytes are taken, and no message has ended */
     HTTP1_READ_WHOLE,    /* a message has ended with the last byte taken */
-    HTTP1_READ_STOPPED,  /* a callback has stopped it; this and the next two are final */
+    /* A callback has stopped the reader. This outcome and the next two are final. */
+    HTTP1_READ_STOPPED,
     HTTP1_READ_TOO_LONG,
     HTTP1_READ_INVALID
 };
@@ -32,7 +33,7 @@ struct http1_head {
     unsigned major, minor;
     uint64_t content_length; /* UINT64_MAX without that header */
     bool is_chunked;
-    bool omits_body; /* the callback sets this for the answer to HEAD */
+    bool omits_body; /* the callback head() sets this for the answer to a HEAD request */
 };
 
 /* Callbacks return 0, or -1 to stop the reader. */
@@ -45,14 +46,15 @@ struct http1_reader_calls {
     http1_text_call *body;
 };
 
-struct http1_reader { /* must not move */
+/* The reader must stay at its address. */
+struct http1_reader {
     const struct http1_reader_calls *calls;
     void *context;
     enum http1_kind kind;
     enum http1_outcome outcome; /* the outcome of the last feed */
     struct http1_head head;     /* valid from the callback head() on */
-    bool keeps_alive;           /* with WHOLE: another message may follow */
-    const char *fault;          /* with INVALID: the parser's explanation */
+    bool keeps_alive;           /* after HTTP1_READ_WHOLE: another message may follow */
+    const char *fault;          /* after HTTP1_READ_INVALID: the parser's explanation */
     size_t framing_bytes, body_pieces;
     _Alignas(uint64_t) unsigned char parser[HTTP1_PARSER_BYTES];
 };

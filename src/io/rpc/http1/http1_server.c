@@ -125,7 +125,7 @@ static uint32_t http1_server_count_connections(void *context)
 static void http1_server_take(void *context, struct channel *channel, bool is_http2,
                               const uint8_t *bytes, size_t size)
 {
-    (void)is_http2; /* the parser will refuse HTTP/2 */
+    (void)is_http2; /* the HTTP/1.1 parser will refuse an HTTP/2 client */
     http1_adopt(context, channel, bytes, size);
 }
 

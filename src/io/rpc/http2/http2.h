@@ -42,11 +42,12 @@ struct http2_stream {
     struct http2_connection *connection; /* NULL once the stream is closed */
     struct list_link link;       /* in the connection's streams, or the server's free ones */
     struct list_link ready_link; /* in the connection's list of ready requests */
-    struct list_link send_link;  /* see http2_send.c */
+    struct list_link send_link;  /* in one of the connection's lists of streams with output */
     struct http2_stream *next_in_bucket;
-    struct byte_buffer in, out;         /* the request's body; the answer's body */
-    size_t out_sent;                    /* bytes of out that have gone into frames */
-    const struct http2_field *trailers; /* after the body; they live as long as the stream */
+    struct byte_buffer in, out; /* the request's body; the answer's body */
+    size_t out_sent;            /* bytes of out that have gone into frames */
+    /* The trailers that follow the body. They must live as long as the stream. */
+    const struct http2_field *trailers;
     size_t trailer_count;
     struct list_link arriving_link;  /* in the server's list of incomplete requests */
     struct http2_web_call *web_call; /* set if the request goes to an HTTP route */
@@ -55,8 +56,8 @@ struct http2_stream {
     uint32_t header_count;
     struct budget_claim claim;   /* accounts for the memory of `in` */
     struct list_link spent_link; /* in the server's list of streams whose `in` is to be freed */
-    /* The handler sets these when it knows them; 0 at first. They determine how much room the
-     * stream requests from the budget. */
+    /* The handler sets the next two fields when it knows them; they are 0 at first. They determine
+     * how much room the stream requests from the port's memory budget. */
     size_t expected_bytes; /* the size of the body, or of its first part */
     size_t body_bytes_max; /* the limit for a body of unannounced size */
     int64_t unconsumed;    /* bytes received, less those returned to the client's window */
@@ -72,10 +73,10 @@ struct http2_stream {
     bool paused;      /* the handler wants no pieces now */
     bool begun;       /* the answer is given piece by piece, and has begun */
     bool is_bulk;     /* the answer has lower priority than small ones */
-    bool has_no_body; /* its first headers end the answer */
+    bool has_no_body; /* the answer consists only of headers */
     bool is_sent;     /* the whole answer has gone into frames */
     bool is_reset;    /* the server has reset it; it closes at the next flush */
-    /* The handler gets a turn when half of the stream's unsent bytes are gone. */
+    /* The handler is called again when half of the stream's unsent bytes have been sent. */
     bool wants_room;
 };
 
@@ -87,26 +88,30 @@ struct http2_handler {
     /* Gets one header field, whose bytes are borrowed. Not called for trailers. */
     void (*header)(struct http2_stream *stream, const uint8_t *name, size_t name_size,
                    const uint8_t *value, size_t value_size);
-    /* All header fields have come. From here on the handler may answer. */
+    /* Is called when all header fields have come. From here on the handler may answer. */
     void (*head)(struct http2_stream *stream);
-    /* stream->in has grown, and may grow further. */
+    /* Is called when stream->in has grown. It may grow further. */
     void (*body)(struct http2_stream *stream);
-    /* The request is whole, and from now on waits for its turn. */
+    /* Is called when the request is complete. It then waits until request() is called for it. */
     void (*whole)(struct http2_stream *stream);
-    /* The body has not come within the time limit: the handler answers with an error. */
+    /* Is called if the body has not come within the time limit. The handler must answer with an
+     * error. */
     void (*late)(struct http2_stream *stream, uint32_t limit_ms);
-    /* The request's turn has come. Returns 0, or FULL to have it offered again after a turn of the
-     * loop. */
+    /* Serves a request. Returns 0, or FULL to have it offered again after a turn of the loop. */
     int (*request)(struct http2_stream *stream);
-    /* The server has ended the stream itself, and it takes no answer any more. May be NULL. */
+    /* Is called when the server has ended the stream itself, so that it takes no answer. May be
+     * NULL. */
     void (*refused)(struct http2_stream *stream);
-    /* The stream is about to be gone without an answer, and still has its request and its peer. May be NULL. */
+    /* Is called just before a stream ends without an answer. It still has its request and its peer.
+     * May be NULL. */
     void (*abandoned)(struct http2_stream *stream);
-    /* The stream is gone, answered or not, or was not claimed. It lives on while it is referenced. */
+    /* Is called when the stream has ended, answered or not, or if the handler has not claimed it.
+     * The struct lives on while it is referenced. */
     void (*closed)(struct http2_stream *stream);
 };
 
-struct http2_limits {                /* 0 takes the default */
+/* Fields that are 0 take their defaults. */
+struct http2_limits {
     uint32_t connections_max;        /* default 20,000 */
     uint32_t streams_max;            /* over all connections; default 262,144 */
     uint32_t connection_streams_max; /* default 8192 */
@@ -117,7 +122,7 @@ struct http2_limits {                /* 0 takes the default */
     /* The limit for the unsent bytes of one connection. The default is 16 MiB, but a single answer
      * may be larger. */
     size_t connection_answer_bytes_max;
-    /* The limit for frames in one second without a request. The default is 10,000. */
+    /* The limit for the frames in one second that carry no request. The default is 10,000. */
     uint32_t control_frames_max;
     uint32_t greeting_ms; /* for the client's preface to arrive; default 10,000 */
     /* The time in which the headers must arrive, and the body unless it is taken in pieces. The
@@ -131,16 +136,17 @@ struct http2_limits {                /* 0 takes the default */
 };
 
 struct http2_counters {
-    /* These count connections. They are refused because of the limit, and broken because of
-     * what they sent. */
+    /* These count connections: all accepted ones, those refused because of connections_max, and
+     * those closed because of what they sent. */
     uint64_t accepted, refused, broken;
     uint32_t connections, streams;      /* the current numbers */
     size_t request_bytes, answer_bytes; /* the current sizes */
 };
 
-/* limits may be NULL; handler and logger are borrowed until http2_free(). http1 gets the port's
- * connections that speak HTTP/1, and is closed together with this server, but not freed; if it is
- * NULL, such clients get an error. Errors: NOMEM. */
+/* Creates a server, which does not listen yet. `limits` may be NULL. `handler` and `logger` are
+ * borrowed until http2_free(). `http1` gets the port's connections that speak HTTP/1, and is closed
+ * together with this server, but not freed. If it is NULL, such clients get an error. Errors:
+ * NOMEM. */
 int http2_open(struct http2_server **ret_server, uv_loop_t *loop,
                const struct http2_handler *handler, struct http1_server *http1,
                const struct http2_limits *limits, const struct logger *logger);
@@ -160,7 +166,8 @@ void http2_flush(struct http2_server *server);
 void http2_close(struct http2_server *server, uint32_t grace_ms, void (*closed)(void *context),
                  void *context);
 
-/* Call this after closed() was called and the last reference to a stream was dropped. */
+/* Frees the server. Call this after closed() was called and the last reference to a stream was
+ * dropped. */
 void http2_free(struct http2_server *server);
 
 void http2_counters(const struct http2_server *server, struct http2_counters *ret_counters);
@@ -184,7 +191,8 @@ void http2_answer(struct http2_stream *stream, const struct http2_field *headers
  * may be given now. */
 bool http2_may_answer(const struct http2_stream *stream);
 
-/* Asks for a turn: handler.request() will be called as soon as the connection's answers are read. */
+/* Queues the stream for another call of handler.request(), which comes as soon as the client has
+ * read enough of the connection's answers. */
 void http2_offer(struct http2_stream *stream);
 
 /* Drops the request's body: it is not needed any more. */

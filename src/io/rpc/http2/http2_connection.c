@@ -16,7 +16,7 @@
 
 /* A write of this size counts as a large part of an answer. */
 #define BULK_BYTES 16384u
-/* A client may need this long to read what its kernel has received. */
+/* After a large write, a client may need this long to read what its kernel has received. */
 #define BULK_MS 5000u
 
 static struct http2_connection *http2_connection_of(void *handle)
@@ -229,7 +229,7 @@ static void take_leave(struct http2_connection *connection)
         http2_connection_close(connection);
 }
 
-/* One turn: hands on whole requests, then sends frames. */
+/* Passes the complete requests to the handler, and then sends frames. */
 void http2_connection_flush(struct http2_connection *connection)
 {
     bool room;

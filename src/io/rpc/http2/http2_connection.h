@@ -32,7 +32,7 @@
 #define HTTP2_STREAM_WINDOW_BYTES (1024 * 1024)
 /* A connection is not read while its socket is full and this many frames are queued. */
 #define HTTP2_QUEUED_FRAMES_MAX 16384u
-/* Stalled requests are offered again after this time. */
+/* Requests for which the handler had no room are offered again after this time. */
 #define HTTP2_STALLED_MS 20u
 /* One turn closes at most this many connections that their clients have closed. */
 #define HTTP2_CLOSES_PER_TURN 128u
@@ -42,12 +42,13 @@
 #define HTTP2_FIRST_BUCKETS 8u
 #define HTTP2_TICK_MS 1000u /* the interval at which all connections are checked */
 
-enum http2_send_list { /* in the order of priority */
-                       HTTP2_SEND_ENDING,
-                       HTTP2_SEND_SMALL,
-                       HTTP2_SEND_BULK,
-                       HTTP2_SEND_BLOCKED,
-                       HTTP2_SEND_LISTS
+/* The lists of streams that have output (http2_send.c), in the order of their priority. */
+enum http2_send_list {
+    HTTP2_SEND_ENDING,
+    HTTP2_SEND_SMALL,
+    HTTP2_SEND_BULK,
+    HTTP2_SEND_BLOCKED,
+    HTTP2_SEND_LISTS
 };
 
 struct http2_server {
@@ -59,17 +60,18 @@ struct http2_server {
     uint64_t hash_factor;
     struct http1_server *http1; /* takes HTTP/1.1 on the same port; NULL: it is refused */
     struct http_port port;
-    /* This part keeps the loop awake while a connection is dirty. The port and http1 each have a
-     * hold on it. */
+    /* This part keeps the loop from sleeping while the list `dirty` is not empty. The port and
+     * http1 each have a hold on it. */
     struct loop_part part;
-    struct list_link newcomers;   /* connections that have not greeted yet, oldest first */
-    struct list_link connections; /* connections that have greeted */
+    struct list_link newcomers;   /* connections that have sent no preface yet, oldest first */
+    struct list_link connections; /* connections that have sent their preface */
     struct list_link dirty;       /* connections with frames to write or requests to hand on */
     struct list_link stalled;     /* connections with requests that the handler has no room for */
     struct list_link gone;        /* connections that their clients have closed */
     uint64_t releases;            /* answers and streams released so far */
-    uint64_t releases_then;       /* `releases` when the stalled requests were last offered */
-    uint64_t asked_ms;            /* the time of that offer */
+    /* the value of `releases` when the stalled requests were last offered */
+    uint64_t releases_then;
+    uint64_t asked_ms;            /* when the stalled requests were last offered */
     struct list_link arriving;    /* streams whose requests are not whole yet, oldest first */
     struct list_link spent;       /* streams with large bodies that nobody needs any more */
     struct request_budget budget; /* shared with http1 */
@@ -84,13 +86,13 @@ struct http2_server {
     uint8_t write_bytes[HTTP2_WRITE_BYTES];
 };
 
-/* The state of a connection's pings. Silence is counted in ticks and not by the clock, so that a
- * stall of the server does not count against its clients. */
+/* The state of a connection's pings. Silence is counted in checks of HTTP2_TICK_MS (ticks) and not
+ * by the clock, so that a stall of the server does not count against its clients. */
 struct http2_pings {
     uint32_t silent_ticks;   /* ticks since the client's last byte */
     uint32_t strikes;        /* early pings of the client since it last got a part of an answer */
     uint64_t client_ping_ms; /* when the client last pinged; 0: never */
-    bool has_sent_answer;    /* a part of an answer was sent since that ping */
+    bool has_sent_answer;    /* a part of an answer was sent since the client's last ping */
 };
 
 struct http2_connection {
@@ -105,7 +107,7 @@ struct http2_connection {
     uint32_t bucket_count;
     /* The highest stream id that the client has used, and the highest that was not refused. */
     int32_t last_id, last_taken_id;
-    /* The window of the connection, and the initial window of each new stream. */
+    /* The connection's window for sending, and the initial one of each new stream. */
     int64_t send_window, first_send_window;
     struct list_link sending[HTTP2_SEND_LISTS];
     struct list_link link;
@@ -119,7 +121,7 @@ struct http2_connection {
     struct http_delivery delivery;
     struct http2_pings pings;
     size_t answer_bytes;
-    size_t charged_bytes; /* since the last flush; see http2_charge() */
+    size_t charged_bytes; /* the work counted by http2_charge() since the last flush */
     size_t unconsumed;    /* received bytes, not returned to the client's window yet */
     uint64_t accepted_ms;
     /* `resets` counts the unanswered requests that the client has reset, and decays with time.
@@ -128,7 +130,8 @@ struct http2_connection {
     uint64_t control_since_ms;
     uint64_t bulk_ms; /* when a large part of an answer was last sent; 0: never */
     uint32_t control_frames;
-    uint32_t earned_frames; /* see http2_limit_earn_frames() */
+    /* extra control frames that the client may send; see http2_limit_earn_frames() */
+    uint32_t earned_frames;
     uint32_t settings_unacked;
     uint32_t stream_count;
     bool greeted;
@@ -150,7 +153,8 @@ struct http2_connection {
 void http2_server_note_dirty(struct http2_server *server, struct http2_connection *connection);
 void http2_server_note_gone(struct http2_server *server, struct http2_connection *connection);
 void http2_server_note_stalled(struct http2_server *server, struct http2_connection *connection);
-struct http2_stream *http2_server_take_stream(struct http2_server *server); /* NULL: no room */
+/* NULL if there is no room */
+struct http2_stream *http2_server_take_stream(struct http2_server *server);
 void http2_server_give_stream(struct http2_server *server, struct http2_stream *stream);
 void http2_server_drop(struct http2_server *server, struct channel *channel);
 void http2_server_connection_gone(struct http2_server *server);
@@ -175,7 +179,7 @@ void http2_flow_renew_connection(struct http2_connection *connection);
 /* Returns false while the connection waits for room in the budget. */
 bool http2_flow_may_read(struct http2_connection *connection);
 size_t http2_flow_read_bytes(const struct http2_connection *connection);
-void http2_flow_check(struct http2_connection *connection); /* once a second */
+void http2_flow_check(struct http2_connection *connection); /* call it once a second */
 void http2_flow_free_spent(struct http2_server *server);
 
 /* http2_limits.c */
@@ -198,7 +202,8 @@ void http2_pings_answer(struct http2_connection *connection, const uint8_t *payl
 void http2_receive(struct http2_connection *connection, const uint8_t *bytes, size_t size);
 
 /* http2_send.c */
-/* Call this when the stream's answer or window has changed. */
+/* Puts the stream into the right list for sending. Call this when its answer or its window has
+ * changed. */
 void http2_send_note(struct http2_stream *stream);
 void http2_send_unblock(struct http2_connection *connection);
 bool http2_send_has_frames(const struct http2_connection *connection);

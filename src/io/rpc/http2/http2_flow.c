@@ -49,7 +49,8 @@ static void flow_add_window(struct http2_stream *stream, int64_t bytes)
 
     assert(bytes > 0);
     if (bytes > NGHTTP2_MAX_WINDOW_SIZE / 2)
-        bytes = NGHTTP2_MAX_WINDOW_SIZE / 2; /* the rest follows when these have come */
+        /* the rest of the window is added when these bytes have come */
+        bytes = NGHTTP2_MAX_WINDOW_SIZE / 2;
     http2_write_number(&connection->writer, NGHTTP2_WINDOW_UPDATE, stream->id, (uint32_t)bytes);
     stream->unconsumed -= bytes;
     http2_server_note_dirty(connection->server, connection);
@@ -63,8 +64,9 @@ static void flow_on_granted(struct budget_claim *claim)
     http2_flow_pace(stream);
 }
 
-/* Renews a stream's window while windows are narrow, or makes it wait for a grant. The window has
- * one byte more than the message, because some clients send no END_STREAM without a window. */
+/* Renews a stream's window in the state NARROW (see above), or makes it wait for room in the
+ * budget. The window has one byte more than the message, because some clients send no END_STREAM
+ * without a window. */
 static void flow_pace_narrow(struct http2_stream *stream)
 {
     size_t granted = budget_claim_granted(&stream->claim);
@@ -195,7 +197,8 @@ bool http2_flow_keep(struct http2_stream *stream, const uint8_t *data, size_t si
     return true;
 }
 
-/* The handler that answers may still be reading the body, so the next flush frees it. */
+/* The memory is freed only at the next flush, because the handler that answers may still be reading
+ * the body. */
 void http2_forget_request(struct http2_stream *stream)
 {
     assert(stream->connection != NULL);
@@ -279,8 +282,8 @@ static bool flow_is_stalled(struct http2_connection *connection)
     return budget_account_check_stall(&connection->account, is_awaited);
 }
 
-/* Refuses the streams that a stalled client holds up. Its streams that wait for a grant end too,
- * because each would stall once it had one. */
+/* Refuses the streams that a stalled client holds up. Its streams that wait for room in the budget
+ * end too, because each would stall once it had that room. */
 static void flow_refuse_stalled(struct http2_connection *connection)
 {
     for (struct list_link *link = connection->streams.next; link != &connection->streams;

@@ -6,7 +6,7 @@
  */
 #include "http2_connection.h"
 
-/* A client may ping too early this often. */
+/* A client may ping too early this many times, before its connection is closed. */
 #define STRIKES_MAX 2u
 
 /* A client without a call may ping only at this interval, which is TCP's usual one for probes. */
@@ -44,8 +44,8 @@ void http2_pings_tick(struct http2_connection *connection)
     }
 }
 
-/* Counts a strike if the client's ping is too early. A ping after a part of an answer never is,
- * because gRPC's clients measure the link with a ping whenever data arrive. */
+/* Counts the client's ping against it if it is too early. A ping after a part of an answer never
+ * is, because gRPC's clients measure the link with a ping whenever data arrive. */
 static void pings_count_strike(struct http2_connection *connection)
 {
     struct http2_pings *pings = &connection->pings;
@@ -68,6 +68,7 @@ void http2_pings_answer(struct http2_connection *connection, const uint8_t *payl
     if (connection->server->limits.ping_gap_ms_min == 0)
         return;
     pings_count_strike(connection);
-    if (connection->pings.strikes > STRIKES_MAX) /* clients know this text, and ping less often */
+    /* gRPC's clients know the text below, and then ping less often. */
+    if (connection->pings.strikes > STRIKES_MAX)
         http2_connection_break(connection, NGHTTP2_ENHANCE_YOUR_CALM, "too_many_pings");
 }

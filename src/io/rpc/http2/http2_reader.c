@@ -216,7 +216,7 @@ static enum http2_event_type read_fixed(struct http2_reader *reader, struct read
     return type;
 }
 
-/* Returns false if a byte is wrong. */
+/* Reads bytes of the client's preface. Returns false if a byte is wrong. */
 static bool read_preface(struct http2_reader *reader, struct reader *input)
 {
     while (reader->left < NGHTTP2_CLIENT_MAGIC_LEN && reader_left(input) > 0)

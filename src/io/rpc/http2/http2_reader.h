@@ -19,7 +19,7 @@
 #include "bytes.h"
 
 #define HTTP2_HEAD_BYTES 9u
-#define HTTP2_PAYLOAD_BYTES_MAX 16384u /* the limit in both directions */
+#define HTTP2_PAYLOAD_BYTES_MAX 16384u /* The largest payload of a frame, in both directions. */
 #define HTTP2_PING_BYTES 8u
 #define HTTP2_SETTING_BYTES 6u
 #define HTTP2_NUMBER_MAX 0x7fffffffu /* the largest stream id and the largest window */
@@ -43,11 +43,12 @@ struct http2_frame {
 };
 
 struct http2_event {
-    /* For BODY, BLOCK, SETTING and CONTROL. It is borrowed until the next call. */
+    /* The bytes of an event BODY, BLOCK, SETTING or CONTROL. They are borrowed until the next
+     * call. */
     const uint8_t *data;
     size_t size;
     bool is_last;
-    uint32_t code; /* for FAULT */
+    uint32_t code; /* the HTTP/2 error code of an event FAULT */
     const char *reason;
 };
 

@@ -100,7 +100,8 @@ static void note_drained(struct http2_stream *stream)
 {
     size_t left = unsent_bytes(stream);
 
-    if (left == 0) { /* each idle stream may keep 1/1024 of the total limit */
+    /* Each idle stream may keep 1/1024 of the total limit as its buffer. */
+    if (left == 0) {
         byte_buffer_reset(&stream->out, stream->connection->server->limits.answer_bytes_max / 1024);
         stream->out_sent = 0;
     }
@@ -125,7 +126,8 @@ static void count_sent(struct http2_stream *stream, size_t size)
     connection->server->counters.answer_bytes -= size;
 }
 
-/* Writes the stream's next DATA frame to `frame`. Returns its size, or 0 if there is none. */
+/* Writes the stream's next DATA frame to `frame`. Returns its size, or 0 if the stream can send
+ * none now. */
 static size_t send_stream(struct http2_stream *stream, uint8_t *frame)
 {
     int64_t window = send_window(stream) < stream->connection->send_window

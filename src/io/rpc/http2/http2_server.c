@@ -183,7 +183,8 @@ void http2_flush(struct http2_server *server)
     struct list_link turn;
 
     list_init(&turn);
-    if (may_find_room(server)) /* stalled ones first, or the others would take all room */
+    /* Offer the stalled requests first, or the others would take all room. */
+    if (may_find_room(server))
         list_move_all(&turn, &server->stalled);
     list_move_all(&turn, &server->dirty);
     loop_part_stay_awake(&server->part, !list_alone(&server->web.ready));

@@ -29,7 +29,8 @@ static void table_remove(struct http2_connection *connection, const struct http2
     *place = stream->next_in_bucket;
 }
 
-/* If memory runs out, the table stays as it is, and its chains grow longer. */
+/* Enlarges the hash table of streams. If memory runs out, it stays as it is, and its chains grow
+ * longer. */
 static void table_grow(struct http2_connection *connection)
 {
     struct http2_stream **buckets = calloc((size_t)4 * connection->bucket_count, sizeof(*buckets));

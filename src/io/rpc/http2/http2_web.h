@@ -18,7 +18,7 @@
 #include "http2.h"
 #include "http_carrier.h"
 
-/* The state that each server has for these calls. */
+/* The state that each server has for plain HTTP calls. */
 struct http2_web {
     struct list_link calls; /* all calls that have a stream */
     struct list_link ready; /* clients whose next request may start */
@@ -40,8 +40,8 @@ struct http2_web_head {
     const char *fault; /* NULL: the request is well-formed so far */
 };
 
-/* The state that a connection has for these calls. It lives until the connection and all of its
- * calls are gone. */
+/* The state that a connection has for plain HTTP calls. It lives until the connection and all of
+ * its calls are gone. */
 struct http2_web_client {
     struct http2_connection *connection; /* NULL once it is closed */
     struct channel_peer peer;
@@ -62,7 +62,7 @@ struct http2_web_call {
     uint64_t sent_bytes;    /* how many of these were sent at the last check */
     uint64_t since_ms;      /* the time of the last progress */
     bool is_lasting;        /* its handler waits or streams, as for a watch */
-    bool is_working;        /* it has started, and is not lasting */
+    bool is_working;        /* its handler has started, and neither waits nor streams */
     bool is_reset;
 };
 
@@ -80,7 +80,7 @@ void http2_web_limit_time(struct http2_server *server, uint64_t now_ms);
 
 /* http2_web_client.c */
 struct http2_web_client *http2_web_client_join(
-    struct http2_connection *connection); /* NULL: NOMEM */
+    struct http2_connection *connection); /* NULL when out of memory */
 void http2_web_client_leave(struct http2_web_client *client, const struct http2_web_call *call);
 void http2_web_client_wake(struct http2_web_client *client);
 void http2_web_client_detach(struct http2_web_client *client);

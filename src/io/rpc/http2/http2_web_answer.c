@@ -41,7 +41,7 @@ static void answer_head_init(struct answer_head *head, const struct http_call *c
         head->fields[head->count++] = field_of(call->added[i].name, call->added[i].value);
 }
 
-/* The body's memory is freed now, because no limit counts it from here on. */
+/* Frees the request's body at once, because no limit counts its memory from here on. */
 static void web_call_end_request(struct http2_web_call *call)
 {
     http2_forget_request(call->stream);

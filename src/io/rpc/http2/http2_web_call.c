@@ -37,7 +37,7 @@ static struct http2_web_call *web_call_new(struct http2_stream *stream)
 static void web_call_forget_head(struct http2_web_call *call)
 {
     if (call->head.size > 0)
-        wipe(call->head.data, call->head.size); /* may have a token */
+        wipe(call->head.data, call->head.size); /* the headers may contain a token */
     byte_buffer_release(&call->head);
 }
 

@@ -13,7 +13,7 @@
 
 /* One turn of the loop starts requests for at most this long. */
 #define TURN_NS 1000000u
-/* A connection's further requests wait while this many of its calls are working. */
+/* A connection's further requests wait while handlers work on this many of its calls. */
 #define CLIENT_WORKING_MAX 32u
 /* A connection may have this many lasting calls, such as watches and locks. Further ones are
  * refused. */

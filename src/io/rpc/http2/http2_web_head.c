@@ -140,7 +140,7 @@ void http2_web_head_release(struct http2_web_head *head)
 {
     if (head->has_path) {
         if (head->fields.size > 0)
-            wipe(head->fields.data, head->fields.size); /* may have a token */
+            wipe(head->fields.data, head->fields.size); /* the headers may contain a token */
         byte_buffer_release(&head->fields);
         byte_buffer_release(&head->cookies);
         byte_buffer_release(&head->path);

@@ -10,7 +10,7 @@
 #define STATIC_STATUS_200 8u
 #define INTEGER_BYTES_MAX 11u
 
-/* The first byte of a representation (RFC 7541, 6). */
+/* These are the first bytes of HPACK's representations of a field (RFC 7541, 6). */
 #define FIELD_INDEXED 0x80u
 #define FIELD_ENTERS_TABLE 0x40u
 #define FIELD_TABLE_SIZE 0x20u

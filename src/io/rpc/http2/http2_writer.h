@@ -33,8 +33,8 @@ struct http2_writer {
     struct byte_buffer bytes;
     size_t taken;
     uint32_t frame_count; /* the frames added since the queue was last empty */
-    /* The order in which each field entered the client's table, from 1. It is 0 if the field is
-     * not in the table. */
+    /* For each of the usual gRPC fields, the order in which it entered the client's HPACK table,
+     * from 1. It is 0 if the field is not in the table. */
     uint8_t places[HTTP2_TABLE_FIELDS];
     uint8_t place_count;
     bool has_no_table, owes_table_size;

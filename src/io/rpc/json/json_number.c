@@ -92,7 +92,7 @@ json_t *json_number_load(const char *text, size_t size, size_t flags, json_error
         return NULL;
     size = quote_long_integers(text, size, copy);
     root = json_loadb(copy, size, flags, ret_error);
-    wipe(copy, size); /* it may hold a password */
+    wipe(copy, size); /* the copy may hold a password */
     free(copy);
     return root;
 }

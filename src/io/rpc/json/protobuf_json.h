@@ -52,9 +52,10 @@ struct protobuf_json_style {
 int protobuf_json_print(FILE *stream, ProtobufCType type, const void *value,
                         const struct protobuf_json_style *style);
 
-struct protobuf_json_limits { /* 0 takes the default */
-    uint32_t depth_max;       /* the nesting of objects and arrays; default 64 */
-    size_t memory_max;        /* for the parsed text, as a high estimate; default 64 MiB */
+/* Fields that are 0 take their defaults. */
+struct protobuf_json_limits {
+    uint32_t depth_max; /* the nesting of objects and arrays; default 64 */
+    size_t memory_max;  /* for the parsed text, as a high estimate; default 64 MiB */
 };
 
 struct protobuf_json_document;

@@ -268,7 +268,7 @@ static int read_field(struct reading *reading, const struct place *place, const 
     return error != 0 ? error : read_value(reading, place, json, field, message + field->offset);
 }
 
-/* create_revision becomes createRevision. */
+/* Converts a field's name to camelCase, such as create_revision to createRevision. */
 static void camel_case(const char *name, char *ret_camel)
 {
     size_t used = 0;

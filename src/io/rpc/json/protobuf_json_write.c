@@ -16,7 +16,7 @@
 #include "utf8.h"
 
 #define REAL_BYTES 40u
-#define WHOLE_BYTES 24u /* 20 digits, a sign and two quotes */
+#define WHOLE_BYTES 24u /* The longest integer has 20 digits, a sign and two quotes. */
 #define PORTION_BYTES ((size_t)64 << 10)
 
 struct json_writer {
@@ -294,7 +294,7 @@ static void drain(const struct json_writer *writer, size_t least_bytes)
     writer->out->size = 0;
 }
 
-/* Names are identifiers, so nothing in them needs an escape. */
+/* Writes a field's name. Names are identifiers, so nothing in them needs an escape. */
 static void put_name(struct byte_buffer *out, const char *name)
 {
     size_t size = strlen(name);
