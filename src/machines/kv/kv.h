@@ -418,8 +418,8 @@ const char *kv_error_text(enum kv_error error);
 /* Says who is the master of a store's data. Usually the store itself is, and all fields are zero.
  * An extension (kv_extension.h) can make it the copy of another store for a while. */
 struct kv_custody {
-    /* Another store, such as etcd during a migration, is the master of the data. This store refuses
-     * the commands of clients, and nothing may end its leases or compact it. */
+    /* Another store is the master of the data. This store refuses the commands of clients, and
+     * nothing may end its leases or compact it. */
     bool has_other_master;
     /* The other master answers the calls of clients now, so their tokens may be of any form. */
     bool master_answers;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_extension.h -- hooks by which a feature, such as migration, keeps replicated state in the store.
+/* kv_extension.h -- hooks by which a feature keeps replicated state in the store.
  *
  * The store has room for one such feature, which src/features/feature_list.h names. It gets a kind of command
  * (COMMAND_EXTENSION), a section of each image, and some bytes of memory in each store. The store reads none of these. It only

@@ -142,7 +142,7 @@ const char *kv_build_loose_change(struct kv *kv, const struct kv_change *change)
 
     if (record.revision.main > kv->compacted)
         return kv_build_change(kv, change);
-    /* This change leaves the compaction more to remove, so the compaction_notes are invalid. */
+    /* This change leaves the compaction more to remove, so the notes on compactions are invalid. */
     kv->note_count = 0;
     kv_move_slab(kv);
     if (!index_seek(&kv->index, record.key, &cursor))
