@@ -18,10 +18,9 @@
 struct request_block;
 
 struct request_blocks { /* begins as all zero */
-    _Atomic(struct request_block *)
-        /* The block that new pieces come from. It is NULL if there is none, or while a thread takes
-         * a piece of it. */
-        open;
+    /* The block that new pieces come from. It is NULL if there is none, or while a thread takes a
+     * piece of it. */
+    _Atomic(struct request_block *) open;
 };
 
 /* Allocates a piece, and returns it and its block. Returns NULL when out of memory. */

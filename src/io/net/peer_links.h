@@ -108,10 +108,9 @@ struct peer_links_counters {
      * the peer has accepted it. */
     uint64_t messages_sent;
     uint64_t messages_received;
-    uint64_t
-        /* Counts the messages that were too large, were refused, found no room in a queue, or were
-         * lost with a connection. */
-        messages_dropped;
+    /* Counts the messages that were too large, were refused, found no room in a queue, or were lost
+     * with a connection. */
+    uint64_t messages_dropped;
     /* This counts the system calls that wrote. Over http and grpc, it counts the requests that
      * carried messages. */
     uint64_t writes;

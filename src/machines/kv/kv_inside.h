@@ -57,10 +57,9 @@ struct kv_shown {
 /* A note lets a backup verify its history across a compaction. */
 struct compaction_note {
     int64_t compacted;
-    uint64_t
-        /* The checksum of all records that the store has had, less that of the records that the
-         * compaction leaves. */
-        removed_sum;
+    /* The checksum of all records that the store has had, less that of the records that the
+     * compaction leaves. */
+    uint64_t removed_sum;
 };
 
 /* How a command treats a damaged value that it needs. */

@@ -35,9 +35,8 @@ struct memory_transport {
     struct drop_log drops;
     /* The first told_count entries of `absent` have been reported to the sink. */
     uint32_t absent_count, told_count;
-    decree_node_id
-        /* the peers that were not on the hub when this node last sent to them */
-        absent[DECREE_MEMBERS_MAX];
+    /* the peers that were not on the hub when this node last sent to them */
+    decree_node_id absent[DECREE_MEMBERS_MAX];
 };
 
 struct decree_hub {

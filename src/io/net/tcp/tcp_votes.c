@@ -35,10 +35,8 @@ static bool votes_write_some(struct inbound *inbound)
 
     if (written == UV_EAGAIN)
         return false;
-    if (written <
-        /* Keep the connection despite the error, because it may have messages that are not read
-         * yet. */
-        0) {
+    /* Keep the connection despite the error, because it may have messages that are not read yet. */
+    if (written < 0) {
         inbound->takes_votes = false;
         links->counters.messages_dropped += send_queue_clear(&inbound->votes);
         return false;

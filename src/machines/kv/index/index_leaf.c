@@ -230,10 +230,8 @@ static int prefix_compare(struct leaf *leaf, const struct store *store, struct k
         return memcmp(key.data + leaf->prefix - size, leaf->tail, size);
     }
     prefix = leaf_key(leaf, store, 0);
-    if (prefix.size >
-        /* The key is shorter than the prefix only in a corrupt index, which the scrub searches
-         * too. */
-        leaf->prefix)
+    /* The key is shorter than the prefix only in a corrupt index, which the scrub searches too. */
+    if (prefix.size > leaf->prefix)
         prefix.size = leaf->prefix;
     if (key.size > prefix.size)
         key.size = prefix.size;

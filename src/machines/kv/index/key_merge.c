@@ -68,10 +68,9 @@ struct key_merge {
     /* These fields hold the closed batches. */
     struct batch *batches;
     size_t batch_count, batch_capacity;
-    struct player
-        /* The tree of losers: the winner, then a loser for each batch but one. It is NULL before
-         * the merge begins. */
-        *tree;
+    /* The tree of losers: the winner, then a loser for each batch but one. It is NULL before the
+     * merge begins. */
+    struct player *tree;
 };
 
 struct key_merge *key_merge_new(const struct store *store, uint32_t batch_records)

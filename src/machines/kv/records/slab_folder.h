@@ -90,10 +90,8 @@ struct slab_folder {
     struct slab_limits limits;
     struct list_link files;
     uint64_t first_number, next_number;
-    uint64_t lists,
-        /* The number of the last list of files that a checkpoint has begun, and of the durable
-         * one. */
-        durable;
+    /* The number of the last list of files that a checkpoint has begun, and of the durable one. */
+    uint64_t lists, durable;
     bool has_whole_list; /* The last list of files is complete, and may become durable. */
     /* The last checkpoint was for this member's own use: a list of slab files, or a small image. */
     bool has_lists;

@@ -220,10 +220,8 @@ static int compare_offers(const void *a, const void *b)
     const struct choice *one = a, *other = b;
     int order = revision_compare(one->revision, other->revision);
 
-    return order != 0                            ? order
-           : (one->head.data > other->head.data) ? -1
-                                                 /* the record from the later store comes first */
-                                                 : 1;
+    /* Among records of one revision, that from the later store comes first. */
+    return order != 0 ? order : (one->head.data > other->head.data) ? -1 : 1;
 }
 
 /* Skips the records from other stores that are before the revision `end`. With `takes`, it chooses
