@@ -24,7 +24,8 @@ struct building {
     struct backup_folder folder;
     struct backup_moment moment;
     struct backup_store store;
-    /* These keep the ordered log and the registers from the base snapshot. */
+    /* These keep the ordered log and the registers of the full snapshot from which the store was
+     * built. */
     struct byte_buffer annex[ANNEX_STREAMS];
     size_t annex_given[ANNEX_STREAMS];
     uint8_t portion[PORTION_BYTES];
@@ -64,7 +65,8 @@ static void annex_close(void *opened)
     (void)opened;
 }
 
-/* Writes the snapshot's bytes to the target. Errors: NOMEM; IO, for which the target has written the text. */
+/* Writes the snapshot's bytes to the target. Errors: NOMEM, IO. For IO, the target has already
+ * written the error text. */
 static int build_write_bytes(struct building *building, struct etcd_writer *writer,
                              struct sha256 *sha256, struct snapshot_target *target)
 {

@@ -8,7 +8,7 @@
 #include "backup_proof.h"
 #include "backup_text.h"
 
-/* A running follower gets this long to catch up, and is checked at each step. */
+/* A running follower gets AWAIT_MS to catch up, and is checked every AWAIT_STEP_MS. */
 #define AWAIT_MS 5000
 #define AWAIT_STEP_MS 200
 /* A backup whose last frame is older than this does not count as being followed. */

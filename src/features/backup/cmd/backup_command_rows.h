@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* backup_command_rows.h -- the commands of this feature, in the form of commands.h. */
+/* backup_command_rows.h -- lists the backup's commands for the command table (commands.h). */
 #ifndef DECREE_CMD_BACKUP_COMMAND_ROWS_H
 #define DECREE_CMD_BACKUP_COMMAND_ROWS_H
 

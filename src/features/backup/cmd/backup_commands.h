@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* backup_commands.h -- the parts of `decree backup`, and what `decree snapshot restore` needs of them. */
+/* backup_commands.h -- declares the subcommands of `decree backup`, and the function with which
+ * `decree snapshot restore` reads a backup. */
 #ifndef DECREE_CMD_BACKUP_COMMANDS_H
 #define DECREE_CMD_BACKUP_COMMANDS_H
 
@@ -10,11 +11,12 @@ struct backup_arguments {
     const char *command, *folder;
     /* The second argument is the file for `export`, and the prefix for `changes` and `undo`. */
     const char *second;
-    const char *to; /* NULL: the latest moment */
+    const char *to; /* the value of --to; NULL means the latest moment */
     int64_t keep_ms, full_every_ms, age_ms_max;
     /* These are the revisions that `undo` reverts, or 0 if the user has named none. */
     int64_t first_revision, last_revision;
-    /* The number of a file selects the history that has these revisions. 0 allows any history. */
+    /* A backup may have the same revision in several histories. This selects one of them by the
+     * number of a file. 0 allows any history. */
     uint64_t history;
     bool wants_deletions, is_dry_run, allows_other_cluster;
 };

@@ -16,10 +16,12 @@
 
 #define LOCK_FILE "backup.lock"
 #define NAME_BYTES_MAX 64u
-/* The mark is read up to this many times, because a read may overlap with the follower's write. */
+/* The end mark (backup_file.h) is read up to this many times, because a read may overlap with the
+ * follower's write. */
 #define MARK_READS 3
 
-/* The mark's file has the number 0, so that a copy in the order of names takes it first. */
+/* The end mark's file has the number 0, so that a tool that copies files by name copies it
+ * first. */
 #define MARK_ENDING ".end"
 
 struct backup_path backup_path(const char *folder, uint64_t number, const char *ending)
@@ -214,10 +216,8 @@ bool backup_folder_has_lost_snapshot(const struct backup_folder *folder, uint64_
     return found.bytes != full->bytes || memcmp(found.sum, full->sum, BACKUP_SUM_BYTES) != 0;
 }
 
-/*
- * A snapshot that cannot be read still counts as present, so that the attempt to load it reports
- * the cause.
- */
+/* Returns true unless the snapshot file is lost. A snapshot that cannot be read still counts as
+ * present, so that the attempt to load it reports the cause. */
 static bool folder_has_snapshot(void *folder, uint64_t number, const struct backup_full *full)
 {
     return !backup_folder_has_lost_snapshot(folder, number, full);
@@ -340,7 +340,7 @@ bool backup_folder_has_mark(const struct backup_folder *folder)
     return folder_read_mark(folder, &mark) == 0;
 }
 
-/* Only a new file needs a sync, because a mark is allowed to lag behind the changes. */
+/* Only a new mark file is synced, because the end mark may lag behind the changes. */
 bool backup_folder_write_mark(const struct backup_folder *folder, const struct backup_mark *mark)
 {
     int file = open(backup_path(folder->path, 0, MARK_ENDING).text, O_WRONLY | O_CREAT | O_CLOEXEC,

@@ -23,15 +23,16 @@ struct backup_folder {
     size_t count, room;
     uint64_t *snapshots; /* These are the numbers of the snapshot files, in any order. */
     size_t snapshot_count, snapshot_room;
-    uint64_t last_snapshot; /* the highest number of a snapshot; 0: none */
-    /* This is the end mark (backup_file.h), as it was before the files were listed. */
+    uint64_t last_snapshot; /* the highest number of a snapshot file; 0: none */
+    /* The end mark (backup_file.h) says how far the changes reach at least. It is read before the
+     * files are listed. */
     struct backup_mark mark;
     int mark_fault; /* The result of reading the mark is 0, an errno, or BACKUP_WRONG. */
     struct backup_moments moments;
     uint64_t damaged_file; /* the number of the last damaged file; 0: none */
-    /* This is the last file whose predecessor is missing or has lost its end, or 0. */
+    /* This is the number of the last file whose predecessor is missing or truncated, or 0. */
     uint64_t torn_file;
-    int last_errno; /* the cause of the last error IO */
+    int last_errno; /* the errno behind the last DECREE_IO */
     char sentence[SENTENCE_BYTES];
 };
 
@@ -45,12 +46,14 @@ struct backup_path backup_path(const char *folder, uint64_t number, const char *
 int backup_folder_list(struct backup_folder *folder);
 void backup_folder_release(struct backup_folder *folder);
 
-/* Both list the folder, and fill its moments. The second reads only as much as the newest span (backup_moments.h) needs.
- * Damage is no error, and gets a warning on standard error. Errors: those of the listing, and VERSION. */
+/* Both functions list the folder, and note in folder->moments what can be restored. The second
+ * reads only the files that the newest span (backup_moments.h) needs. Damage is no error, and gets
+ * a warning on standard error. Errors: those of backup_folder_list(), and VERSION. */
 int backup_folder_read(struct backup_folder *folder);
 int backup_folder_read_newest(struct backup_folder *folder);
 
-/* Fills the moments only from the files `first` to `last`. The folder must be listed already. */
+/* Fills folder->moments from only the files `first` to `last`. The folder must be listed
+ * already. */
 int backup_folder_read_between(struct backup_folder *folder, uint64_t first, uint64_t last);
 
 /*
@@ -73,10 +76,8 @@ int backup_folder_close_file(struct backup_folder *folder, uint64_t number,
 /* Gives the size of a snapshot file, and the SHA-256 at its end. Returns 0, an errno, or BACKUP_WRONG. */
 int backup_snapshot_identify(const char *path, struct backup_full *ret_full);
 
-/*
- * Returns true if the snapshot with this number is missing, or has another size or sum. A file that
- * cannot be read does not count as lost.
- */
+/* Returns true if the snapshot with this number is missing, or if its size or SHA-256 differs from
+ * `full`. A file that cannot be read does not count as lost. */
 bool backup_folder_has_lost_snapshot(const struct backup_folder *folder, uint64_t number,
                                      const struct backup_full *full);
 
@@ -86,8 +87,9 @@ bool backup_folder_has_mark(const struct backup_folder *folder);
 /* Writes the end mark. Returns false if it cannot. */
 bool backup_folder_write_mark(const struct backup_folder *folder, const struct backup_mark *mark);
 
-/* Makes the folder if it is missing, and locks it until the process ends. *lock is the descriptor, and -1 at first. A later call
- * locks anew if somebody has deleted the lock's file. Errors: IO, LOCKED. */
+/* Creates the folder if it is missing, and locks it until the process ends. *lock keeps the lock
+ * file's descriptor, and must be -1 at the first call. A later call locks again if somebody has
+ * deleted that file. Errors: IO, LOCKED. */
 int backup_folder_lock(struct backup_folder *folder, int *lock);
 bool backup_folder_is_followed(const struct backup_folder *folder);
 

@@ -37,22 +37,24 @@
 #define RETRY_MS 500u
 /* The follower pauses this long before it tries the next server. */
 #define NEXT_SERVER_MS 20u
-/* The wait after a failed full snapshot doubles from the first time up to the second. */
+/* After a failed full snapshot, the follower waits FULL_RETRY_MS_MIN. The wait doubles with each
+ * failure, up to FULL_RETRY_MS_MAX. */
 #define FULL_RETRY_MS_MIN 2000
 #define FULL_RETRY_MS_MAX 300000
-/* Below this many bytes of changes, their size alone makes no new full snapshot due. */
+/* The size of the changes can trigger a new full snapshot only from this many bytes on. */
 #define CHANGES_BYTES_MIN ((uint64_t)64 << 20)
-/* A complaint is repeated at most this often. */
+/* A repeated error is logged at most once in this time. */
 #define REPEAT_MS 60000
 /* The follower prints its state at this interval. */
 #define REPORT_MS 600000
 #define KEPT_BYTES ((size_t)1 << 20)
 
-/* This says why the first message of a stream has not proved the member's history. */
+/* This says why the first message of a stream has not proved that the member has the backup's
+ * history. */
 enum doubt {
     DOUBT_NONE = 0,
     DOUBT_DIGEST, /* The member needs a digest for its own compacted revision. */
-    DOUBT_HASH    /* the member knows no digests */
+    DOUBT_HASH    /* The member's release cannot compare digests. */
 };
 
 struct follower {
@@ -61,30 +63,35 @@ struct follower {
     struct client *client;
     struct byte_buffer out;
 
-    uint64_t cluster_id; /* 0: the next stream begins a new chain */
+    uint64_t cluster_id; /* 0 if the next stream must begin a new chain of files */
     uint64_t number;     /* the number of the newest file */
-    int file;            /* -1 if the next message begins a new file */
+    int file;            /* the open file of changes; -1 if the next message begins a new one */
     struct backup_place written, whole, synced;
     int disk_error; /* an errno */
     int lock;
-    struct backup_mark mark; /* what the folder's mark should say */
-    bool is_marked;          /* The folder's mark is up to date. */
-    bool has_entries;        /* Entries were written after the mark. */
-    bool is_tentative;   /* this process has begun the chain, and has no full snapshot for it yet */
+    struct backup_mark mark; /* what the end mark (backup_file.h) should say */
+    bool is_marked;          /* The end mark on disk is up to date. */
+    bool has_entries;        /* Changes were written since `mark` was last set. */
+    /* This process has begun the current chain of files (backup_moments.h), which has no full
+     * snapshot yet. */
+    bool is_tentative;
     bool has_lost_files; /* Files are lost or damaged; folder.sentence says how. */
 
     enum doubt doubt;
     int64_t member_compacted; /* With DOUBT_DIGEST, this is the member's compacted revision. */
-    /* This is the number of the connection on which the history was proved. That matters only for a member without digests. */
+    /* The member has proved on the connection with this number that it has the backup's history.
+     * That matters only for a member that cannot compare digests. */
     uint64_t proven_connection;
 
     struct full_job job;
-    /* The job's snapshot is known to share the chain's history only up to this revision. */
+    /* The snapshot that `job` takes is known to share the backup's history only up to this
+     * revision. */
     int64_t job_revision_max;
     /* This is the newest snapshot. It belongs to the newest file if their numbers match. */
     struct backup_base base;
-    int64_t first_revision; /* the first revision that the chain can restore; 0: none yet */
-    int64_t copy_ms;        /* the time of the newest moment that can be restored; 0: none */
+    /* the oldest revision that the current chain of files can restore; 0: none yet */
+    int64_t first_revision;
+    int64_t copy_ms; /* the time of the newest moment that can be restored; 0: none */
     /* The member's clock plus this offset is an upper bound of the local monotonic clock. */
     int64_t clock_offset_ms;
     bool has_message, is_announced, has_ever_followed, has_told_refusal, has_retention, has_scrub;
@@ -177,9 +184,8 @@ static bool follower_append(struct follower *follower, const struct backup_frame
     return true;
 }
 
-/*
- * Updates the mark after a sync. If it cannot be written, it only lags behind, which is no error.
- */
+/* Updates the end mark (backup_file.h) after a sync. A failed write is no error, because the mark
+ * may lag behind. */
 static void follower_mark(struct follower *follower)
 {
     const struct backup_place *synced = &follower->synced;
@@ -214,10 +220,8 @@ static uint64_t follower_find_loss(const struct follower *follower)
     return 0;
 }
 
-/*
- * Checks the files before a write, because the write would hide that somebody has truncated the
- * file. Returns false if the chain must end.
- */
+/* Checks that nobody has deleted, replaced or truncated the files of changes. This comes before a
+ * write, which would hide a truncation. Returns false if a new chain of files must begin. */
 static bool follower_has_its_changes(struct follower *follower)
 {
     struct backup_folder *folder = &follower->folder;
@@ -231,7 +235,8 @@ static bool follower_has_its_changes(struct follower *follower)
     return false;
 }
 
-/* Returns false if the chain must end, because its latest moment needs a file in which the scrub has found damage. */
+/* Returns false if the background check (backup_scrub.h) has found damage in a file that a restore
+ * of the latest moment needs. A new chain of files must then begin. */
 static bool follower_is_sound(struct follower *follower)
 {
     uint64_t faulty = backup_scrub_take_fault();
@@ -320,11 +325,10 @@ static void follower_begin_full(struct follower *follower)
         follower_postpone_full(follower);
 }
 
-/*
- * Writes the frame that confirms a finished snapshot. It follows a whole frame, and repeats that
- * frame's position. A digest proves nothing beyond its revision. So a snapshot is confirmed only
- * when the changes have reached its revision, and only if no stream has ended before that.
- */
+/* Writes the frame that makes a finished snapshot part of the backup. It repeats the position of
+ * `frame`, which must be whole (BACKUP_WHOLE). A digest proves the history only up to its own
+ * revision. So the snapshot is confirmed only when the changes have reached its revision, and only
+ * if no stream has ended before that. */
 static bool follower_name_full(struct follower *follower, struct backup_frame frame)
 {
     const struct backup_full *full = &follower->job.full;
@@ -408,7 +412,8 @@ static void follower_report(struct follower *follower)
                backup_age_text(backup_now_ms() - follower->copy_ms).text, follower->whole.revision);
 }
 
-/* Does the work that is due once a second, at a checked message. Returns false to end the stream. */
+/* Does the work that is due once a second, when a message says that a quorum has confirmed it.
+ * Returns false to end the stream. */
 static bool follower_on_check(struct follower *follower, const struct backup_frame *frame)
 {
     if (!follower_sync(follower) || !follower_is_sound(follower) ||
@@ -563,7 +568,7 @@ static bool follower_prove(struct follower *follower)
     return result != PROOF_UNANSWERED;
 }
 
-/* Acts on the end of a stream. Returns how long the next one must wait. */
+/* Handles the end of a stream. Returns how long to wait before the next one, in milliseconds. */
 static unsigned follower_recover(struct follower *follower, enum grpc_status code,
                                  unsigned pause_ms)
 {
@@ -655,8 +660,9 @@ static int follower_read_folder(struct follower *follower)
     }
 }
 
-/* Continues where the folder ends. If the newest file is damaged or missing, a new chain begins. If it has only lost its
- * end, the follower fetches those changes again. */
+/* Prepares to continue the backup that the folder already has. If the newest file is damaged or
+ * missing, a new chain of files begins. If that file is only truncated, the follower fetches the
+ * lost changes again. */
 static int follower_resume(struct follower *follower)
 {
     const struct backup_moments *moments = &follower->folder.moments;

@@ -31,7 +31,8 @@ static bool full_take_blob(void *context, uint64_t left, const uint8_t *data, si
            snapshot_target_write(&saving->target, data, size) == EXIT_OK;
 }
 
-/* This and the following steps of a snapshot return NULL, or why they have failed. */
+/* Checks that the server belongs to the expected cluster. Like the following steps, it returns NULL
+ * or an error text. */
 static const char *full_check_cluster(struct full_job *job)
 {
     Etcdserverpb__StatusResponse *status;
@@ -114,8 +115,9 @@ bool full_job_start(struct full_job *job, const struct client_settings *settings
     return job->is_running;
 }
 
-/* Checks that the snapshot belongs to the backup's history, because one address may lead to two clusters with the same id.
- * It does if the process that has sent it has that history up to a later revision. A member of release 0.3.0 cannot tell. */
+/* Checks that the snapshot belongs to the backup's history, because one address may lead to two
+ * clusters with the same id. The server that has sent the snapshot must have that history up to
+ * `end`. A member of release 0.3.0 cannot tell. */
 static const char *full_check_history(struct full_job *job, const struct backup_place *end)
 {
     struct history_answer answer;

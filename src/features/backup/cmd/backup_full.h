@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* backup_full.h -- takes a full snapshot on a thread of its own, so that the follower misses no moment meanwhile. */
+/* backup_full.h -- takes a full snapshot on a separate thread, so that `decree backup --follow`
+ * keeps receiving changes meanwhile. */
 #ifndef DECREE_CMD_BACKUP_FULL_H
 #define DECREE_CMD_BACKUP_FULL_H
 
@@ -19,7 +20,8 @@ struct full_job {
     bool is_running; /* It stays true until full_job_end(). */
     pthread_t thread;
     struct client *client;
-    uint64_t connection; /* This numbers the connection over which the snapshot has come. */
+    /* This is the client_connection_number() of the connection that has delivered the snapshot. */
+    uint64_t connection;
     atomic_bool is_cancelled, is_done;
     bool is_saved;
     struct backup_full full;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* backup_program.c -- connects this feature with the hooks of the program. */
+/* backup_program.c -- registers the backup's commands and hooks with the `decree` program. */
 #include <stddef.h>
 
 #include "backup_command_rows.h"

@@ -41,8 +41,10 @@ int backup_renew_digest(struct backup_folder *folder, struct backup_place *end, 
 
 enum proof_result {
     PROOF_SAME = 1,
-    PROOF_FAILED,    /* the chain must end; the folder's sentence says why */
-    PROOF_UNANSWERED /* the client has the error, and has moved on to its next server */
+    PROOF_FAILED, /* A new chain of files must begin. The folder's `sentence` says why. */
+    /* The server has not answered. The client has the error, and has moved on to its next
+     * server. */
+    PROOF_UNANSWERED
 };
 
 /*

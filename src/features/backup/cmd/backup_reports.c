@@ -27,7 +27,8 @@ static const char *json_bool(bool value)
 
 /* ---- status ---- */
 
-/* Restores the latest moment as a test. NOT_FOUND: it has no complete copy. */
+/* Restores the latest moment as a test. Returns NOT_FOUND if the backup has no complete copy of the
+ * store. */
 static int status_try_restore(const struct backup_arguments *arguments,
                               struct backup_folder *folder)
 {
@@ -150,7 +151,7 @@ int backup_list(const struct backup_arguments *arguments)
 struct changes_table {
     const struct backup_arguments *arguments;
     bool has_heading;
-    uint64_t history; /* the history of the last printed line */
+    uint64_t history; /* identifies the history to which the last printed line belongs */
 };
 
 static bool changes_print_line(void *context, const struct backup_revision *line)

@@ -31,7 +31,7 @@ struct aged_snapshot {
 struct retention {
     struct backup_folder folder;
     int64_t keep_ms;
-    struct aged_snapshot *snapshots; /* in the order of their files */
+    struct aged_snapshot *snapshots; /* sorted by file number */
     size_t count;
 };
 
@@ -52,7 +52,7 @@ static int64_t retention_due_ms(const struct retention *retention, const struct 
     return backup_steady_ms() - age_ms + retention->keep_ms;
 }
 
-/* Notes the snapshots of the listed files. Returns false if there is no memory. */
+/* Updates the list of snapshots from the folder's listing. Returns false when out of memory. */
 static bool retention_look(struct retention *retention)
 {
     const struct backup_folder *folder = &retention->folder;
@@ -83,10 +83,8 @@ static bool retention_look(struct retention *retention)
     return true;
 }
 
-/*
- * Restores from a snapshot and the changes up to the next one. Returns NOT_FOUND if no frame has
- * confirmed the snapshot so far.
- */
+/* Tests a snapshot by restoring it with the changes up to the next snapshot. Returns NOT_FOUND if
+ * the follower has not confirmed the snapshot yet. */
 static int retention_test(struct retention *retention, size_t index)
 {
     struct backup_folder *folder = &retention->folder;
@@ -106,7 +104,8 @@ static int retention_test(struct retention *retention, size_t index)
     return backup_store_try(folder, &moment);
 }
 
-/* The oldest files are deleted first, so that the backup stays usable if the process is killed. */
+/* Deletes the files with numbers below first_kept. The oldest go first, so that the backup stays
+ * usable if the process is killed. */
 static void retention_delete_before(const struct backup_folder *folder, uint64_t first_kept)
 {
     for (uint64_t number = folder->numbers[0]; number < first_kept; number++) {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* backup_revisions.h -- goes through the revisions of a backup that have changed keys with a prefix, the oldest first. */
+/* backup_revisions.h -- lists the revisions in a backup that have changed keys with a given prefix,
+ * oldest first. */
 #ifndef DECREE_CMD_BACKUP_REVISIONS_H
 #define DECREE_CMD_BACKUP_REVISIONS_H
 
@@ -11,8 +12,10 @@ struct backup_revision {
     bool is_late;
     uint64_t puts, deletions;
     struct byte_buffer first_key;
-    uint64_t file;    /* the number of its file of changes */
-    uint64_t history; /* the number of the first file of its chain */
+    uint64_t file; /* the number of its file of changes */
+    /* This identifies the revision's history: it is the number of the first file of its chain
+     * (backup_moments.h). */
+    uint64_t history;
 };
 
 /* Receives one revision, which is borrowed. Returns false to stop. */

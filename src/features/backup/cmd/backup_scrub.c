@@ -24,9 +24,9 @@
 
 struct scrubber {
     struct backup_folder folder;
-    uint64_t *faulty; /* the numbers of the faulty files in the last round */
+    uint64_t *faulty; /* the numbers of the files that the last round has found faulty */
     size_t faulty_count;
-    atomic_uint_fast64_t fault; /* backup_scrub_take_fault() passes this to the follower. */
+    atomic_uint_fast64_t fault; /* the file number that backup_scrub_take_fault() returns next */
     uint8_t portion[PORTION_BYTES];
 };
 
@@ -130,10 +130,8 @@ static void scrub_report(struct scrubber *scrubber, uint64_t number, const char 
         atomic_store(&scrubber->fault, number);
 }
 
-/*
- * Checks both files with this number, and returns false after a fault. On entry *header is the
- * header of the next file, and on return that of this one.
- */
+/* Checks the file of changes and the snapshot with this number. Returns false if either is faulty.
+ * On entry *header is the header of the next file of changes, and on return that of this one. */
 static bool scrub_files(struct scrubber *scrubber, uint64_t number, struct backup_header *header)
 {
     struct backup_folder *folder = &scrubber->folder;

@@ -110,7 +110,7 @@ static int refuse_several(struct backup_folder *folder)
     return DECREE_INVALID;
 }
 
-/* Returns how many chains have the moment. */
+/* Returns in how many chains of files (backup_moments.h) the requested moment was found. */
 static size_t count_moments(const struct backup_moments *moments, struct backup_moment *ret_last)
 {
     struct backup_moment moment;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* backup_store.h -- finds the moment that a user names in a backup, and builds the store of a moment. Errors are those of
- * decree/error.h, with a text in the folder's sentence. */
+/* backup_store.h -- finds the moment that a user asks for in a backup, and rebuilds the store as it
+ * was then. Errors are those of decree/error.h, with a text in folder->sentence. */
 #ifndef DECREE_CMD_BACKUP_STORE_H
 #define DECREE_CMD_BACKUP_STORE_H
 
@@ -27,7 +27,8 @@ struct backup_store {
     /* The owner may set this after the load. The replay then leaves out the compactions. */
     bool keeps_history;
     bool drops_values;
-    /* This counts the leases whose TTL is unknown; see REPLAY_STAND_IN_SECONDS. */
+    /* This counts the restored leases whose TTL is unknown, and which get REPLAY_STAND_IN_SECONDS
+     * instead. */
     uint64_t stand_ins;
 };
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* backup_text.h -- the times, lengths of time and moments of `decree backup`, as people type and read them. */
+/* backup_text.h -- parses and formats the times, durations and moments of `decree backup`. */
 #ifndef DECREE_CMD_BACKUP_TEXT_H
 #define DECREE_CMD_BACKUP_TEXT_H
 
@@ -12,13 +12,14 @@ struct backup_text {
 int64_t backup_now_ms(void);    /* milliseconds since 1970 */
 int64_t backup_steady_ms(void); /* reads the monotonic clock */
 
-/* Reads "7d", "1d12h" or "90s". */
+/* Parses a duration such as "7d", "1d12h" or "90s". */
 bool backup_duration_parse(const char *text, int64_t *ret_ms);
 
 /* Reads the value of --to. Returns NULL, or what is wrong with it. */
 const char *backup_wish_parse(const char *text, int64_t now_ms, struct backup_wish *ret_wish);
 
-/* Reads "1043" or "1043-1100", each maybe with a history, as in "1043@7". Without one, *ret_history is 0. */
+/* Parses a revision such as "1043", or a range such as "1043-1100". A suffix such as "@7" selects a
+ * history. Without it, *ret_history is 0. */
 bool backup_revisions_parse(const char *text, int64_t *ret_first, int64_t *ret_last,
                             uint64_t *ret_history);
 

@@ -40,12 +40,12 @@ struct undo {
     uint64_t deletion_count;
     /* These are the first and the last deletion to undo. Their revision is 0 if there is none. */
     struct deletion first, last;
-    bool is_ambiguous; /* The deletions to undo are in several histories. */
+    bool is_ambiguous; /* The revisions to undo exist in several histories of the backup. */
     struct cluster_match match;
 
     struct backup_moment moment;
     struct backup_store store;
-    struct kv_pair *pairs; /* These borrow from the store. */
+    struct kv_pair *pairs; /* These point into the restored store. */
     size_t count, room;
     bool lacks_memory;
     uint64_t fates[PUT_REFUSED + 1];
@@ -99,10 +99,8 @@ static bool undo_take_revision(void *context, const struct backup_revision *revi
     return true;
 }
 
-/*
- * Returns why it is unclear which deletion to undo. Returns NULL if the user has named one, or if
- * there is no other candidate.
- */
+/* Returns a text that explains why it is unclear which deletion to undo. Returns NULL if the user
+ * has named one, or if there is only one candidate. */
 static const char *undo_doubt(const struct undo *undo)
 {
     const struct backup_folder *folder = &undo->folder;

@@ -22,11 +22,13 @@ struct verifier {
     bool is_quiet;
     int error; /* This is CORRUPT if anything is damaged, and otherwise the first error. */
     struct backup_folder folder;
-    bool expects_sum; /* The changes have given the sum that the next snapshot must have. */
+    /* The replayed changes have produced a checksum of the keys, which the next snapshot must
+     * match. */
+    bool expects_sum;
     uint64_t sum;
 };
 
-/* Prints the folder's sentence after an error. */
+/* If `error` is not 0, this prints the folder's error text and records the error. */
 static void verify_judge(struct verifier *verifier, int error)
 {
     if (error == 0)
@@ -61,7 +63,8 @@ static uint64_t verify_sum_pairs(const struct backup_store *store)
     return sum;
 }
 
-/* Moves the moment on to the revision of the next snapshot, if the chain has one and reaches it. */
+/* Advances *moment to the revision of the next snapshot, if the same chain of files has one and its
+ * changes reach that revision. */
 static bool verify_aim_at_next(const struct backup_moments *moments, size_t index,
                                struct backup_moment *moment)
 {
@@ -112,10 +115,8 @@ static void verify_missing(struct verifier *verifier, uint64_t number, const cha
                                          backup_path(folder->path, number, ending).text));
 }
 
-/*
- * Checks a snapshot that no frame has confirmed. No restore reads such a file, and the follower may
- * be about to confirm or delete it.
- */
+/* Checks a snapshot that the follower has not confirmed with a frame (backup_file.h). No restore
+ * reads such a file, and the follower may be about to confirm or delete it. */
 static void verify_unnamed(struct verifier *verifier, uint64_t number)
 {
     struct backup_folder *folder = &verifier->folder;

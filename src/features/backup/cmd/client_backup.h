@@ -9,17 +9,19 @@
 /* Receives one message of the stream, which is borrowed. Returns false to end the stream. */
 typedef bool client_backup_take(void *context, const Decree__V1__BackupChanges *changes);
 
-/* Receives the changes of one server. CANCELLED: take has ended the stream. After any other end, the next call goes to the next
- * server. */
+/* Streams the changes of one server to `take`. Returns CANCELLED if `take` has ended the stream.
+ * After any other end, the next call goes to the next server. */
 enum grpc_status client_backup_follow(struct client *client,
                                       const Decree__V1__BackupRequest *request, uint64_t silence_ms,
                                       client_backup_take *take, void *context);
 
-/* Asks the same server for the native hash of its history up to a revision. After an error, the next call goes to the next server. */
+/* Asks the client's current server for decree's own hash of the history up to a revision. After an
+ * error, the next call goes to the next server. */
 enum grpc_status client_backup_hash(struct client *client, int64_t revision, uint64_t timeout_ms,
                                     uint32_t *ret_hash, int64_t *ret_compacted);
 
-/* Calls that see the same number have used the same connection, and so have reached the same process. It is not 0 after a call. */
+/* Returns a number that identifies the client's connection, and is not 0 after a call. Calls with
+ * the same number have reached the same process. */
 uint64_t client_connection_number(const struct client *client);
 
 #endif

@@ -6,7 +6,7 @@
 #define BATCH_PAIRS_MAX 48u
 #define BATCH_BYTES_MAX ((size_t)256 << 10)
 
-/* A put with a compare that its key is absent. The messages point to each other. */
+/* The protobuf messages of a txn that puts a key only if it is absent. They point to each other. */
 struct guarded_put {
     Etcdserverpb__RequestOp op, put_op, *success[1];
     Etcdserverpb__TxnRequest txn;

@@ -139,10 +139,9 @@ static enum backup_read backup_fill(struct backup_reader *reader, uint64_t size)
     return BACKUP_READ;
 }
 
-/*
- * Judges a buffer that has failed its check. It is no damage if the file has only zeros from the
- * buffer's last 8 bytes on, which a loss of power can leave.
- */
+/* Decides whether a buffer that has failed its check is damage, or only the end of the file. It is
+ * the end if the file has only zeros from the buffer's last 8 bytes on, which a loss of power can
+ * leave. */
 static enum backup_read backup_judge_rest(struct backup_reader *reader)
 {
     struct byte_buffer *buffer = &reader->buffer;
@@ -159,7 +158,7 @@ static enum backup_read backup_judge_rest(struct backup_reader *reader)
     }
 }
 
-/* Reads up to this size, and accepts the buffer if it ends with its checksum. */
+/* Reads until the buffer has `size` bytes, and verifies the checksum at its end. */
 static enum backup_read backup_take_sealed(struct backup_reader *reader, uint64_t size)
 {
     enum backup_read result = backup_fill(reader, size);

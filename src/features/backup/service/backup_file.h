@@ -49,10 +49,12 @@
 #define BACKUP_FULL_BYTES (16u + BACKUP_SUM_BYTES)
 
 enum backup_flag {
-    BACKUP_WHOLE = 1, /* This flag and the next are is_whole and is_late of struct feed_position. */
+    /* This flag and the next store is_whole and is_late of struct feed_position (change_feed.h). */
+    BACKUP_WHOLE = 1,
     BACKUP_LATE = 2,
-    BACKUP_CHECKED = 4, /* a quorum has confirmed that the backup is up to date; only with WHOLE */
-    BACKUP_FIRST = 8,   /* The frame is the first of its stream. */
+    /* A quorum has confirmed that the backup is up to date. The frame also has BACKUP_WHOLE. */
+    BACKUP_CHECKED = 4,
+    BACKUP_FIRST = 8, /* The frame is the first of its stream. */
     /* The frame confirms the snapshot with this file's number. It also has WHOLE. */
     BACKUP_FULL = 16
 };
@@ -74,7 +76,8 @@ struct backup_full {
     uint8_t sum[BACKUP_SUM_BYTES];
 };
 
-struct backup_mark { /* all zero if there is no mark */
+/* The end mark, whose format is above. It is all zero if the folder has none. */
+struct backup_mark {
     uint64_t file, end;
     int64_t revision;
 };
@@ -82,7 +85,8 @@ struct backup_mark { /* all zero if there is no mark */
 void backup_mark_write(uint8_t bytes[static BACKUP_MARK_BYTES], const struct backup_mark *mark);
 struct backup_mark backup_mark_read(const uint8_t bytes[static BACKUP_MARK_BYTES]);
 
-/* Both append to `out`, and return the checksum that seeds the next frame. */
+/* These append a header or a frame to `out`. They return its checksum, which seeds that of the next
+ * frame. */
 uint64_t backup_header_write(struct byte_buffer *out, const struct backup_header *header);
 uint64_t backup_frame_write(struct byte_buffer *out, const struct backup_frame *frame,
                             uint64_t seed);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* backup_methods.h -- the rows of the service decree.v1.Backup, in the form of method_table.h. */
+/* backup_methods.h -- lists the methods of decree.v1.Backup for the method table
+ * (method_table.h). */
 #ifndef DECREE_FEATURES_BACKUP_METHODS_H
 #define DECREE_FEATURES_BACKUP_METHODS_H
 

@@ -6,11 +6,12 @@
 
 #include "array.h"
 
-/* A stream has at most one checked frame in this time. */
+/* A stream has at most one frame with BACKUP_CHECKED in this time. */
 #define CHECK_MS 1000
-/* A longer gap between two checked frames ends a span. */
+/* A longer gap between two frames with BACKUP_CHECKED ends a span (backup_moments.h). */
 #define CHECKS_APART_MS_MAX 5000
-/* The follower opens a new stream for each file, so a span continues across this short a gap. */
+/* A span (backup_moments.h) continues across a gap of this length between two streams, because the
+ * follower opens a new stream for each file. */
 #define STREAMS_APART_MS_MAX 250
 
 void backup_moments_release(struct backup_moments *moments)

@@ -27,27 +27,29 @@ struct backup_wish {
     uint64_t base, file, end;
 };
 
-/* This is the position at the end of a whole frame. File 0 means that there is none. */
+/* A position in the backup's files: the end of a frame that has BACKUP_WHOLE. `file` is 0 if there
+ * is no position. */
 struct backup_place {
     uint64_t file, end, sum, proof;
     int64_t revision, compacted, time_ms;
 };
 
-struct backup_base { /* This is a snapshot whose file exists. */
+/* A full snapshot from which a restore can begin. Its file exists. */
+struct backup_base {
     struct backup_full full;
     size_t chain;
     uint64_t file;
     int64_t time_ms;
     /* This is for how long the cluster had been followed when this snapshot was confirmed (see FOLLOWED TIME above). */
     int64_t followed_ms;
-    /* This is the chain's last place before the file with the snapshot's number. */
+    /* This is the last position of the same chain of files before the file with this snapshot's
+     * number. */
     struct backup_place before_file;
 };
 
-/*
- * A moment is a state that can be restored. Its store is made of the base, and of the frames from
- * the beginning of the base's file up to the place. Changes after the revision are left out.
- */
+/* A state of the store that can be restored. A restore loads the snapshot `base`, and replays the
+ * frames from the file with that snapshot's number up to `place`. Changes after the moment's
+ * revision are left out. */
 struct backup_moment {
     struct backup_base base;
     struct backup_place place;
@@ -74,30 +76,29 @@ struct backup_moments { /* The owner sets the first three fields, and zeroes the
     void *context;
     bool (*has_snapshot)(void *context, uint64_t file, const struct backup_full *full);
 
-    struct backup_chain *chains; /* these three are in the order of the files */
+    struct backup_chain *chains; /* The chains, spans and bases are each sorted by file number. */
     struct backup_span *spans;
     struct backup_base *bases;
     size_t chain_count, span_count, base_count, chain_room, span_room, base_room;
     int64_t followed_ms;
     /* If this is not 0, the clock was set back, and has shown the requested time at this revision too. */
     int64_t rival_revision;
-    uint64_t lost_base; /* This is the last file that names a snapshot which is missing, or 0. */
-    bool is_torn;       /* The predecessor of the last file is missing, or has lost its end. */
+    /* This is the number of the last file whose confirmed snapshot is missing, or 0. */
+    uint64_t lost_base;
+    bool is_torn; /* The predecessor of the last file is missing, or has lost its end. */
 
     /* before_wish is the last frame up to the requested time. at_wish is the same frame, once a span contains that time. */
     struct backup_place before_wish, at_wish;
     struct backup_place before_file;
-    int64_t checked_ms; /* the time of the last checked frame */
+    int64_t checked_ms; /* the time of the last frame with BACKUP_CHECKED */
     size_t chain_at_wish, span_at_wish;
     bool is_in_span, has_new_stream;
 };
 
 void backup_moments_release(struct backup_moments *moments);
 
-/*
- * Reads the next file. Afterwards the reader's `end` is the offset up to which the file is sound.
- * The frames before it are added even after an error.
- */
+/* Reads the next file of changes into `moments`. Afterwards reader->end is the offset up to which
+ * the file is sound. The frames before that offset are added even after an error. */
 enum backup_read backup_moments_add(struct backup_moments *moments, struct backup_reader *reader,
                                     uint64_t number);
 
@@ -108,19 +109,15 @@ enum backup_read backup_moments_add(struct backup_moments *moments, struct backu
 bool backup_moments_find(const struct backup_moments *moments, size_t chain,
                          struct backup_moment *ret_moment);
 
-/*
- * Returns the last moment whose newest base is bases[index]. The base may have a later revision
- * than all frames.
- */
+/* Returns the last moment whose newest snapshot is bases[index]. That snapshot may have a later
+ * revision than all frames. */
 struct backup_moment backup_moments_last_of(const struct backup_moments *moments, size_t index);
 
 /* Returns the place of the last whole frame of all files. */
 struct backup_place backup_moments_end(const struct backup_moments *moments);
 
-/*
- * Replays one file. The caller passes each file from that of the base to that of the place. Returns
- * NULL, or what is wrong.
- */
+/* Replays one file of changes towards the moment. The caller passes each file from
+ * moment->base.file to moment->place.file. Returns NULL, or what is wrong. */
 const char *backup_moment_replay(const struct backup_moment *moment, struct backup_reader *reader,
                                  uint64_t number, struct change_replay *replay, uint64_t *last_sum);
 

@@ -21,16 +21,17 @@ METHODS_DECLARE(BACKUP_METHODS)
 #define STREAMS_MAX 4u
 /* A stream makes its linearizable read at this interval. */
 #define CHECK_MS 1000u
-/* A linearizable read that is older than this marks no message as checked. */
+/* A linearizable read that is older than this no longer proves that a message is up to date. */
 #define CHECK_AGE_MS_MAX 2000u
-/* A stream ends if no such read has succeeded for this long. */
+/* A stream ends if none of its linearizable reads has succeeded for this long. */
 #define READ_MS_MAX 5000u
 /* A stream may pin the store for this long while a compaction or the repair of a slab waits. */
 #define PIN_MS_MAX 120000u
 #define TURN_BYTES ((size_t)1 << 20)
 #define KEPT_BYTES ((size_t)256 << 10)
 
-/* The state of one stream. It outlives its call while a read is under way. */
+/* The state of one backup stream. It outlives its gRPC call while a linearizable read is under
+ * way. */
 struct backup_stream {
     struct backup_stream *next; /* The list begins at backend->side_context. */
     struct grpc_call *call;     /* NULL once the call has ended */
@@ -236,8 +237,8 @@ static void backup_on_read(void *argument, int error, decree_slot slot, void *re
     }
 }
 
-/* Starts the stream's linearizable read, once a second. It makes no further read until it has sent all that the last one
- * has shown. */
+/* Starts the stream's linearizable read, once a second. The next read waits until the stream has
+ * sent all changes that the last one has shown. */
 static void backup_check(struct task *task)
 {
     struct backup_stream *stream = list_owner(task, struct backup_stream, check);

@@ -8,7 +8,8 @@
 #include "snapshot_format.h"
 
 #define PORTION_BYTES ((size_t)64 << 10)
-/* This limits the notes that wait, not counting the first copy of users and leases. */
+/* This limits the bytes of the lease and auth commands that wait in a feed. The initial copy of all
+ * users and leases does not count. */
 #define NOTES_BYTES_MAX ((size_t)16 << 20)
 #define NOTE_HEAD_BYTES 12u
 #define LEASE_ENTRY_BYTES_MAX (9 + 2 * VARINT_BYTES_MAX)
@@ -34,7 +35,7 @@ static uint64_t feed_add_change(struct byte_buffer *out, const struct kv_change 
     return change->sub == 0 ? checksum(room, size, 0) | 1 : 0;
 }
 
-/* Writes what the store has of this lease now. Returns the size. */
+/* Encodes the lease's present state, or its end, as an entry. Returns the entry's size. */
 static size_t feed_write_lease(const struct kv *kv, int64_t id, uint8_t *entry)
 {
     struct kv_lease lease;
@@ -53,7 +54,8 @@ static size_t feed_write_lease(const struct kv *kv, int64_t id, uint8_t *entry)
 
 /* ---- notes ---- */
 
-/* Makes room for a note of this size, or returns false. The caller then writes exactly `size` bytes. */
+/* Makes room in feed->notes for an entry about a lease or user, or returns false. The caller then
+ * writes exactly `size` bytes. */
 static bool feed_begin_note(struct change_feed *feed, size_t size, struct writer *ret_writer)
 {
     uint8_t *room;
@@ -147,7 +149,8 @@ static bool feed_copy_users_and_leases(struct change_feed *feed)
     return !feed->notes.failed;
 }
 
-/* Moves the next note to `out`. Returns false if no note is due before the next revision. */
+/* Moves the next waiting entry about a lease or user to `out`. Returns false if none is due before
+ * the next revision. */
 static bool feed_give_note(struct change_feed *feed, struct byte_buffer *out)
 {
     struct byte_buffer *notes = &feed->notes;
@@ -195,7 +198,8 @@ static uint64_t feed_find_proof(const struct kv *kv, int64_t revision)
     return proof;
 }
 
-/* Finds the store's total at the reader's revision. Returns FEED_IDLE when it has that. */
+/* Continues to compute the store's running total (history_digest.h) at the revision where the feed
+ * begins. Returns FEED_IDLE when that is done. */
 static enum feed_result feed_search(struct change_feed *feed, const struct kv *kv, int64_t revision)
 {
     if (feed->search == NULL)
@@ -257,8 +261,8 @@ void change_feed_close(struct change_feed *feed)
 
 /* ---- filling ---- */
 
-/* Appends the next change of a key. One that is older than the feed may name a lease that the reader has never heard of,
- * so that lease follows it. */
+/* Appends the next change of a key. A change from before the feed was opened may name a lease that
+ * the receiver does not know, so an entry for that lease follows it. */
 static bool feed_give_change(struct change_feed *feed, struct byte_buffer *out)
 {
     uint8_t entry[LEASE_ENTRY_BYTES_MAX];

@@ -29,40 +29,39 @@ enum feed_result {
     FEED_IDLE = 0,  /* The feed has no more entries now. */
     FEED_MORE,      /* call again soon */
     FEED_COMPACTED, /* This result and the next two end the feed. */
-    FEED_FOREIGN,   /* The store has a different history than the reader. */
-    FEED_NO_ROOM    /* memory has run out, or too many notes wait */
+    FEED_FOREIGN,   /* The store's history differs from the one that the feed's receiver has. */
+    /* Memory has run out, or too many commands about leases and users wait to be sent. */
+    FEED_NO_ROOM
 };
 
 struct feed_position {
     int64_t revision; /* the last revision that is complete */
     /* The store is compacted at this revision, which is at most `revision`. -1 means unknown. */
     int64_t compacted;
-    /* This is the digest for that revision and compaction (history_digest.h), or 0 if unknown. */
+    /* This is the digest of the history (history_digest.h) for `revision` and `compacted`, or 0 if
+     * unknown. */
     uint64_t digest;
-    /*
-     * Readers of release 0.3.0 use the checksum of the revision's first entry instead. 0 means
-     * unknown.
-     */
+    /* This is the checksum of the revision's first entry, or 0 if unknown. Followers of release
+     * 0.3.0 use it instead of the digest. */
     uint64_t proof;
     /* The entries end neither inside a revision nor inside the copy of users and leases. */
     bool is_whole;
-    /*
-     * The entries are older than the feed, so changes of users and ends of leases are missing among
-     * them.
-     */
+    /* The entries describe changes from before the feed was opened. So changes of users and ends of
+     * leases are missing among them. */
     bool is_late;
 };
 
-struct change_feed { /* all zero while the feed is closed */
+/* It is all zero while the feed is closed. */
+struct change_feed {
     const struct kv *kv;
     struct feed_position at;
-    struct history_search *search; /* exists only while the feed opens */
+    /* This computes the digest at the feed's start, and exists only while the feed opens. */
+    struct history_search *search;
     /* The feed was opened at a position with a digest, and the store's history has the same digest
      * there. So the feed's reader is known to have the same history. */
     bool is_proven;
-    /*
-     * These are the running totals of history_digest.h, at the position and after the last entry.
-     */
+    /* These are the running sums from which history_digest.h makes digests: at the position `at`,
+     * and after the last entry. */
     uint64_t total, next_total;
     int64_t opened_at;
     struct kv_walk walk;
@@ -71,16 +70,15 @@ struct change_feed { /* all zero while the feed is closed */
     /* Commands about leases and users wait here as notes. Each note has a revision in 8 bytes, a size in 4 bytes, and an entry. */
     struct byte_buffer notes;
     size_t notes_given, notes_max, copy_left;
-    /* One fill yields about this many bytes. The owner may change it after the opening. */
+    /* One call of change_feed_fill() yields about this many bytes. The owner may change it after
+     * the opening. */
     size_t portion_bytes;
 };
 
-/*
- * Opens the feed after `from`, the last whole position that the reader has. If that is all zero,
- * the feed begins at the current revision. The store must be complete, and is borrowed. After
- * FEED_MORE, call again with the same arguments. The feed is open after FEED_IDLE, and needs a
- * close after any result.
- */
+/* Opens the feed after `from`, the last position with is_whole that the receiver has. If that is
+ * all zero, the feed begins at the current revision. The store must be complete, and is borrowed.
+ * After FEED_MORE, call again with the same arguments. The feed is open after FEED_IDLE, and needs
+ * a close after any result. */
 enum feed_result change_feed_open(struct change_feed *feed, const struct kv *kv,
                                   const struct feed_position *from);
 void change_feed_close(struct change_feed *feed);
@@ -91,7 +89,8 @@ void change_feed_close(struct change_feed *feed);
  */
 void change_feed_note(struct change_feed *feed, const struct command *command);
 
-/* Appends a portion of entries to an empty buffer, maybe none, and moves feed->at behind them. */
+/* Appends the next entries, if there are any, to an empty buffer, and advances feed->at past
+ * them. */
 enum feed_result change_feed_fill(struct change_feed *feed, struct byte_buffer *out);
 
 /* ---- reading; the bytes may be anything ---- */
@@ -119,7 +118,8 @@ struct change_replay {
     bool has_reset;
     /* The owner may set this if it only wants to know whether the replay works. */
     bool drops_values;
-    bool is_done; /* a change after `until` has come, so all further entries are ignored */
+    /* A change after the revision `until` was seen, so all further entries are ignored. */
+    bool is_done;
 };
 
 /*

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* change_replay.c -- reads the entries of change_feed.h, and replays them on a store. Leases get their keys only at the end. */
+/* change_replay.c -- parses the entries of change_feed.h, and replays them on a store. Keys are
+ * attached to their leases only at the end. */
 #include "change_bytes.h"
 #include "change_feed.h"
 #include "kv_build.h"

@@ -20,7 +20,9 @@ struct history_search {
     uint64_t last_total;   /* the store's total at that revision */
     uint64_t spoiled_reads;
     bool needs_note;
-    struct delta_sum kept;   /* This sums the records that the compaction leaves, for that note. */
+    /* This sums the records that the last compaction leaves, to make the store's note of that
+     * compaction. */
+    struct delta_sum kept;
     struct delta_walk later; /* This walks over the records after the revision. */
     uint64_t later_sum;
 };
@@ -76,8 +78,9 @@ static bool search_begin(struct history_search *search)
     return true;
 }
 
-/* Does a slice of the sum that the compaction's note needs. Returns true if there is more to do. A reader may add a note
- * to a const store, because no answer depends on it. */
+/* Does a slice of the work for the note of the store's last compaction (history_digest.h). Returns
+ * true if there is more to do. Code that only reads the store may still add a note, because no
+ * answer depends on it. */
 static bool search_make_note(struct history_search *search)
 {
     const struct kv *kv = search->kv;
@@ -119,7 +122,8 @@ uint64_t history_change_sum(const struct kv_walk *walk)
 
 /* ---- digests ---- */
 
-/* The sum is shifted left to make room for the three flags. */
+/* Computes a digest from a running total and a compaction's note. The shift makes room for three
+ * flag bits. */
 static uint64_t history_digest_by(const struct compaction_note *note, uint64_t total)
 {
     return (total - note->removed_sum) << 3 | DIGEST_IS_PRESENT;

@@ -26,8 +26,9 @@
 struct history_search *history_search_new(const struct kv *kv, int64_t revision);
 void history_search_free(struct history_search *search); /* NULL is fine */
 
-/* Does a slice of the work. Returns false and gives the total at the end. The store then has a note for its compaction. The total is
- * wrong if kv_spoiled_reads() has risen meanwhile. */
+/* Does a slice of the search. Returns true if there is more to do. Otherwise it sets *ret_total,
+ * and the store then has a note for its compaction. The total is wrong if kv_spoiled_reads() has
+ * risen meanwhile. */
 bool history_search_step(struct history_search *search, uint64_t *ret_total);
 
 /* Returns the checksum of the record at which the walk stands. The total is the sum of these checksums. */
@@ -35,7 +36,8 @@ uint64_t history_change_sum(const struct kv_walk *walk);
 
 /* ---- digests; the compaction is at most the revision of the total ---- */
 
-/* Returns 0 if the store has no note for this compaction or an earlier one. */
+/* Returns the digest for this total and compacted revision, or 0 if the store has no note (see
+ * above) for this compaction or an earlier one. */
 uint64_t history_digest(const struct kv *kv, uint64_t total, int64_t compacted);
 
 enum history_verdict {
