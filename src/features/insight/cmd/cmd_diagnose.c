@@ -65,7 +65,8 @@ static enum grpc_status probe_once(struct client *client)
     return code == GRPC_NOT_FOUND ? GRPC_OK : code;
 }
 
-/* Probes one member for PROBE_NS. Each member has its own way to the leader, so each is probed. */
+/* Probes one member for PROBE_NS. All members are probed, because each has its own connection to
+ * the leader. */
 static void *probe_member(void *argument)
 {
     const struct survey_member *member = argument;

@@ -32,7 +32,7 @@ struct timeline_entry {
     const Decree__V1__MemberEvent *event;
     const struct survey_member *member;
     size_t order;     /* This orders entries with equal times. */
-    uint64_t members; /* a bit for each member of the survey that has this event */
+    uint64_t members; /* a bit for each surveyed member that has reported this event */
     char seen_by[SHOWN_BYTES];
 };
 

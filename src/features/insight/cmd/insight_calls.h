@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* insight_calls.h -- the methods of decree.v1.Insight, for a client. */
+/* insight_calls.h -- calls the methods of decree.v1.Insight from a client. */
 #ifndef DECREE_CMD_INSIGHT_CALLS_H
 #define DECREE_CMD_INSIGHT_CALLS_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* insight_command_rows.h -- the commands of this feature, in the form of commands.h. */
+/* insight_command_rows.h -- lists the diagnostic commands for the command table (commands.h). */
 #ifndef DECREE_CMD_INSIGHT_COMMAND_ROWS_H
 #define DECREE_CMD_INSIGHT_COMMAND_ROWS_H
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* insight_program.c -- connects this feature with the hooks of the program. */
+/* insight_program.c -- registers the diagnostic commands and their hooks with the `decree`
+ * program. */
 #include <stddef.h>
 
 #include "command_feature.h"

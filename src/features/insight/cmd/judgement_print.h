@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* judgement_print.h -- prints the margin of failures and the findings, for people and as JSON. */
+/* judgement_print.h -- prints a cluster's findings, and how many more failures it survives, as text
+ * and as JSON. */
 #ifndef DECREE_CMD_JUDGEMENT_PRINT_H
 #define DECREE_CMD_JUDGEMENT_PRINT_H
 
@@ -21,13 +22,11 @@ void survey_print_errors(const struct survey *survey, FILE *stream, size_t width
 /* Prints the fields "quorum" and "findings" of a JSON object. */
 void judgement_print_json(const struct judgement *judgement);
 
-/*
- * Returns the word that a table shows for a member that is cut off, or that the best informed
- * member does not hear.
- */
+/* Returns the word that a table shows for a member that is cut off, or that the member with the
+ * best view (judgement->best) does not hear. */
 const char *judgement_absence(const struct judgement *judgement, size_t place);
 
-/* Breaks the sentence at the width, and indents its lines if there is a label. */
+/* Prints the sentence wrapped at `width`. If there is a label, the lines are indented. */
 void paragraph_print(FILE *stream, const char *label, const char *sentence, size_t width);
 
 /* Formats the time as "2026-03-01 17:02:11", in UTC as in the log. */

@@ -12,7 +12,8 @@
 #include "message_json.h"
 #include "table.h"
 
-/* In the order "load", each call and each millisecond weighs as much as this many bytes. */
+/* When rows are sorted by load, each call counts as CALL_BYTES bytes, and each millisecond as
+ * MS_BYTES. */
 #define CALL_BYTES 1024.0
 #define MS_BYTES 256.0
 

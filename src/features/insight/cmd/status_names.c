@@ -15,7 +15,7 @@
 
 struct status_row {
     char endpoint[ENDPOINT_URL_BYTES], error[SHOWN_BYTES];
-    Etcdserverpb__StatusResponse *response; /* NULL: it has not answered */
+    Etcdserverpb__StatusResponse *response; /* NULL if the server has not answered */
     /* This is NULL if the server has not answered, or is etcd or an earlier release of decree. */
     Decree__V1__Diagnosis *diagnosis;
 };
@@ -67,10 +67,8 @@ static const Decree__V1__MemberView *status_view_of(const struct status_row *row
     return NULL;
 }
 
-/*
- * Returns true if the member is not among the endpoints, and the best informed member does not hear
- * it.
- */
+/* Returns true if the member is not among the endpoints, and the member with the best view
+ * (judgement.best) does not hear it. */
 static bool status_is_missed(const struct status_rows *rows, const Decree__V1__MemberView *view)
 {
     for (size_t i = 0; i < rows->count; i++)

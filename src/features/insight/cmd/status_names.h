@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* status_names.h -- prints the table of `decree status`, with the members' names and releases, the members that are down,
- * and grave findings.
- */
+/* status_names.h -- prints the table of `decree status`. It shows the members' names and releases,
+ * the members that are down, and serious findings. */
 #ifndef DECREE_CMD_STATUS_NAMES_H
 #define DECREE_CMD_STATUS_NAMES_H
 

@@ -204,7 +204,8 @@ int survey_ask(struct survey *survey, const ProtobufCMessage *request)
     return status;
 }
 
-/* A member that refuses says more than one that is down, so it comes last and gives the exit status. */
+/* If no member has answered, one that refuses says more than one that is down. So its error is
+ * printed last, and gives the exit status. */
 int survey_check(const struct survey *survey)
 {
     const struct survey_member *failed = &survey->members[0];

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* survey.h -- asks all members in parallel, so that silent ones cost only one timeout.
+/* survey.h -- asks all members of a cluster for their diagnoses. The calls run in parallel, so
+ * silent members cost only one timeout.
  *
  * The endpoints are asked first, and their answers name the other members. Each member gets a login of its own,
  * which needs no quorum.
@@ -17,7 +18,7 @@
 
 struct survey_settings {
     struct client_settings client; /* This field must be first; see command_line_default(). */
-    bool is_local;                 /* only the endpoints are asked */
+    bool is_local;                 /* Ask only the given endpoints, and not the other members. */
 };
 
 /* Commands without arguments use these options in place of client_options_alone. */
@@ -31,8 +32,8 @@ struct survey_member {
     struct client_login login;
     const ProtobufCMessage *request;
     enum grpc_status code;            /* the status of the last call */
-    Decree__V1__Diagnosis *diagnosis; /* NULL: it has not answered */
-    ProtobufCMessage *answer;         /* This answers `request`, or is NULL. */
+    Decree__V1__Diagnosis *diagnosis; /* NULL if the member has not answered */
+    ProtobufCMessage *answer;         /* This answers the request of survey_ask(), or is NULL. */
 };
 
 struct survey {
@@ -56,7 +57,8 @@ void survey_each(struct survey *survey, size_t first, void *(*work)(void *member
 /* Fails unless a member has answered in full. */
 int survey_check(const struct survey *survey);
 
-/* Joins the diagnoses. The judgement borrows from them, until the next survey_ask(). */
+/* Combines the members' diagnoses (judgement.h). The judgement points into them, so it is valid
+ * until the next survey_ask(). */
 void survey_judge(const struct survey *survey, struct judgement *ret_judgement);
 
 /* Returns why the member's answer is missing, or NULL if it has answered. */

@@ -11,7 +11,7 @@
 
 enum call_end {
     CALL_SERVED = 0,
-    CALL_FAILED, /* the cluster did not serve it, or not in time */
+    CALL_FAILED, /* The cluster did not serve the call, or not in time. */
     CALL_REFUSED /* the request was wrong, or lacked a right */
 };
 
@@ -21,7 +21,7 @@ struct call_failures {
     uint64_t handled[GRPC_STATUSES];
     /* How many calls have ended in each way, for each period of the last minute. */
     uint32_t ends[PERIODS][CALL_REFUSED + 1];
-    /* For each way to end, the status of the latest such call. */
+    /* For each enum call_end, this is the status of the latest call that has ended so. */
     enum grpc_status latest[CALL_REFUSED + 1];
     uint64_t period; /* the number of the present period */
     /* For each enum call_end, these say when the last such call ended, and how many there were since a call was served. */

@@ -27,7 +27,7 @@ static void chronicle_touch(struct chronicle *chronicle, size_t offset)
 
 /* ---- events ---- */
 
-/* Returns the event of which this one is a repeat, or NULL if it needs a place of its own. */
+/* Returns an earlier event that this one repeats, or NULL if it needs an entry of its own. */
 static struct chronicle_event *find_fold(struct chronicle *chronicle,
                                          const struct chronicle_event *event)
 {
@@ -178,7 +178,8 @@ void chronicle_write_page(const struct chronicle *chronicle, uint32_t page,
     }
 }
 
-/* Returns false if the place is missing or damaged. Otherwise the reader is behind its checksum. */
+/* Points the reader behind the checksum of one record in the file. Returns false if the record is
+ * missing or damaged. */
 static bool place_open(struct reader *reader, const uint8_t *data, size_t data_size, size_t at,
                        size_t size)
 {

@@ -27,26 +27,28 @@
 #define CHRONICLE_PAGES 60u
 #define CHRONICLE_BYTES (CHRONICLE_PAGES * CHRONICLE_PAGE_BYTES)
 #define CHRONICLE_TEXT_BYTES 384u
-/* Each set of figures covers this interval. */
+/* Each record of metrics (struct figures) covers this interval. */
 #define FIGURES_MS 10000u
 
-enum figure { /* the fields of Figures in insight.proto, in their order */
-              FIGURE_ENDED_AT_MS = 0,
-              FIGURE_MS,
-              FIGURE_READS,
-              FIGURE_WRITES,
-              FIGURE_FAILURES,
-              FIGURE_SLOW_REQUESTS,
-              FIGURE_RECEIVED_BYTES,
-              FIGURE_SENT_BYTES,
-              FIGURE_SYNCS,
-              FIGURE_SYNC_US,
-              FIGURE_ROUND_TRIP_US,
-              FIGURE_STORE_BYTES,
-              FIGURE_KEYS,
-              FIGURE_LEADERLESS_MS,
-              FIGURE_PEERS_LOST,
-              FIGURES
+/* The metrics of one interval. They are the fields of Figures in insight.proto, in the same
+ * order. */
+enum figure {
+    FIGURE_ENDED_AT_MS = 0,
+    FIGURE_MS,
+    FIGURE_READS,
+    FIGURE_WRITES,
+    FIGURE_FAILURES,
+    FIGURE_SLOW_REQUESTS,
+    FIGURE_RECEIVED_BYTES,
+    FIGURE_SENT_BYTES,
+    FIGURE_SYNCS,
+    FIGURE_SYNC_US,
+    FIGURE_ROUND_TRIP_US,
+    FIGURE_STORE_BYTES,
+    FIGURE_KEYS,
+    FIGURE_LEADERLESS_MS,
+    FIGURE_PEERS_LOST,
+    FIGURES
 };
 
 struct figures {
@@ -54,22 +56,25 @@ struct figures {
 };
 
 struct chronicle_event {
-    uint64_t number; /* 0: the place is empty */
+    uint64_t number; /* 0 if this entry is empty */
     uint64_t first_at_ms, last_at_ms;
     uint32_t count;
     enum decree_log_level level;
     char kind[32], subject[56], text[CHRONICLE_TEXT_BYTES];
 };
 
-struct chronicle { /* all zero at first */
+/* It must be all zero at first. */
+struct chronicle {
     uint64_t last_number;
     uint64_t changed_pages; /* a bit for each page that differs from the file */
-    bool is_due;            /* Those pages should be written now. New figures alone can wait. */
-    bool has_crashed;       /* The last run has crashed, and the next start must report that. */
+    /* The changed pages should be written now. New metrics alone do not set this. */
+    bool is_due;
+    bool has_crashed; /* The last run has crashed, and the next start must report that. */
     uint32_t next_figures;
     /* This counts the connections to each peer that have ended. It is not stored in the file. */
     uint32_t link_breaks[ROSTER_SEATS];
-    /* These count the stuck connections for commands to each peer, and are not stored either. */
+    /* These count how often a stuck connection for commands to each peer was replaced. They are not
+     * stored in the file. */
     uint32_t link_replacements[ROSTER_SEATS];
     struct chronicle_event events[CHRONICLE_PLACES];
     struct figures figures[CHRONICLE_PLACES];

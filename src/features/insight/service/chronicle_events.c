@@ -90,8 +90,9 @@ static void sentence_fill(const char *pattern, const struct member_event *event,
     ret_text[used] = '\0';
 }
 
-/* Returns true if this change of leader is no news. A member that has stalled or missed some heartbeats finds the same
- * leader again, which is worth an event only after a reported loss. */
+/* Returns true if the chronicle already names this leader, so that no event is needed. A member
+ * that has stalled or missed some heartbeats finds the same leader again, which is worth an event
+ * only after a reported loss. */
 static bool chronicle_knows_leader(const struct chronicle *chronicle, const char *text)
 {
     const struct chronicle_event *known = chronicle_latest(chronicle, "leader_changed");

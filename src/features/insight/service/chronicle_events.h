@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* chronicle_events.h -- puts the events of a member into sentences, and adds them to its chronicle. */
+/* chronicle_events.h -- turns a member's events into sentences, and adds them to the history that
+ * `decree events` shows (chronicle.h). */
 #ifndef DECREE_ETCD_CHRONICLE_EVENTS_H
 #define DECREE_ETCD_CHRONICLE_EVENTS_H
 

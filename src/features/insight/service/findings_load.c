@@ -13,20 +13,20 @@
 #include "watch_lag.h"
 
 #define MINUTE (PERIODS - 1)
-/* "Lately" means the present period and this many before it. */
+/* Recent load is summed over the present period (PERIOD_MS) and this many before it. */
 #define LATELY 2u
 #define NAMED_MAX 3u
 
 #define LARGE_READS_MIN 5u
 #define LARGE_READ_BYTES 100000u
 #define LARGE_READS_BYTES 4000000u
-/* A client is reported from this rate of bytes on, if it causes most of all bytes. */
+/* A client is reported from this rate on, if it also causes most of the traffic. */
 #define BYTES_PER_SECOND_HIGH 1000000u
 /* A client is reported from this rate of calls on, if it makes at least half of all calls. */
 #define CALLS_PER_SECOND_NOTABLE 100u
 /* Calls other than reads are worth a finding from this rate on. */
 #define OTHER_CALLS_PER_SECOND_NOTABLE 500u
-/* One connection with this rate and most of all calls gives a warning. */
+/* A connection gives a warning if it makes calls at this rate, and most of all calls. */
 #define CALLS_PER_SECOND_HIGH 1000u
 /* Reads count as slow from this mean time on. */
 #define SLOW_READ_MS 10u
@@ -34,10 +34,8 @@
 #define REFUSALS_NOTABLE 10u
 
 #define KEY_WRITES_MIN 5u
-/*
- * A key counts as growing after this many rises in a row. Sizes that only vary do that once in
- * 40,000 times.
- */
+/* A key counts as growing after its size has risen this many times in a row. A size that varies at
+ * random does that once in 40,000 times. */
 #define KEY_RISES_MIN 7u
 #define KEY_RISE_BYTES 2000u
 #define KEY_BYTES 1000000u
@@ -48,7 +46,7 @@
 
 struct heavy_search {
     enum load_table table;
-    struct amounts total; /* the load of all clients lately */
+    struct amounts total; /* the recent load of all clients together */
     uint64_t covered_ms;
     /* If the whole cluster is slow, a call's time is not its client's fault. */
     bool is_cluster_slow;
@@ -142,9 +140,8 @@ static bool has_grave_client(const struct findings *findings)
     return false;
 }
 
-/*
- * Returns true if a finding could explain slow calls. Those about upkeep and failed calls cannot.
- */
+/* Returns true if one of the findings could explain slow calls. Those about certificates, free
+ * space, leases and failed calls cannot. */
 static bool has_slowing_finding(const struct findings *findings)
 {
     static const char *const HARMLESS[] = {"certificate", "disk_near", "leases", "calls_fail"};
@@ -288,7 +285,8 @@ static bool describe_pace(const struct growth_search *search, uint64_t bytes, ch
     return ms < search->horizon_ms;
 }
 
-/* Adds a finding if the key grows or is written heavily. Returns its written bytes in that case, and otherwise 0. */
+/* Adds a finding if the key grows or is written heavily, and then returns the bytes written to it.
+ * Otherwise it returns 0. */
 static uint64_t find_growing_key(struct findings *findings, const struct growth_search *search,
                                  const struct hitter *row)
 {
@@ -315,8 +313,8 @@ static uint64_t find_growing_key(struct findings *findings, const struct growth_
     return bytes;
 }
 
-/* Adds a finding if the prefix grows fast. named_bytes are those of the single keys that already have a finding. A prefix
- * that has little more is left out. */
+/* Adds a finding if the prefix grows fast. named_bytes were written to single keys that already
+ * have a finding. A prefix with little more than these bytes is not reported. */
 static bool find_growing_prefix(struct findings *findings, const struct growth_search *search,
                                 const struct hitter *row, uint64_t named_bytes)
 {

@@ -63,9 +63,10 @@ static bool growth_on_change(void *context, const struct kv_change *change)
     return --growth->changes_left > 0;
 }
 
-/* Takes a sample of an applied command of this size. A command that is at least as large as the mean gap between samples
- * is counted by itself, and the smaller ones keep their pending bytes. It widens later gaps only as much as any sample
- * does. Otherwise one large value would hide all other keys for the rest of the second. */
+/* Takes a sample of an applied command of this size. A command that is at least as large as the
+ * mean gap between samples stands only for itself, and the bytes of smaller commands stay pending
+ * for the next sample. It widens later gaps only as much as any sample does. Otherwise one large
+ * value would hide all other keys for the rest of the second. */
 __attribute__((noinline)) static void growth_sample(struct growth *growth, size_t size)
 {
     const struct kv *kv = growth->backend->ops->kv(growth->backend);
@@ -218,7 +219,8 @@ static void growth_follow_compactions(struct growth *growth, uint64_t now_ms)
     growth->compacted = compacted;
 }
 
-/* A compaction usually keeps the history since the one before. */
+/* A compaction usually keeps the history since the compaction before it, so room is freed only
+ * after two intervals. */
 uint64_t growth_horizon_ms(const struct growth *growth)
 {
     uint64_t since_ms = tasks_now_ms(growth->tasks) - growth->compacted_ms;

@@ -20,13 +20,12 @@
 #define GROWTH_TEXT_BYTES 384u
 #define GROWTH_HORIZON_MS_MAX 3600000u
 
-/* RISEN and FALLEN count the bytes by which a key's value has grown and shrunk. */
+/* What is counted for each key and prefix. RISEN and FALLEN count the bytes by which a key's value
+ * has grown and shrunk. */
 enum growth_amount { GROWTH_WRITES = 0, GROWTH_BYTES, GROWTH_RISEN, GROWTH_FALLEN };
 
-/*
- * The mark of a key's row holds the last size of its value, and how often in a row that size has
- * grown.
- */
+/* Returns the last size of a key's value. row->mark holds that size, and how often in a row it has
+ * grown. */
 static inline uint64_t growth_value_size(const struct hitter *row)
 {
     return (row->mark & UINT32_MAX) - 1;
@@ -60,11 +59,13 @@ struct growth {
     /* These are the time of the last compaction (or 0), and the interval between the last two. */
     uint64_t compacted_ms, compactions_ms;
     struct task task;
-    struct usage_scan *scan;         /* NULL while no scan runs */
-    char culprit[GROWTH_TEXT_BYTES]; /* what the scan for the present alarm has found */
+    struct usage_scan *scan; /* NULL while no scan runs */
+    /* This names what has filled the store, as the scan for the present alarm has found it. */
+    char culprit[GROWTH_TEXT_BYTES];
     bool has_scanned;
     struct hitters keys, prefixes;
-    /* This sums the bytes by prefix since calm_revision. Its period never advances. */
+    /* This sums the written bytes by prefix since calm_revision. It never advances to a new period,
+     * so its sums do not age. */
     struct hitters filling;
 };
 

@@ -33,7 +33,8 @@ struct hitter {
     uint8_t label[HITTER_LABEL_BYTES];
 };
 
-struct hitters { /* all zero at first */
+/* A table of the labels with the largest sums. It must be all zero at first. */
+struct hitters {
     uint32_t count, period;
     uint64_t hashes[HITTERS_ROWS], weights[HITTERS_ROWS];
     struct hitter rows[HITTERS_ROWS];

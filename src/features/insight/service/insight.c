@@ -14,16 +14,16 @@
 #include "request_keys.h"
 #include "rights.h"
 
-/* The service measures the member at this interval. */
+/* This is the interval at which the member's links, disk and leader are measured. */
 #define TICK_MS 200u
-/* The service looks for findings at this interval, or at each tick during an alarm. */
+/* Findings are computed at this interval, or at each tick during an alarm. */
 #define JUDGE_MS 1000u
 /* A finding that returns within this time counts as the same one. */
 #define FORGET_MS 30000u
 /* Findings of one kind are logged at most once in this time. */
 #define RECORD_MS 10000u
 #define LARGE_DELETION_KEYS 100u
-/* Starts within this time count as recent. */
+/* Starts of the member within this time count as recent. */
 #define STARTS_MS 600000u
 
 static void insight_record(struct insight *insight, const struct chronicle_news *news)
@@ -155,7 +155,7 @@ static void read_vitals(struct insight *insight, const struct backend_status *st
 
 /* ---- figures ---- */
 
-/* Returns the counters since the start, each at the index of its figure. */
+/* Returns the member's counters since its start, indexed by enum figure. */
 static struct figures read_sums(const struct insight *insight)
 {
     const struct grpc_method_counters *method;
@@ -238,10 +238,8 @@ static void follow_calls(struct insight *insight, uint64_t now_ms)
 
 /* ---- findings that begin ---- */
 
-/*
- * Returns true if the finding should become an event. Other kinds have events of their own, or
- * repeat what is recorded already.
- */
+/* Returns true if the finding should become an event of `decree events`. Kinds that are not listed
+ * here have events of their own, or repeat what is recorded already. */
 static bool is_recorded(const struct insight *insight, const struct finding *finding)
 {
     static const char *const KINDS[] = {"heavy_client", "key_grows",   "prefix_grows", "quota_near",
@@ -338,7 +336,8 @@ static void follow_findings(struct insight *insight, uint64_t now_ms)
     }
 }
 
-/* Returns true if the first alarm was raised, or the last one was disarmed. */
+/* Updates insight->has_alarm. Returns true if the first alarm was raised, or the last one was
+ * disarmed. */
 static bool follow_alarms(struct insight *insight)
 {
     struct backend *backend = insight->services->backend;
@@ -430,7 +429,7 @@ static bool insight_hint(const struct grpc_call *call, const char *text,
             growth_name_culprit(&insight_of(call_services(call))->growth, ret_hint));
 }
 
-/* Returns NULL when out of memory. */
+/* Creates the service's state. Returns NULL when out of memory. */
 static struct insight *insight_new(const struct services *services, struct grpc_server *calls,
                                    const struct insight_port *port, const struct logger *logger)
 {

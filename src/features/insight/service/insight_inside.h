@@ -31,10 +31,10 @@ enum audience { AUDIENCE_STRANGER = 1, AUDIENCE_USER, AUDIENCE_ROOT };
 enum severity { SEVERITY_NOTICE = 1, SEVERITY_WARNING, SEVERITY_CRITICAL };
 
 struct finding {
-    const char *kind, *advice; /* Both are static strings. */
+    const char *kind, *advice;
     enum severity severity;
     uint64_t subject, other; /* Together with the kind, these identify the finding. */
-    uint64_t since_ms;       /* by the clock of the tasks; 0: unknown */
+    uint64_t since_ms;       /* when the trouble began, by tasks_now_ms(); 0: unknown */
     char text[FINDING_TEXT_BYTES];
 };
 
@@ -46,12 +46,14 @@ struct findings {
     struct finding list[FINDINGS_MAX];
 };
 
-struct known_finding { /* This is a finding that was seen recently. */
+/* A finding that was seen recently. It is remembered, so that it does not count as new each
+ * time. */
+struct known_finding {
     const char *kind;
     uint64_t subject, other;
     /* since_ms is 0 while the finding is absent for a time. */
     uint64_t since_ms, seen_ms;
-    uint64_t recorded_ms; /* 0: it is not in the chronicle */
+    uint64_t recorded_ms; /* when it was recorded as an event; 0: not yet */
 };
 
 struct quorum_view {
@@ -64,7 +66,8 @@ struct insight {
     const struct services *services;
     struct grpc_server *calls;
     struct insight_port port;
-    struct chronicle *own_chronicle; /* NULL if the port supplies the chronicle */
+    /* NULL if the server supplies the history of events (insight_port.h) */
+    struct chronicle *own_chronicle;
     const struct logger *logger;
     struct task tick;
     uint64_t started_ms, judged_ms;
@@ -73,7 +76,7 @@ struct insight {
     uint32_t scans; /* the number of running calls of Usage */
     bool has_alarm;
     uint64_t applied;    /* the applied slot at the last tick */
-    uint64_t figures_ms; /* when the present figures began */
+    uint64_t figures_ms; /* when the present interval of `figures` began */
     /* `figures` collects the metrics of the present interval. `sums` has the counters as they were at its start. */
     struct figures figures, sums;
     struct known_finding known[FINDINGS_MAX];
@@ -148,7 +151,7 @@ __attribute__((format(printf, 3, 4))) void findings_add(struct findings *finding
 /* Marks the findings about free space as ended if they are no longer in the list. One that returns then gets a new since_ms. */
 void findings_end_episodes(struct insight *insight);
 
-/* Returns NULL if the member lacks the service. */
+/* Returns the service's state, or NULL if the member lacks the service. */
 static inline struct insight *insight_of(const struct services *services)
 {
     return services->features[service_feature_place(&insight_services)];

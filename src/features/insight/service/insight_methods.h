@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* insight_methods.h -- the rows of the service decree.v1.Insight, in the form of method_table.h. */
+/* insight_methods.h -- lists the methods of decree.v1.Insight for the method table
+ * (method_table.h). */
 #ifndef DECREE_FEATURES_INSIGHT_METHODS_H
 #define DECREE_FEATURES_INSIGHT_METHODS_H
 

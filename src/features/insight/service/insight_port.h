@@ -14,9 +14,10 @@
 struct backend;
 struct chronicle;
 
-struct node_figures { /* The counters are sums since the start. */
+/* The node's metrics. The counters are sums since its start. */
+struct node_figures {
     uint64_t syncs, sync_ns, long_syncs;
-    uint64_t durable;    /* the number of the last durable record */
+    uint64_t durable;    /* the number of the journal's last durable record */
     bool waits_for_disk; /* A vote or a promise waits for the disk. */
     uint64_t decided;    /* the last slot that is decided */
     bool has_proposals;  /* commands of this member wait for their decision */
@@ -40,7 +41,8 @@ struct machine_figures {
     /* The size and the free space of the data folder's file system. Both are 0 if they are unknown. */
     uint64_t disk_bytes, disk_free_bytes;
     struct tls_figures {
-        /* For each role, this is the certificate or list that ends first. */
+        /* For each kind of TLS file, this describes the certificate or revocation list that expires
+         * first. */
         struct certificate_figures {
             /*
              * `end` is the time of its expiry, and `due` the time from which it should be renewed.
@@ -54,20 +56,20 @@ struct machine_figures {
     } tls[CERTIFICATE_SIDES];
 };
 
-/* A driver gives this port to insight_services, in etcd_options.feature_ports. Without it, the member lacks the service. */
+/* The service needs a struct insight_port, which the server passes in etcd_options.feature_ports.
+ * Without it, the member lacks the service. */
 extern const struct service_feature insight_services;
 
 struct insight_port {
-    /* Returns false if there is no node now. */
+    /* Reads the node's metrics. Returns false if the member has no node now. */
     bool (*read_node)(struct backend *backend, struct node_figures *ret_figures);
-    /* Fills in the figures, which are all zero before. It never waits for a disk. May be NULL. */
+    /* Measures the disk and the certificates. `figures` is all zero before the call. It never waits
+     * for a disk. May be NULL. */
     void (*read_machine)(void *machine, struct machine_figures *figures);
     void *machine;
-    /*
-     * Other threads add to the chronicle too, so the service uses it only between lock() and
-     * unlock(). These never wait for a disk. If they are NULL, the service keeps a chronicle of its
-     * own in memory.
-     */
+    /* lock() returns the member's history of events (chronicle.h), which the service may use until
+     * unlock(), because other threads add to it too. Neither waits for a disk. If they are NULL,
+     * the service keeps its own history in memory. */
     struct chronicle *(*lock)(void *context);
     void (*unlock)(void *context);
     void *context;

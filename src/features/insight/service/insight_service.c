@@ -22,13 +22,13 @@
 METHODS_DECLARE(INSIGHT_METHODS)
 
 #define LOAD_SECONDS_DEFAULT 10u
-/* Answers leave out figures that are older than this. */
+/* Answers leave out metrics that are older than this. */
 #define FIGURES_KEPT_MS 3600000u
 #define SCANS_MAX 8u
 #define DEPTH_DEFAULT 3u
 #define LIMIT_DEFAULT 30u
 #define PREFIX_BYTES_MAX 65536u
-/* Judge accepts at most this many findings in one diagnosis. */
+/* The method Judge accepts at most this many findings in one diagnosis. */
 #define JUDGED_FINDINGS_MAX 64u
 #define JUDGED_BYTES_MAX 524288u
 
@@ -485,7 +485,8 @@ int insight_events_call(struct grpc_call *call, const uint8_t *message, size_t s
 
 /* ---- Usage ---- */
 
-struct usage_call { /* This lives in the state of the call. */
+/* The state of one call of the method Usage. */
+struct usage_call {
     struct deferred_call deferred;
     struct usage_scan *scan;
 };

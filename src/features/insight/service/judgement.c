@@ -9,10 +9,11 @@
 /* A voter whose write has waited this long for its disk counts as failed. */
 #define DISK_FAILED_MS 3000u
 
-/* A member that has just started answers calls before its peers hear it. */
+/* A member that has just started may answer calls for this long before its peers hear it. */
 #define STARTING_MS 3000u
 
-/* A decision proves that writes work if it is this recent, and if it came clearly after each trouble began. */
+/* A leader's last decision proves that writes work if it is at most DECISION_RECENT_MS old, and
+ * came at least DECISION_AFTER_MS after each trouble began. */
 #define DECISION_RECENT_MS 7000u
 #define DECISION_AFTER_MS 500u
 
@@ -22,7 +23,8 @@
 
 #define BIT(place) (UINT32_C(1) << (place))
 
-/* The views of all members. A member has its index from the best diagnosis, and a set has one bit for each index. */
+/* What each member reports about the others. Members are indexed as in best->members, and a set has
+ * one bit for each index. */
 struct views {
     const Decree__V1__Diagnosis *best;
     uint32_t count;
@@ -84,7 +86,8 @@ static uint32_t views_place(const struct views *views, uint64_t id)
     return place;
 }
 
-/* Returns the member that a finding reports as lost, as a set. Its id is in the key, in all releases. */
+/* Returns a set with the member that a finding reports as lost, or an empty set. All releases put
+ * that member's id into the finding's key. */
 static uint32_t views_lost_in(const struct views *views, const Decree__V1__Finding *finding)
 {
     char key[48];
@@ -211,7 +214,8 @@ static struct shown views_names(const struct views *views, uint32_t set, const c
 
 /* ---- the margin ---- */
 
-/* Returns the set of members that can vote. If a member has answered, only its own word counts. */
+/* Returns the set of members that can vote. For a member that has answered, only its own report
+ * counts. */
 static uint32_t views_voting(const struct views *views)
 {
     uint32_t set = 0;
@@ -293,8 +297,8 @@ static uint64_t views_youngest_trouble_ms(const struct views *views)
     return youngest;
 }
 
-/* Returns the index of a leader that has decided a command in spite of all troubles, or views->count. A follower's
- * progress proves nothing, because it may only be catching up. */
+/* Returns the index of a leader that has decided a command since the troubles began, or
+ * views->count. A follower's progress proves nothing, because it may only be catching up. */
 static uint32_t views_decider(const struct views *views)
 {
     uint64_t trouble_ms = views_youngest_trouble_ms(views);
@@ -442,7 +446,8 @@ static int finding_rank(const struct judgement_finding *finding)
                                              strcmp(finding->kind, "calls_fail") == 0);
 }
 
-/* Adds a finding to the list. Findings with one key become one, which has the gravest text and the earliest beginning. */
+/* Adds a finding to the list. Findings with the same key are merged into one, with the most severe
+ * text and the earliest beginning. */
 static void judgement_add(struct judgement *judgement, struct judgement_finding entry,
                           const char *seen_by)
 {
@@ -560,10 +565,8 @@ void judgement_add_silence(struct judgement *judgement, uint64_t member_id)
 
 /* ---- cut links ---- */
 
-/*
- * This describes links of one member that are cut in the same way. So one of the two sets has a
- * single member.
- */
+/* A group of one member's links that are cut in the same direction. So either `senders` or
+ * `receivers` has a single member. */
 struct cut {
     uint32_t senders, receivers;
     bool is_mutual;

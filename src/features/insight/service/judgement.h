@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* judgement.h -- joins the diagnoses of several members: the margin of failures, and one list of findings.
+/* judgement.h -- combines the diagnoses of several members. The result is one list of findings, and
+ * the margin: how many more failures the cluster survives.
  *
  * A member cannot tell a peer that is down from a link that is cut, and does not know the links between its peers. All
  * views together show both. The commands call this code themselves, and the console has a member run it (Insight.Judge).
@@ -22,7 +23,8 @@ struct judgement_finding {
     char seen_by[SHOWN_BYTES];
 };
 
-/* The joined diagnoses. The struct borrows from them and points into itself, so it cannot be copied. */
+/* The combined diagnoses of several members. The struct points into them and into itself, so it
+ * cannot be copied. */
 struct judgement {
     /*
      * This is the diagnosis of the member that reaches the most voters, and among equals the
@@ -33,10 +35,13 @@ struct judgement {
      * with a cut link is cut off if that keeps it from serving, and indirect otherwise. */
     uint32_t answered, alive, indirect, cut_off, failed_disks;
     struct margin margin;
-    /* Why the cluster takes no writes, in the words of Verdict.stop; may be empty. */
+    /* This says why the cluster takes no writes, as Verdict.stop in insight.proto does. It may be
+     * empty. */
     const char *stop;
-    char text[JUDGEMENT_TEXT_BYTES];  /* the margin in a sentence */
-    char assumption[2 * SHOWN_BYTES]; /* what the margin takes for granted; may be empty */
+    /* This sentence says how many more failures the cluster survives. */
+    char text[JUDGEMENT_TEXT_BYTES];
+    /* This says what `margin` assumes without proof. It may be empty. */
+    char assumption[2 * SHOWN_BYTES];
     size_t count;
     struct judgement_finding list[JUDGEMENT_FINDINGS_MAX]; /* the gravest first */
     size_t cut_count;
@@ -45,7 +50,8 @@ struct judgement {
     } cuts[MARGIN_MEMBERS_MAX]; /* the texts of the findings about cut links */
     struct {
         char key[48], text[2 * SHOWN_BYTES];
-    } silences[MARGIN_MEMBERS_MAX]; /* the texts about members that gave no answer, by place */
+        /* the texts about members that gave no answer, indexed like best->members */
+    } silences[MARGIN_MEMBERS_MAX];
 };
 
 /* Joins the diagnoses into a judgement. Those that are NULL, or lack the field `quorum`, are left out. */
@@ -58,7 +64,8 @@ void judgement_of(struct judgement *ret_judgement, Decree__V1__Diagnosis *const 
  */
 void judgement_add_silence(struct judgement *judgement, uint64_t member_id);
 
-/* Returns the state of the member at this place of best->members, in the words of MemberVerdict.state. */
+/* Returns the state of the member at this index of best->members, as a value of MemberVerdict.state
+ * in insight.proto. */
 const char *judgement_state(const struct judgement *judgement, uint32_t place);
 
 /* Returns 0 for a notice, 1 for a warning, and 2 for a critical finding. */

@@ -343,7 +343,8 @@ void load_meter_tick(struct load_meter *meter, uint64_t now_ms)
     update_notable(meter);
 }
 
-/* The clock has steps of a millisecond, so a limit of 1 ms selects all requests. */
+/* Returns the duration from which a request counts as slow. The clock has steps of a millisecond,
+ * so a limit of 1 ms selects all requests. */
 static uint64_t slow_limit(uint64_t ms)
 {
     return ms > 1 ? ms : 0;

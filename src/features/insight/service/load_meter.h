@@ -20,8 +20,8 @@
 #define SLOW_KEY_BYTES 160u
 /* At most this many slow requests are logged in ten seconds. */
 #define SLOW_LINES_MAX 20u
-/* A flow is the calls with one host, user, method and prefix. The mark of its row is the client's port, or this value if
- * there are several. */
+/* A flow is all calls with the same host, user, method and prefix. The `mark` of a flow's row is
+ * the client's port, or this value if there are several ports. */
 #define LOAD_SEVERAL_PORTS UINT64_MAX
 
 enum load_amount { LOAD_CALLS = 0, LOAD_RECEIVED, LOAD_SENT, LOAD_MS };
@@ -48,8 +48,10 @@ struct slow_request {
 };
 
 struct load_meter {
-    uint64_t notable_ms;    /* the least of slow_ms, slowest_ms and unusual_ms */
-    uint32_t gap_left, gap; /* calls until the next sample, and since the last one */
+    uint64_t notable_ms; /* the least of slow_ms, slowest_ms and unusual_ms */
+    /* Only some calls are sampled. These count the calls until the next sample, and since the last
+     * one. */
+    uint32_t gap_left, gap;
     uint64_t slow_ms, slowest_ms, unusual_ms;
     uint64_t slow_keys_ms, slow_other_ms;
     uint64_t second_ms, second_calls, second_time_ms, second_observations;
@@ -61,13 +63,16 @@ struct load_meter {
     struct {
         uint64_t since_ms, suppressed;
         uint32_t count;
-        uint64_t sources[SLOW_LINES_MAX]; /* hashes of host and method */
+        /* These hash the host and method of each slow request that was logged in the present
+         * interval. */
+        uint64_t sources[SLOW_LINES_MAX];
     } lines;
     struct slow_request slowest[PERIODS][SLOWEST_PER_PERIOD];
     struct hitters tables[LOAD_TABLES];
 };
 
-/* The texts of a row's label. Those that the table does not have are empty. */
+/* The client, user, prefix and method that a row stands for. Those by which its table does not
+ * count are empty. */
 struct load_row {
     struct shown client, user, prefix;
     const char *method;

@@ -12,7 +12,7 @@
 
 #define MARGIN_MEMBERS_MAX 32u
 
-/* A set of members has the bit 1 << i for the member at place i. */
+/* The input of margin_of(): who runs, and who hears whom. In a set, member i has the bit 1 << i. */
 struct margin_links {
     uint32_t needed;                    /* the size of a quorum; not 0 */
     uint32_t voters;                    /* the set of the members that run and can vote */

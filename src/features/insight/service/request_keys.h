@@ -8,7 +8,8 @@
 
 #define KEY_PREFIX_BYTES_MAX 64u
 
-struct request_keys { /* borrowed from the request */
+/* These point into the request. */
+struct request_keys {
     struct kv_bytes key, range_end;
 };
 

@@ -35,7 +35,7 @@ struct usage_entry {
 struct usage_list {
     struct usage_entry *entries;
     uint32_t count, limit;
-    uint32_t least; /* the entry with the lowest rank, once the list is full */
+    uint32_t least; /* the index of the entry with the lowest rank, once the list is full */
 };
 
 enum usage_order { USAGE_LARGEST = 0, USAGE_MOST_REWRITTEN, USAGE_MOST_HISTORY, USAGE_ORDERS };
@@ -54,7 +54,7 @@ struct usage_scan {
     struct usage_entry entries[];
 };
 
-/* Returns NULL when out of memory. */
+/* Creates a scan. Returns NULL when out of memory. */
 struct usage_scan *usage_scan_new(const struct usage_options *options);
 void usage_scan_free(struct usage_scan *scan); /* NULL is fine */
 

@@ -2,13 +2,16 @@
 /* vitals.c -- see vitals.h. */
 #include "vitals.h"
 
-/* A gap of this length between two readings counts as a stall of the member. */
+/* A gap of this length between two measurements counts as a stall of the member. */
 #define STALL_MS 1500u
-/* After a gap of this length, the silence of peers may be this member's fault. */
+/* After a gap of this length between two measurements, the silence of peers may be this member's
+ * fault. */
 #define LATE_MS 450u
-/* A lost leader is reported only after this time, and a mended link needs as long to settle. */
+/* A lost leader is reported only after this time. A link that has come back needs as long to count
+ * as stable. */
 #define SETTLE_MS 1000u
-#define ROOM_SETTLE_MS 5000u /* A lack of room still shows for so long after its end. */
+/* A lack of disk space still counts for this long after it has ended. */
+#define ROOM_SETTLE_MS 5000u
 #define SYNCS_ENOUGH 5u
 /* This many long syncs within a minute make a disk count as slow. */
 #define LONG_SYNCS_MANY 3u
@@ -54,8 +57,8 @@ static void follow_link(const struct vitals *vitals, struct peer_vitals *peer, b
     }
 }
 
-/* Reports when a peer is lost or back. Members of a cluster start at about the same time, so one that was never heard gets
- * a grace period. */
+/* Reports when a peer is lost or back. The members of a cluster do not all start at the same
+ * instant, so a peer that was never heard gets a grace period. */
 static void follow_hearing(struct vitals *vitals, uint32_t seat, bool is_heard)
 {
     struct peer_vitals *peer = &vitals->peers[seat];

@@ -17,22 +17,24 @@
 /* A disk counts as slow if its syncs take this long on average. */
 #define DISK_SLOW_US 25000u
 
-struct occasions { /* This keeps the latest times at which something has happened. */
+/* The latest times at which one kind of event has happened. */
+struct occasions {
     uint64_t times_ms[OCCASIONS_MAX];
     uint64_t count;
-    /* This is the time of the first occasion after a quiet interval of VITALS_RECENT_MS. */
+    /* This is when the present series of events began, after a pause of at least
+     * VITALS_RECENT_MS. */
     uint64_t series_ms;
 };
 
 struct peer_vitals {
-    decree_node_id id; /* 0: the seat is free */
+    decree_node_id id; /* 0 if no peer has this seat */
     bool is_heard, is_silent, is_broken, was_heard, is_reported;
     uint64_t since_ms;    /* when is_heard last changed */
     uint64_t received_ms; /* when bytes last came */
-    uint64_t mended_ms;   /* when the last break ended */
+    uint64_t mended_ms;   /* when the link last came back after a break */
     uint32_t link_breaks, link_replacements;
     struct occasions breaks, replacements;
-    uint64_t round_trip_us; /* the mean of the last period */
+    uint64_t round_trip_us; /* the mean round trip in the last period */
     struct link_figures last, period_start;
 };
 
@@ -43,7 +45,8 @@ struct disk_verdict {
 
 struct vitals_reading {
     uint64_t now_ms;
-    /* This is indexed by seat. It is 0 for a free seat, and for this member. */
+    /* These are the peers' ids, indexed by seat. A free seat has 0, and so has this member's
+     * own. */
     decree_node_id peers[ROSTER_SEATS];
     uint32_t heard; /* has a bit for the seat of each peer that is heard */
     uint32_t link_breaks[ROSTER_SEATS], link_replacements[ROSTER_SEATS];
@@ -65,10 +68,8 @@ enum vitals_change {
 
 struct vitals {
     uint64_t silence_ms, grace_ms;
-    /*
-     * `seat` names the peer, if the change concerns one. `ms` is how long the previous state has
-     * lasted.
-     */
+    /* This is called when a link, the disk or the leader changes its state. `seat` names the peer,
+     * if the change concerns one. `ms` is how long the previous state has lasted. */
     void (*on_change)(void *context, enum vitals_change change, uint32_t seat, uint64_t ms);
     void *context;
     uint64_t began_ms, now_ms, period_ms, blind_until_ms;
@@ -76,13 +77,15 @@ struct vitals {
      * The member has lacked a leader, or a quorum, since these times. They are 0 while it has one.
      */
     uint64_t leaderless_ms, quorumless_ms;
-    /* These are the times of the last reading without a quorum, and of the last decision under a leader. */
+    /* These say when the member was last seen without a quorum, and when it last saw a decision
+     * while it had a leader. */
     uint64_t last_quorumless_ms, decided_ms;
     bool is_quorum_reported;
     bool was_led; /* The member has had a leader, and has not reported its loss yet. */
     /* Since these times the disk has been slow, and a write has waited for it. Each is 0 otherwise. */
     uint64_t disk_slow_ms, disk_waits_ms;
-    /* These are the times of the last readings with a low and with a full disk. They are 0 if there was none. */
+    /* These say when the disk was last seen low on space, and full. They are 0 if that has not
+     * happened. */
     uint64_t last_low_ms, last_full_ms;
     /* Since this time, commands of this member have waited while no slot was decided. It is 0 if none waits. */
     uint64_t undecided_ms;
@@ -100,7 +103,8 @@ struct vitals {
 void vitals_init(struct vitals *vitals, uint32_t heartbeat_ms, uint32_t election_ms);
 void vitals_take(struct vitals *vitals, const struct vitals_reading *reading);
 
-/* Returns since when commands of this member have waited for a leader that it knows; 0: none waits. */
+/* Returns the time since which this member's commands have waited for a decision although it knows
+ * a leader. Returns 0 if none waits. */
 uint64_t vitals_undecided_ms(const struct vitals *vitals);
 
 /*

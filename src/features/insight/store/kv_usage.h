@@ -20,7 +20,7 @@ struct kv_usage {
 struct kv_usage_reader { /* The owner sets the first three fields, and zeroes the rest. */
     /* The reading continues at or after this key. The owner releases the buffer. */
     struct byte_buffer key;
-    /* This has the meaning that it has in a range request, and must not be empty. */
+    /* The end of the range has the same meaning as in a range request, and must not be empty. */
     struct kv_bytes range_end;
     int64_t revision;
     uint32_t counted;  /* how many revisions of the present key are counted so far */
@@ -31,8 +31,9 @@ struct kv_usage_reader { /* The owner sets the first three fields, and zeroes th
 /* Receives the usage of one key, which is borrowed for the call. Returns false to end the reading before this key. */
 typedef bool kv_visit_usage(void *context, struct kv_bytes key, const struct kv_usage *usage);
 
-/* Reads some dozen revisions. Returns true if there is more to do. Otherwise reader->key has failed for lack of
- * memory, or has the key that visit has refused, or is empty at the end of the range. */
+/* Reads the next few dozen revisions, and calls `visit` for each finished key. Returns true if
+ * there is more to do. Otherwise reader->key says why it has ended. It is empty at the end of the
+ * range, has the key that `visit` has refused, or has failed for lack of memory. */
 bool kv_usage_step(struct kv_usage_reader *reader, const struct kv *kv, kv_visit_usage *visit,
                    void *context);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* chronicle_file.h -- keeps a member's chronicle in the file "events" of its data folder, and feeds it with its events.
+/* chronicle_file.h -- records a member's events in its history (chronicle.h), and keeps that in the
+ * file "events" of its data directory.
  *
  * A thread writes the pages that have changed, and holds the mutex only to copy one. It does not sync: the kernel's
  * cache outlasts the process, and a sync would compete with the journal for the disk.
@@ -24,7 +25,8 @@ const struct logger *chronicle_file_logger(struct chronicle_file *file);
 /* Sets lock, unlock and context in the port. */
 void chronicle_file_fill_port(struct chronicle_file *file, struct insight_port *port);
 
-/* Allows writes to the file, because the member has locked its folder. It may be called again. */
+/* Allows writes to the file. Call it once the member has locked its data directory. It may be
+ * called again. */
 void chronicle_file_begin(struct chronicle_file *file);
 
 /*

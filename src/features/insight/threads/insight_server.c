@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* insight_server.c -- connects insight with the server: the figures of node, disk and certificates, and the file of events. */
+/* insight_server.c -- gives the insight service what it needs from the server: the metrics of node,
+ * disk and certificates, and the file "events". */
 #include "chronicle_file.h"
 #include "host_metrics.h"
 #include "server_feature.h"
