@@ -221,11 +221,9 @@ struct group_plan {
     char text[CLUSTER_TEXT_BYTES], token[CLUSTER_IDENTITY_BYTES];
 };
 
-/*
- * Takes the cluster from the roster in the group's directory. A start accepts the founders in their
- * order, or after a change of members any list with this member (start_plan.c). Addresses that the
- * process knows take precedence.
- */
+/* Takes the group's list of members from the roster stored in its directory. A start accepts the
+ * founders in their order, or after a change of members any list with this member (start_plan.c).
+ * Addresses that the process knows take precedence. */
 static void plan_take_stored(struct group_plan *plan, const struct decree_groups *groups)
 {
     const struct roster *roster = &plan->standing.roster;
@@ -281,7 +279,7 @@ static int plan_take_token(struct group_plan *plan, const struct decree_groups *
                                plan->token);
 }
 
-/* Writes the list of members, with the addresses that the process knows. */
+/* Writes the group's list of members as text, with the addresses that the process knows. */
 static int plan_write(struct group_plan *plan, const struct decree_groups *groups, char *sentence)
 {
     bool needs_addresses = groups->options.hub == NULL && plan->cluster.count > 1;

@@ -66,14 +66,15 @@ enum section_kind {
     SECTION_REPLY
 };
 
-/* A process reports its disk (disk_notes.h) and the groups that it leads (lead_spread.h) to its peers. */
+/* What a process regularly tells the others: the number that identifies its disk (disk_notes.h),
+ * and how many groups it leads (lead_spread.h). */
 struct process_report {
     uint64_t disk, your_disk;
     bool began_empty, wants_census;
     bool takes_leads;
     uint64_t leads; /* the number of groups that it leads */
     decree_node_id other;
-    /* This is the disk that the sender has noted for the process `other`, or 0. */
+    /* This is the disk number that the sender has recorded for the process `other`, or 0. */
     uint64_t other_disk;
 };
 
@@ -129,7 +130,8 @@ struct bundle *bundle_new(uint64_t run, uint64_t number, size_t room);
 bool bundle_add(struct bundle **bundle, const struct section *section, const struct iovec *pieces,
                 uint32_t count);
 
-/* Makes the message that carries the bundle. It borrows carrier. The caller has the value's only reference. */
+/* Makes the peer message that carries the bundle. The message points to `carrier`. The caller has
+ * the only reference to the bundle's value. */
 struct decree_message bundle_seal(struct bundle *bundle, decree_node_id from, decree_node_id to,
                                   struct decree_pvalue *carrier);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* disk_notes.h -- what a process knows of its own disk and of those of the other processes. It is pure.
+/* disk_notes.h -- detects that a process has lost its disk, by recording which disk each process
+ * has. It does no I/O.
  *
  * A disk that was wiped looks like one that was never used, so only other processes can tell the difference. Each disk gets a
  * random number. A process notes the first number that each neighbour shows, and repeats it to that neighbour (bundle.h). A
@@ -33,8 +34,8 @@
  */
 #define CENSUS_BYTES 4096u
 
-/* A process has at most 62 neighbours at a time. If the notes are full, that of the process that has been silent longest makes
- * room for a new one. */
+/* This limits the processes whose disks are recorded. A process has at most 62 neighbours at a
+ * time. If the table is full, the process that has been silent longest makes room for a new one. */
 #define DISK_NOTES_MAX 256u
 
 #define DISK_NOTES_BYTES_MAX (64u + DISK_NOTES_MAX * 16u + CENSUS_BYTES)
@@ -49,8 +50,8 @@ struct census {
 struct disk_note {
     decree_node_id process;
     uint64_t disk;
-    bool has_census;   /* The census of this process has been merged in. */
-    bool is_hearsay;   /* Only other processes have met this process. */
+    bool has_census;   /* That process's filter of groups (its census) has been merged into ours. */
+    bool is_hearsay;   /* That process's disk is known only from the reports of others. */
     uint64_t change;   /* The note is durable once kept_changes has reached this number. */
     uint64_t heard_ns; /* when the process was last heard; 0: not in this run */
 };
@@ -72,7 +73,7 @@ struct disk_notes {
 void census_add(struct census *census, uint64_t key);
 bool census_may_have(const struct census *census, uint64_t key);
 
-/* Begins the notes of a disk that has none. */
+/* Initialises the notes of a disk that has no such file yet. */
 void disk_notes_init(struct disk_notes *notes, uint64_t random, bool began_empty);
 
 /* Writes the bytes of the file, and returns their size. */
@@ -96,17 +97,16 @@ void disk_notes_hear(struct disk_notes *notes, decree_node_id process, uint64_t 
 /* Returns true if that process itself has shown its disk to this one. */
 bool disk_notes_have_met(const struct disk_notes *notes, decree_node_id process);
 
-/*
- * Returns true if `told`, the number that a neighbour has noted for this process, shows that the
- * process had another disk before.
- */
+/* Returns true if this process has had another disk before. `told` is the disk number that a
+ * neighbour has recorded for it. */
 bool disk_notes_contradict(const struct disk_notes *notes, uint64_t told);
 
 void disk_notes_doubt(struct disk_notes *notes);
 
 bool disk_notes_have_census(const struct disk_notes *notes, decree_node_id process);
 
-/* Merges a neighbour's census into the notes. Returns false if it was not needed. */
+/* Merges a neighbour's Bloom filter of groups (its census) into the notes. Returns false if it was
+ * not needed. */
 bool disk_notes_take_census(struct disk_notes *notes, decree_node_id process,
                             const uint8_t bits[CENSUS_BYTES]);
 

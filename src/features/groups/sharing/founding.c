@@ -2,7 +2,8 @@
 /* founding.c -- the numbers in comments are those of the rules in founding.h. */
 #include "founding.h"
 
-/* Returns true if the member at the end of the route has cleared this founder, by rule 2 of founding.h. */
+/* Returns true if the member on this route has confirmed that this founder has not lost the group's
+ * data (rule 2 of founding.h). */
 static bool route_has_cleared(const struct route *route)
 {
     return route != NULL &&
@@ -30,7 +31,7 @@ struct founding founding_judge(const struct tenant *tenant, const struct roster 
     return founding;
 }
 
-/* This combines rules 1, 2 and 3 of founding.h. */
+/* A founder with is_unproved must satisfy rules 1, 2 and 3 of founding.h. */
 bool founding_admits(struct founding founding, const struct route *route)
 {
     return !founding.is_unproved ||

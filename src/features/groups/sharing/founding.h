@@ -29,8 +29,11 @@
 #include "shared_links.h"
 
 struct founding {
-    bool is_unproved; /* The rules in the head of this file apply to the member. */
-    /* This is a member that has not cleared the founder yet. It is 0 if rules 2 and 3 let the founder work. */
+    /* This member is a founder whose directory no roster names yet, so the rules in the head of
+     * this file apply to it. */
+    bool is_unproved;
+    /* This is a member whose answer the founder still waits for, by rule 2 or 3 above. It is 0 if
+     * there is none. */
     decree_node_id waits_for;
 };
 

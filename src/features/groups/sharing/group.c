@@ -16,10 +16,8 @@
 /* A group that cannot wake for lack of memory tries again after this time. */
 #define RISE_AGAIN_NS UINT64_C(10000000)
 #define FRAME_TYPE_AT 3u
-/*
- * A group that is still awake after this many election timeouts gives up its place in the waking
- * line.
- */
+/* Only a few groups may wake at a time (waking_line.h). One that is still awake after this many
+ * election timeouts gives up its place among them. */
 #define PLACE_ELECTIONS 3u
 
 /* A founder logs a warning if it still may not take part (founding.h) after this many inquiries. It would fall asleep
@@ -171,7 +169,8 @@ static struct reader group_mail(const struct group *group)
     return mail;
 }
 
-/* Returns true if the route has this news of a lost neighbour, and the neighbour is not back yet. */
+/* Returns true if `news` has a flag that reports the route's peer as gone, and the peer is not back
+ * yet. */
 static bool route_has_gone(const struct route *route, unsigned news)
 {
     return (route->taken_news & news & (route->is_up ? 0u : ROUTE_SILENT | ROUTE_REFUSED)) != 0 ||
@@ -194,7 +193,7 @@ static void group_take_news(struct group *group)
     }
 }
 
-/* Wakes the group if it sleeps, and passes its news to the engine. */
+/* Wakes the group if it sleeps, and tells its engine what has changed about its peers. */
 static void group_wake(struct group *group, uint64_t now_ns)
 {
     bool after_silence = false;
@@ -214,8 +213,8 @@ static void group_wake(struct group *group, uint64_t now_ns)
     group_take_news(group);
 }
 
-/* Asks for a place in the waking line, and returns true if the group has one. A group that has lost its leader comes
- * before the others. */
+/* Asks for permission to wake (waking_line.h), and returns true if the group has it. A group that
+ * has lost its leader comes before the others. */
 static bool group_ask_for_place(struct group *group)
 {
     struct decree_status status;
@@ -419,9 +418,10 @@ static void group_take_roster(struct group *group, const struct reply *reply, ui
     free(roster);
 }
 
-/* Handles the reply to an inquiry. A peer that has removed the group has no votes to protect, but it may know where the
- * group has moved. So its reply lets this member take part only if it has no later roster. A new roster or life changes
- * the routes, so these are handled last. */
+/* Handles a peer's reply about what it has of this group (group_clerk.h). A peer that has removed
+ * the group has no votes to protect, but it may know where the group has moved. So its reply lets
+ * this member take part only if it has no later roster. A new roster or generation changes the
+ * routes, so these are handled last. */
 static void group_take_reply(struct group *group, struct route *route,
                              const struct section *section, uint64_t now_ns)
 {
@@ -452,8 +452,8 @@ static void group_take_reply(struct group *group, struct route *route,
 
 /* ---- sections ---- */
 
-/* Handles one section of a bundle. Its life is checked again, because the group may have changed its life since the
- * section came. */
+/* Handles one section of a bundle. The group's generation (`life`) is checked again, because it may
+ * have changed since the section arrived. */
 static void group_take_section(struct group *group, decree_node_id sender,
                                const struct section *section, uint64_t now_ns)
 {
@@ -569,8 +569,8 @@ static uint64_t group_stay_asleep(struct group *group, uint64_t now_ns)
     return has_work ? now_ns + RISE_AGAIN_NS : UINT64_MAX;
 }
 
-/* Asks for a sync of the records that nobody waits for. They would otherwise keep the group awake until its own journal
- * writes them. */
+/* Asks for a sync of the journal records that no request waits for. They would otherwise keep the
+ * group awake until its own journal writes them. */
 static void group_sync_the_rest(struct group *group)
 {
     struct log_share *share = &group->journal->share;

@@ -22,17 +22,14 @@ struct group {
     /* The owner sets the next four fields, and tenant.key. */
     struct sharing *sharing;
     const char *name;
-    void *turn_task;             /* belongs to the executor */
+    /* The executor (sharing.h) keeps its task for the group's turns here. */
+    void *turn_task;
     const struct logger *logger; /* may be NULL */
-    /*
-     * Stores a new life number (group_folders.h) durably for this group. Returns false if it
-     * cannot.
-     */
+    /* Stores the group's new generation ("life"; see group_folders.h) durably. Returns false if it
+     * cannot. */
     bool (*keep_life)(struct group *group, uint64_t life);
-    /*
-     * The member was added to a running group, and could not ask the others for the group's life
-     * number.
-     */
+    /* The member was added to a running group, and could not ask the others for the group's
+     * generation (group_folders.h). So it accepts any. */
     bool takes_any_life;
 
     struct engine *engine;
@@ -44,12 +41,15 @@ struct group {
     struct decoder decoder;
     struct byte_buffer mail;
     struct group_sleep sleep;
-    bool has_news; /* The group is new, or its routes have news. It handles that when it wakes. */
-    /* At this time of the engine's clock, the group gives up its place in the waking line (waking_line.h). It is 0 without a place. */
+    /* The group is new, or the state of one of its peers has changed. It handles that when it
+     * wakes. */
+    bool has_news;
+    /* Only a few groups may wake at a time (waking_line.h). This group gives up its place among
+     * them at this time of the engine's clock. It is 0 without a place. */
     uint64_t place_ends_ns;
     struct founding founding;
     struct group_lead lead;
-    uint64_t inquiry_ns; /* the group sends no inquiry before this time */
+    uint64_t inquiry_ns; /* The group sends no inquiry (group_clerk.h) before this time. */
     /* This counts the inquiries that the group has sent while it waited for its peers' permission to take part (founding.h). */
     unsigned inquiries;
     /* Each of these is set once its warning has been logged. */

@@ -17,7 +17,7 @@ static int clerk_begin_notes(struct disk_notes *notes, const struct group_folder
     return 0;
 }
 
-/* Writes the notes on disks to their file. The caller holds the lock. */
+/* Writes the recorded disk numbers (disk_notes.h) to their file. The caller holds the lock. */
 static void clerk_keep_notes(struct sharing *sharing, const struct group_folders *folders)
 {
     struct disk_notes *notes = &sharing->links.notes;

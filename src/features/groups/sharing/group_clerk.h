@@ -22,10 +22,9 @@
 int group_clerk_start(struct sharing *sharing, const struct group_folders *folders,
                       struct store_error *ret_error);
 
-/*
- * Does the work that is due. The caller holds the lock, which this function releases meanwhile.
- * Returns the time of the next call, or UINT64_MAX if that only follows wake_clerk().
- */
+/* Does the disk work that is due. The caller holds the lock, which this function releases
+ * meanwhile. Returns the time of the next call, or UINT64_MAX if none is needed before
+ * wake_clerk(). */
 uint64_t group_clerk_work(struct sharing *sharing, const struct group_folders *folders);
 
 #endif

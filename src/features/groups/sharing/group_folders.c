@@ -83,7 +83,8 @@ void group_folder_path(const struct group_folders *folders, const char *name, ch
 
 /* ---- lives ---- */
 
-/* Returns the size of the file's contents, which is 0 for the life 0. */
+/* Encodes a group's generation for the file "life". Returns the size, which is 0 for generation
+ * 0. */
 static size_t life_encode(uint64_t life, uint8_t data[LIFE_BYTES])
 {
     struct writer writer;
@@ -94,7 +95,7 @@ static size_t life_encode(uint64_t life, uint8_t data[LIFE_BYTES])
     return life == 0 ? 0 : LIFE_BYTES;
 }
 
-/* Reads a life number from its file. Returns NOT_FOUND if the file is missing. */
+/* Reads a group's generation from its file. Returns NOT_FOUND if the file is missing. */
 static int life_read(struct fs *fs, const char *path, uint64_t *ret_life, struct store_error *error)
 {
     uint8_t data[LIFE_BYTES + 1] = {0}, expected[LIFE_BYTES];
@@ -208,10 +209,8 @@ static const char *members_ending(uint64_t life, char ending[MEMBERS_ENDING_BYTE
     return ending;
 }
 
-/*
- * Keeps the roster of a removed group, because a member that was down while the group moved asks
- * here where it has gone. `next` is one more than the life that was removed before.
- */
+/* Keeps the roster of a removed group, because a member that was down while the group moved asks
+ * here where it has gone. `next` is one more than the generation that was removed before. */
 static int folder_leave_members(const struct group_folders *folders, const struct directory *folder,
                                 const char *name, uint64_t life, uint64_t next)
 {
@@ -236,8 +235,8 @@ static int folder_leave_members(const struct group_folders *folders, const struc
     return result == 0 ? 0 : fs_fail(folder->error, result, "rename to", to);
 }
 
-/* Records that the group was removed. The file "life" is renamed to NAME.removed, so that a full disk needs no new block.
- * The life 0 gets an empty file. */
+/* Records that the group was removed. The file "life" is renamed to NAME.removed, so that a full
+ * disk needs no new block. Generation 0 gets an empty file. */
 static int folder_leave_trace(const struct group_folders *folders, const struct directory *folder,
                               const char *name)
 {
@@ -345,7 +344,8 @@ int group_folder_find(const struct group_folders *folders, const char *name, boo
                        : folders_next_life(folders, name, ret_life, ret_error);
 }
 
-/* A removal moves the files of the directory, so they are looked for in both places. */
+/* A removal moves files from the group's directory to groups/, so they are looked for in both
+ * places. */
 int group_folder_inspect(const struct group_folders *folders, const char *name,
                          struct group_trace *trace, struct store_error *ret_error)
 {

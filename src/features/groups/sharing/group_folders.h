@@ -28,7 +28,8 @@
 /* The path of any file is at most this many bytes longer than DATA_DIR. */
 #define GROUP_PATH_BYTES_MORE 300u
 
-/* All fields are borrowed. Any thread may use the struct, but only one at a time for each group. */
+/* Where the groups' directories are. All fields are borrowed. Any thread may use the struct, but
+ * only one at a time for each group. */
 struct group_folders {
     struct fs *fs;
     const char *data_dir;
@@ -44,7 +45,7 @@ struct group_names { /* the caller frees names */
 /* Describes the files that this disk has of the group with a given name. */
 struct group_trace {
     enum holding holding;
-    uint64_t life; /* This is the group's life, or the last life that was removed. */
+    uint64_t life; /* This is the group's generation, or the last generation that was removed. */
     bool has_standing;
     struct standing standing;
 };
@@ -54,7 +55,8 @@ bool group_name_is_valid(const char *name);
 /* Writes the path of the group's directory into `path`, which has FS_PATH_MAX bytes. */
 void group_folder_path(const struct group_folders *folders, const char *name, char *path);
 
-/* All of the following return errors with a text: IO, NOMEM; CORRUPT for a damaged life. */
+/* The following functions return an error with a text: IO, NOMEM, or CORRUPT if the file "life" is
+ * damaged. */
 
 /* Completes interrupted removals. Call it at the start, when the data directory is locked. */
 int group_folders_tidy(const struct group_folders *folders, struct store_error *ret_error);
@@ -63,17 +65,13 @@ int group_folders_tidy(const struct group_folders *folders, struct store_error *
 int group_folders_list(const struct group_folders *folders, struct group_names *ret_names,
                        struct store_error *ret_error);
 
-/*
- * Finds out whether the group exists, and its life. For a missing group, *ret_life is the life that
- * a new one would have.
- */
+/* Finds out whether the group exists, and its generation (`life`). For a missing group, *ret_life
+ * is the generation that a new one would have. */
 int group_folder_find(const struct group_folders *folders, const char *name, bool *ret_exists,
                       uint64_t *ret_life, struct store_error *ret_error);
 
-/*
- * Fills the trace, which is undefined after an error. It only reads, so another thread may use the
- * group meanwhile. It can also return VERSION.
- */
+/* Describes in `trace` what this disk has of the group. `trace` is undefined after an error. It
+ * only reads, so another thread may use the group meanwhile. It can also return VERSION. */
 int group_folder_inspect(const struct group_folders *folders, const char *name,
                          struct group_trace *trace, struct store_error *ret_error);
 
@@ -88,7 +86,7 @@ int group_folders_read_notes(const struct group_folders *folders, size_t bytes_m
 int group_folders_write_notes(const struct group_folders *folders, const uint8_t *data, size_t size,
                               struct store_error *ret_error);
 
-/* Stores the group's life durably. For a new group, this comes before its first start. */
+/* Stores the group's generation durably. For a new group, call it before the first start. */
 int group_folder_keep_life(const struct group_folders *folders, const char *name, uint64_t life,
                            struct store_error *ret_error);
 

@@ -106,8 +106,8 @@ static void port_append_twice(struct journal *port, const struct decree_record *
     sharing_unlock(sharing);
 }
 
-/* Returns true if a checkpoint is due. Without a chosen size, the journal may grow as large as the state. So checkpoints
- * at most double the writes. */
+/* Returns true if a checkpoint is due. Unless the user has set checkpoint_bytes, the journal may
+ * grow as large as the state. So checkpoints at most double the writes. */
 static bool port_wants_group_checkpoint(struct journal *port, bool is_smaller)
 {
     struct group_journal *journal = journal_of(port);
@@ -253,10 +253,8 @@ static uint64_t journal_run_jobs(struct group_journal *journal, unsigned jobs_ma
     return jobs > before ? 0 : due_ns;
 }
 
-/*
- * An idle journal frees its buffers and descriptors, because those of a thousand groups would be
- * too many.
- */
+/* Frees an idle journal's buffers and descriptors, because those of a thousand groups would be too
+ * many. */
 static void journal_rest(struct group_journal *journal)
 {
     struct journal_schedule *schedule = &journal->driver.schedule;
@@ -302,7 +300,8 @@ static void journal_close_files(struct group_journal *journal)
     journal->state = is_whole ? GROUP_JOURNAL_LEAVING : GROUP_JOURNAL_ABANDONED;
 }
 
-/* Takes the journal out of the shared log. That writes an entry which voids its copies, so the shared journal must work. */
+/* Takes the group's journal out of the shared log. That writes an entry which cancels the copies of
+ * its records there, so the shared journal must work. */
 static uint64_t journal_leave(struct group_journal *journal)
 {
     struct sharing *sharing = journal->sharing;

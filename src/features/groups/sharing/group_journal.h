@@ -34,7 +34,8 @@ struct group_journal {
     struct journal_ops inner;     /* the driver's own functions */
     struct sharing *sharing;
     struct parked_fs *fs;
-    void *disk_task; /* belongs to the executor; the owner sets it */
+    /* The executor (sharing.h) runs this task for the disk work. The owner sets it. */
+    void *disk_task;
 
     /* Only the group's turns use the following fields. */
     void (*persisted)(void *context, decree_lsn lsn);
@@ -59,10 +60,8 @@ void group_journal_start(struct group_journal *journal, struct sharing *sharing,
                          struct group *group, struct parked_fs *fs, struct disk_journal *disk,
                          const struct journal_thread_options *options);
 
-/*
- * Delivers the journal's news to the sink, in the group's turn. `durable` is share.durable, which
- * the caller has read under the lock.
- */
+/* Reports the journal's progress to its sink, in the group's turn. `durable` is share.durable,
+ * which the caller has read under the lock. */
 void group_journal_poll(struct group_journal *journal, decree_lsn durable);
 
 /* Begins to close the journal. Call this with the lock held, when the engine is closed. */
@@ -74,11 +73,9 @@ void group_journal_close(struct group_journal *journal);
  */
 void group_journal_forget(struct group_journal *journal);
 
-/*
- * Carries out up to jobs_max jobs on the disk. The caller holds the lock, which this function
- * releases meanwhile. Returns the time when more jobs are due, or UINT64_MAX if they only follow
- * wake_disk().
- */
+/* Carries out up to jobs_max jobs on the disk. The caller holds the lock, which this function
+ * releases meanwhile. Returns the time when more jobs are due, or UINT64_MAX if none is due before
+ * wake_disk(). */
 uint64_t group_journal_work(struct group_journal *journal, unsigned jobs_max);
 
 /* These fill struct shared_log_hooks. */

@@ -100,7 +100,8 @@ void sleep_begin(struct group_sleep *sleep, struct engine *engine, uint64_t now_
     engine_rest(engine);
 }
 
-/* This is rule 4 of group_sleep.h. */
+/* Heartbeats that were on their way when the group fell asleep must not wake it (rule 4 of
+ * group_sleep.h). */
 bool sleep_drops_pulse(const struct group_sleep *sleep, const struct shared_links_limits *limits,
                        uint64_t now_ns)
 {

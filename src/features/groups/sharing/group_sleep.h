@@ -28,14 +28,14 @@ struct sleep_notice {
 
 struct group_sleep {
     bool is_asleep;
-    bool has_announced; /* The group has announced its start. */
+    bool has_announced; /* The group has sent its peers the WAKE that announces its start. */
     uint64_t since_ns;  /* when the group fell asleep; 0: it has not run yet */
     uint64_t check_ns;  /* The group stays awake until this time. It is 0 until it is first set. */
     uint64_t activity;
     bool is_told; /* SLEEP has arrived in this turn, and `told` has its notice. */
     struct sleep_notice told;
-    /* This value changes with the ballot and the roster. Such a change touches unused pages of the engine's tables, so
-     * these are then returned to the system again. */
+    /* This value changes with the ballot and the roster. Such a change touches unused pages of the
+     * engine's tables, so the group then returns these pages to the system again. */
     uint64_t trimmed;
 };
 

@@ -11,19 +11,21 @@
 
 #define DOUBLINGS_MAX 5u
 
-/* At most this many leads move in a round. A move keeps its group awake for more than a round, so this leaves most places
- * of the waking line to other groups. */
+/* At most this many groups change their leader in a round. A change keeps its group awake for more
+ * than a round, and only a few groups may wake at a time (waking_line.h). This limit leaves most of
+ * those places to other groups. */
 #define ROUND_MOVES_MAX 32u
 
-/* A neighbour that may get leads in this round. */
+/* Another process that may take over the leadership of groups in this round. */
 struct receiver {
     struct neighbour *neighbour;
-    uint64_t leads;         /* This includes the leads that it is getting. */
-    uint64_t quota;         /* It may get this many more leads. */
+    /* The process leads this many groups, including those that it is getting. */
+    uint64_t leads;
+    uint64_t quota;         /* It may get this many more groups to lead. */
     struct list_link *next; /* the first of its routes that was not considered yet */
 };
 
-/* Tracks how steadily the neighbour runs, for rule 2. */
+/* Tracks how long the neighbour has run without a failure, for rule 2 of lead_spread.h. */
 static void neighbour_watch(struct neighbour *neighbour, uint64_t election_ns, uint64_t now_ns)
 {
     struct steadiness *steadiness = &neighbour->steadiness;
@@ -49,10 +51,8 @@ static bool neighbour_takes_leads(const struct neighbour *neighbour, uint64_t el
            now_ns - steadiness->since_ns >= STEADY_ELECTIONS * election_ns << doublings;
 }
 
-/*
- * Asks one group to hand over to the receiver, within rule 3. Returns false if no further group can
- * move there.
- */
+/* Asks one group to hand its leadership over to the receiver, if rule 3 of lead_spread.h allows it.
+ * Returns false if no further group can move there. */
 static bool receiver_get_one(struct receiver *receiver, const struct shared_links *links,
                              uint64_t now_ns)
 {
@@ -72,7 +72,8 @@ static bool receiver_get_one(struct receiver *receiver, const struct shared_link
     return false;
 }
 
-/* Finds the neighbours that may get leads, with their shares by rule 1. Returns their number. */
+/* Finds the neighbours that may take over as leaders, and how many groups each may get (rule 1 of
+ * lead_spread.h). Returns their number. */
 static uint32_t spread_find_receivers(const struct shared_links *links, uint64_t now_ns,
                                       struct receiver receivers[NEIGHBOURS_MAX])
 {
@@ -128,7 +129,6 @@ void lead_spread_tick(struct lead_spread *spread, struct shared_links *links, bo
     spread_run_round(links, now_ns);
 }
 
-/* This is rule 4 of lead_spread.h. */
 void lead_spread_decline(struct lead_spread *spread, struct shared_links *links, uint64_t now_ns)
 {
     spread->declines_until_ns = now_ns + REST_ELECTIONS * links->limits.election_ns;

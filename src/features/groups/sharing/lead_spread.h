@@ -19,14 +19,14 @@
 #include "shared_links.h"
 
 struct lead_spread {
-    uint64_t round_ns;          /* the time of the next round */
-    uint64_t declines_until_ns; /* By rule 4, the process takes no leads until this time. */
+    uint64_t round_ns; /* the time of the next round */
+    /* The process accepts no leadership of further groups until this time (rule 4 above). */
+    uint64_t declines_until_ns;
 };
 
-/*
- * Chooses the groups that should hand over, and sets their tenants' successors. Call it once in a
- * heartbeat. is_well says that this process can write to its disk, and is not about to stop.
- */
+/* Chooses the groups whose leaders should hand over, and sets tenant->successor for each. Call it
+ * once in a heartbeat. is_well says that this process can write to its disk, and is not about to
+ * stop. */
 void lead_spread_tick(struct lead_spread *spread, struct shared_links *links, bool is_well,
                       uint64_t now_ns);
 

@@ -8,8 +8,8 @@
 
 #include "checksum.h"
 
-/* A summary is written when no equal line has come for this many election timeouts, which is longer than a wait in the
- * waking line. */
+/* A summary is written when no equal line has come for this many election timeouts, which is longer
+ * than a group's wait for its turn to wake (waking_line.h). */
 #define QUIET_ELECTIONS 4u
 
 /* A summary is also written when its first line is this many election timeouts old. */

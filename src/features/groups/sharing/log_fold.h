@@ -13,7 +13,8 @@
 #include "disk_notes.h"
 #include "logger.h"
 
-/* At most this many different lines are folded at a time. Further ones are written as they come. */
+/* At most this many different log lines are summarised at a time. Further ones are written as they
+ * come. */
 #define FOLDS_MAX 32u
 
 #define FOLD_EVENT_BYTES 48u
@@ -28,7 +29,7 @@ struct group_line {
 };
 
 struct fold {
-    uint64_t key;       /* the checksum of the line; 0: the fold is free */
+    uint64_t key;       /* the checksum of the line; 0: this entry is free */
     uint64_t first_key; /* the checksum of the first group's name */
     uint64_t first_ns, last_ns;
     enum decree_log_level level;
@@ -46,10 +47,8 @@ struct log_fold { /* It is empty if all fields but election_ns are zero. */
 /* Returns true if the line was counted, and must not be written. */
 bool log_fold_add(struct log_fold *log, const struct group_line *line, uint64_t now_ns);
 
-/*
- * Takes out a fold whose summary is due, and returns false if there is none. If now_ns is
- * UINT64_MAX, all are due.
- */
+/* Removes a summary that is due, and copies it to *ret_fold. Returns false if there is none. If
+ * now_ns is UINT64_MAX, all are due. */
 bool log_fold_take(struct log_fold *log, uint64_t now_ns, struct fold *ret_fold);
 
 void fold_write(const struct fold *fold, const struct logger *logger);

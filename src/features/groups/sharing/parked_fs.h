@@ -36,7 +36,7 @@ struct parked_fs {
 
 void parked_fs_init(struct parked_fs *parked, struct fs *inner, atomic_uint *open_count);
 
-/* Returns true if one more file with writes may stay open. Any thread may call it. */
+/* Returns true if one more file with unsynced writes may stay open. Any thread may call it. */
 bool parked_fs_has_room(const struct parked_fs *parked);
 
 /*

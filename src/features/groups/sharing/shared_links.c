@@ -20,10 +20,8 @@
  */
 #define LINGER_ELECTIONS 5u
 
-/*
- * This limits the inquiries that wait, to some thousands. A member repeats an inquiry that is
- * dropped.
- */
+/* This limits the bytes of other processes' questions (group_clerk.h) that wait, to some thousand
+ * questions. A member repeats one that is dropped. */
 #define INQUIRIES_BYTES_MAX (512u << 10)
 
 decree_node_id shared_links_id(const char *process_name)
@@ -89,10 +87,8 @@ static void neighbour_close_bundle(struct neighbour *neighbour, struct bundle **
     *open = NULL;
 }
 
-/*
- * Returns NULL when out of memory. An urgent bundle must begin with the report, or the receiver
- * would take the sender for release 0.3.0.
- */
+/* Starts an urgent bundle for the neighbour, or returns NULL when out of memory. It must begin with
+ * this process's report, or the receiver would take the sender for release 0.3.0. */
 static struct bundle *neighbour_begin_urgent(const struct shared_links *links,
                                              struct neighbour *neighbour)
 {
@@ -316,8 +312,8 @@ static void neighbour_take_report(struct shared_links *links, struct neighbour *
     }
 }
 
-/* Takes a neighbour's census (disk_notes.h). One that was made for an earlier disk of this process is ignored, because it
- * may lack newer groups. */
+/* Takes a neighbour's filter of its groups (disk_notes.h). One that was made for an earlier disk of
+ * this process is ignored, because it may lack newer groups. */
 static void neighbour_take_census(struct shared_links *links, struct neighbour *neighbour,
                                   const struct section *section)
 {
@@ -347,10 +343,8 @@ static void neighbour_hear(const struct shared_links *links, struct neighbour *n
         neighbour_tell(links, neighbour, ROUTE_STIRRED);
 }
 
-/*
- * Time by which this tick is late does not count as a neighbour's silence, because this process
- * could not hear meanwhile.
- */
+/* If this tick is late, the delay does not count as a neighbour's silence, because this process
+ * could not receive meanwhile. */
 void shared_links_tick(struct shared_links *links, uint64_t now_ns)
 {
     const struct shared_links_limits *limits = &links->limits;
@@ -409,10 +403,8 @@ static uint32_t neighbour_take_place(struct shared_links *links, struct neighbou
     return index;
 }
 
-/*
- * Makes a process a neighbour without a route of any group. The address is used only for a new
- * neighbour, so that those of routes take precedence.
- */
+/* Makes a process a neighbour although no group has a route to it. `address` is used only for a new
+ * neighbour, so that the routes' addresses take precedence. */
 static int links_visit(struct shared_links *links, decree_node_id id,
                        const struct process_address *address, struct neighbour **ret_neighbour)
 {
@@ -657,8 +649,8 @@ bool inbox_next(struct reader *inbox, decree_node_id *ret_sender, struct section
     return section_read(inbox, ret_section);
 }
 
-/* Puts a section into the group's inbox. One that finds no room may have been a notice to sleep or wake, so the group gets
- * news instead. */
+/* Puts a section into the group's inbox. If the inbox is full, the lost section may have been a
+ * notice to sleep or wake, so has_news is set instead. */
 static void tenant_deliver(const struct shared_links *links, struct tenant *tenant,
                            decree_node_id sender, const uint8_t *section, size_t size)
 {
@@ -667,8 +659,8 @@ static void tenant_deliver(const struct shared_links *links, struct tenant *tena
     links->on_mail(tenant);
 }
 
-/* Returns true if the section is meant for this group's member. Two lives of a group (group_folders.h) never exchange a
- * message. */
+/* Returns true if the section is meant for this group's member. Two generations of a group
+ * (group_folders.h) never exchange a message. */
 static bool tenant_takes(const struct tenant *tenant, const struct section *section)
 {
     if (tenant->self == 0 || section->kind == SECTION_ROSTER)
@@ -678,8 +670,8 @@ static bool tenant_takes(const struct tenant *tenant, const struct section *sect
             section->to == tenant->self);
 }
 
-/* Answers a section that no group here takes with SECTION_ABSENT. A group with an earlier life is woken, so that it greets
- * its peers, and hears of the later life. */
+/* Answers with SECTION_ABSENT, because no group here takes the section. A group of an earlier
+ * generation is woken, so that it greets its peers, and learns of the later one. */
 static void links_refuse(const struct shared_links *links, struct neighbour *neighbour,
                          struct tenant *tenant, struct section section)
 {

@@ -44,7 +44,8 @@ enum route_news {
     ROUTE_STIRRED = 1 << 0,
     ROUTE_SILENT = 1 << 1,
     ROUTE_REFUSED = 1 << 2,
-    ROUTE_ABSENT = 1 << 3 /* The group itself sets this flag. */
+    /* The peer's process does not run this member. The group itself sets this flag. */
+    ROUTE_ABSENT = 1 << 3
 };
 
 struct bundle_queue {
@@ -60,26 +61,31 @@ struct neighbour_place {
 /* How reliably a neighbour has run; see lead_spread.h. */
 struct steadiness {
     uint64_t run;
-    uint64_t since_ns; /* since when it has been up; 0: it is down */
+    uint64_t since_ns; /* since when the neighbour has been up; 0: it is down */
     uint32_t losses;   /* how often it has gone down since it was last steady for long */
 };
 
 struct neighbour {
     decree_node_id id;
     struct neighbour_place places[NEIGHBOUR_PLACES];
-    uint32_t last_place; /* This indexes the address that stays in use when no route is left. */
+    /* This is the index of the address that stays in use when no group has a route to the
+     * neighbour. */
+    uint32_t last_place;
     struct list_link routes;
-    uint64_t unused_ns; /* since when it has had no route; 0: not noticed yet */
+    uint64_t unused_ns; /* since when no group has had a route to it; 0: not noticed yet */
     bool is_kept;       /* It stays a neighbour even without a route. */
 
     uint64_t run, heard_ns, received;
     bool is_up, has_refused;
-    /* This is its latest report. It is all zero if the neighbour runs release 0.3.0. */
+    /* This is the neighbour's latest report (bundle.h). It is all zero if the neighbour runs
+     * release 0.3.0. */
     struct process_report report;
     /* The neighbour has recorded the number of this process's disk (disk_notes.h), or runs release 0.3.0. */
     bool has_noted_disk;
     bool is_owed_census;
-    uint64_t census_again_ns; /* it gets no further census before this time */
+    /* The neighbour is sent no further filter of this disk's groups (disk_notes.h) before this
+     * time. */
+    uint64_t census_again_ns;
     struct steadiness steadiness;
 
     bool is_linked; /* The transport knows this neighbour. The owner sets this. */
@@ -97,7 +103,8 @@ struct route {
     struct tenant *tenant;
     decree_node_id member;
     struct neighbour *neighbour;
-    /* This indexes the neighbour's places. It is NEIGHBOUR_PLACES if the address found no room. */
+    /* This is the index of the route's address in the neighbour's `places`. It is NEIGHBOUR_PLACES
+     * if that array was full. */
     uint32_t place;
     struct list_link of_neighbour, flow;
     struct bundle_queue queue;
@@ -107,14 +114,17 @@ struct route {
     /* Only the group's turns use these, so they need no lock. */
     unsigned taken_news;
     bool is_up, is_absent;
-    bool has_noted_disk, has_census, has_cleared, is_met; /* see founding.h */
+    /* These decide whether a founder that may have lost its disk works with this member; see
+     * founding.h. */
+    bool has_noted_disk, has_census, has_cleared, is_met;
     bool has_taken_link_failure;
 };
 
 struct tenant {
     struct hash_entry key;
     uint64_t wire_id, life;
-    decree_node_id self; /* 0: the group only asks for a roster */
+    /* the group's member in this process; 0: the group only asks for a roster */
+    decree_node_id self;
     struct route *routes;
     struct byte_buffer inbox; /* Each entry has the sender's id in 4 bytes, and then a section. */
     bool has_news;
@@ -125,7 +135,8 @@ struct tenant {
     decree_node_id successor; /* the group is asked to hand over to this member; 0: it is not */
     uint64_t rests_until_ns;  /* The group is not asked to hand over again before this time. */
 
-    /* Only the group's turns use these; see founding.h. */
+    /* These decide whether a founder that may have lost its disk takes part (founding.h). Only the
+     * group's turns use them. */
     bool is_in_doubt, is_in_census, waits_for_founders;
 };
 
@@ -138,10 +149,8 @@ struct route_wish {
 
 struct shared_links {
     struct shared_links_limits limits;
-    /*
-     * This is called when the tenant has something in its inbox, or news. It must not call the
-     * functions of this file.
-     */
+    /* This is called when a group has something in its inbox, or the state of a peer has changed.
+     * It must not call the functions of this file. */
     void (*on_mail)(struct tenant *tenant);
     decree_node_id self;
     uint64_t run;
@@ -157,8 +166,10 @@ struct shared_links {
     bool waits_for_founders;        /* see founding.h */
     struct disk_notes notes;
 
-    struct byte_buffer inquiries; /* These wait for the clerk, and have the form of an inbox. */
-    uint64_t leads;               /* the number of tenants that lead */
+    /* Other processes' questions about groups wait here for group_clerk.h. They are encoded like an
+     * inbox. */
+    struct byte_buffer inquiries;
+    uint64_t leads; /* the number of groups that this process leads */
     bool takes_leads;
 };
 
@@ -184,26 +195,20 @@ void shared_links_doubt(struct shared_links *links);
 
 /* ---- a group ---- */
 
-/*
- * Adds a tenant, whose first four fields are set and whose others are zero. Errors: NOMEM;
- * CONFLICT: another tenant has its key.
- */
+/* Adds a group. The first four fields of `tenant` must be set, and the others zero. Errors: NOMEM;
+ * CONFLICT: another group has its key. */
 int shared_links_enter(struct shared_links *links, struct tenant *tenant);
 
-/*
- * Removes the tenant, tells the group's other members that it is absent, and frees its routes and
- * its inbox.
- */
+/* Removes the group, tells its other members that it is absent, and frees its routes and its
+ * inbox. */
 void shared_links_leave(struct shared_links *links, struct tenant *tenant);
 
-/*
- * Replaces the tenant's routes. After an error some of them are missing. Errors: NOMEM; FULL: too
- * many neighbours.
- */
+/* Replaces the group's routes to its members. After an error some of them are missing. Errors:
+ * NOMEM; FULL: too many neighbours. */
 int shared_links_route(struct shared_links *links, struct tenant *tenant,
                        const struct route_wish *wishes, uint32_t count);
 
-/* Returns NULL if the tenant has no route to this member. */
+/* Returns the group's route to this member, or NULL. */
 struct route *tenant_route(const struct tenant *tenant, decree_node_id member);
 
 struct posting {
@@ -247,7 +252,8 @@ void shared_links_receive(struct shared_links *links, const struct peer_message 
                           uint64_t now_ns);
 void shared_links_on_refused(struct shared_links *links, decree_node_id id);
 
-/* The connection for commands to this process has failed. That is only a hint (give_way.h), so it wakes no group. */
+/* Notes that the connection for commands to this process has failed. That is only a hint
+ * (give_way.h), so it wakes no group. */
 void shared_links_on_link_failure(struct shared_links *links, decree_node_id id);
 
 /* Sends the heartbeats of the process, and notices silent neighbours. Call it at links->tick_ns. */

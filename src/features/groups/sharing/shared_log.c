@@ -77,7 +77,8 @@ static bool batch_add(struct shared_log *log, struct log_share *share,
     return true;
 }
 
-/* A cut needs a record at its lsn, so an empty batch is written if there is no other. */
+/* Cutting off the journal's beginning needs a record at cut_lsn, so an empty batch is written if
+ * there is no other. */
 struct decree_value *shared_log_take(struct shared_log *log, decree_lsn *ret_sync_lsn)
 {
     struct decree_value *value = NULL;
@@ -100,7 +101,7 @@ struct decree_value *shared_log_take(struct shared_log *log, decree_lsn *ret_syn
 
 /* ---- what is durable ---- */
 
-/* Computes the last durable record by rules 1 and 2. */
+/* Computes the group's last durable record, by rules 1 and 2 of shared_log.h. */
 static void share_update(const struct shared_log *log, struct log_share *share)
 {
     decree_lsn durable = share->own < share->bypassed ? share->own
@@ -216,7 +217,6 @@ void shared_log_on_persisted(struct shared_log *log, decree_lsn lsn)
         memmove(log->flights, log->flights + done, log->flight_count * sizeof(*log->flights));
 }
 
-/* This is rule 4 of shared_log.h. */
 bool shared_log_leave(struct shared_log *log, struct log_share *share)
 {
     assert(share->own == share->appended && !share->is_leaving);

@@ -38,20 +38,24 @@
 /* The first two fields count bytes on disk, and the others bytes of memory. */
 struct shared_log_limits {
     size_t entry_bytes, batch_bytes;
-    uint64_t spill_bytes; /* A group's own journal writes when this much waits for it. */
-    /* At most this much may wait for one group's journal, and for all of them. */
+    uint64_t spill_bytes; /* A group's own journal writes when this many bytes wait for it. */
+    /* At most this many bytes may wait for one group's journal, and for all groups' journals
+     * together. */
     uint64_t backlog_bytes, backlogs_bytes;
 };
 
-/* This is one group's part of the log. Its lsns are those of the group's own journal. */
+/* One group's progress in its own journal and in the shared one. The lsns are those of the group's
+ * own journal. */
 struct log_share {
     uint64_t key;
     decree_lsn appended;
     decree_lsn own;      /* the last record that is durable in the group's own journal */
-    decree_lsn copied;   /* the last record that was copied into a batch */
-    decree_lsn shared;   /* the last record whose copy is durable */
-    decree_lsn bypassed; /* the last record without a copy */
-    decree_lsn durable;  /* the last record that is durable by rule 1 */
+    decree_lsn copied;   /* the last record that was copied into a batch for the shared journal */
+    decree_lsn shared;   /* the last record whose copy in the shared journal is durable */
+    decree_lsn bypassed; /* the last record that was not copied to the shared journal */
+    /* This is the last record that is durable in one of the two journals, as are all records before
+     * it. */
+    decree_lsn durable;
     /* A cut of the shared journal waits until the group's own journal has this record. It is 0 if no cut waits for this group. */
     decree_lsn cut_needs;
     /* The records that wait for the group's own journal take at most this much memory. */
@@ -63,8 +67,11 @@ struct log_share {
     decree_lsn spill_lsn;
     uint64_t spill_bytes;
     bool has_copies; /* The group has copied records into the shared journal in this run. */
-    bool is_leaving, has_left; /* see rule 4 */
-    /* The share is in this list while it has a copy of a record that its own journal lacks. */
+    /* A group that closes cancels its copies in the shared journal (rule 4 above). These say that
+     * it has begun, and finished. */
+    bool is_leaving, has_left;
+    /* The group is in this list while the shared journal has a record that its own journal
+     * lacks. */
     struct list_link unspilled;
 };
 
@@ -73,14 +80,16 @@ struct shared_log_hooks { /* The hooks must not call the functions of this file.
     void (*on_news)(struct log_share *share); /* durable or has_left has changed */
 };
 
-struct log_flight { /* an entry that is not durable yet */
+/* An entry of the shared journal that is not durable yet. */
+struct log_flight {
     struct log_share *share;
     /* This is the group's last record in the entry, or 0 if the entry voids earlier ones. */
     decree_lsn last;
     decree_lsn batch;
 };
 
-struct shared_log { /* lsns are those of the shared journal */
+/* The state of the shared journal. The lsns here are those of that journal. */
+struct shared_log {
     struct shared_log_limits limits;
     struct shared_log_hooks hooks;
     /* This is the batch that is being filled. It begins with room for a struct decree_value, and then has the entries. */
@@ -91,11 +100,14 @@ struct shared_log { /* lsns are those of the shared journal */
     size_t flight_count, flight_room;
     struct list_link unspilled;
     uint64_t backlog;
-    decree_lsn cut_lsn; /* the first record that stays; 0: no cut is under way */
+    /* While the shared journal's beginning is being cut off, this is the first record that stays.
+     * Otherwise it is 0. */
+    decree_lsn cut_lsn;
     uint32_t cut_waits; /* the number of groups for which the cut waits */
 };
 
-/* The shared journal must be durable up to lsn, and all its entries must be void. */
+/* Initialises the log. The shared journal must be durable up to lsn, and all its entries must be
+ * cancelled (shared_entry_void_all()). */
 void shared_log_init(struct shared_log *log, const struct shared_log_limits *limits,
                      const struct shared_log_hooks *hooks, decree_lsn lsn);
 void shared_log_release(struct shared_log *log);
@@ -118,10 +130,8 @@ void shared_log_append(struct shared_log *log, struct log_share *share,
 /* Reports that the group's own journal is durable up to lsn. */
 void shared_log_on_own(struct shared_log *log, struct log_share *share, decree_lsn lsn);
 
-/*
- * Voids the group's copies by rule 4. Its own journal must have all records. Returns false when out
- * of memory.
- */
+/* Cancels the copies of a closing group's records in the shared journal (rule 4 above). Its own
+ * journal must have all records. Returns false when out of memory. */
 bool shared_log_leave(struct shared_log *log, struct log_share *share);
 
 /* ---- the shared journal ---- */
@@ -136,7 +146,8 @@ void shared_log_on_persisted(struct shared_log *log, decree_lsn lsn);
 /* Begins to cut off the old part of the shared journal (rule 3). Does nothing while a cut is under way. */
 void shared_log_begin_cut(struct shared_log *log);
 
-/* Returns the first record that must stay, once for each cut; 0: the cut is not ready. */
+/* When the shared journal's beginning can be cut off, this returns the first record that must stay,
+ * once. Otherwise it returns 0. */
 decree_lsn shared_log_take_cut(struct shared_log *log);
 
 /* ---- the bytes ---- */

@@ -30,7 +30,8 @@ struct replay {
     bool is_damaged;
 };
 
-struct replay_round { /* Several threads share this struct. They only read the replay. */
+/* The state that the threads of a parallel replay share. They only read the struct replay. */
+struct replay_round {
     const struct replay *replay;
     struct group_names names;
     atomic_size_t next;
@@ -161,7 +162,7 @@ static int replay_read(struct replay *replay)
 
 /* ---- one group ---- */
 
-/* Finds the entries with this key that are not void. */
+/* Finds the entries of the group with this key that no later entry has cancelled. */
 static void replay_find(const struct replay *replay, uint64_t key, size_t *ret_first,
                         size_t *ret_end)
 {
@@ -182,7 +183,7 @@ static void replay_find(const struct replay *replay, uint64_t key, size_t *ret_f
     *ret_end = end;
 }
 
-/* Adds the entry's records after this lsn. Errors, without a text: NOMEM. */
+/* Adds the entry's records with an lsn above `after` to the pile. Errors, without a text: NOMEM. */
 static int pile_add(struct record_pile *pile, struct shared_entry entry, decree_lsn after)
 {
     while (entry.count > 0 && entry.first + entry.count - 1 > after) {

@@ -116,8 +116,8 @@ void sharing_flush_journal(struct sharing *sharing)
 
 /* ---- the transport ---- */
 
-/* Wakes the clerk (group_clerk.h) if it has work. The caller holds the lock. After a failed write of the notes, the clerk
- * retries by itself. */
+/* Schedules group_clerk_work() if it has something to do. The caller holds the lock. After a failed
+ * write of the disk numbers, that function retries by itself. */
 static void sharing_wake_clerk_if_due(struct sharing *sharing)
 {
     const struct shared_links *links = &sharing->links;
@@ -185,7 +185,8 @@ static void sharing_send(struct sharing *sharing, struct transport *transport, d
     decree_value_unref(&bundle->value);
 }
 
-/* Only the centre removes neighbours, so they stay in place while the lock is released. */
+/* Only the thread that calls this removes neighbours, so they stay in place while the lock is
+ * released. */
 void sharing_flush_links(struct sharing *sharing, struct transport *transport)
 {
     struct shared_links *links = &sharing->links;

@@ -41,15 +41,14 @@ struct sharing_executor {
 struct sharing_limits {
     struct shared_log_limits log;
     struct shared_links_limits links;
-    /*
-     * These limits are for the groups' own journals. Their checkpoint_bytes is the lower bound of
-     * the default.
-     */
+    /* These limits are for the groups' own journals. Their checkpoint_bytes is the smallest size
+     * that a group's default can have. */
     struct schedule_limits own;
     uint64_t segment_bytes; /* The segments of those journals grow to this size. */
     /* A group's own journal writes without a sync when this many records wait. */
     uint32_t write_records;
-    uint32_t waking_places; /* see waking_line.h */
+    /* This many groups may wake at a time for work that no request waits for (waking_line.h). */
+    uint32_t waking_places;
 };
 
 struct sharing {
@@ -62,10 +61,8 @@ struct sharing {
     struct shared_links links;
     struct waking_line line;
     struct lead_spread spread;
-    /*
-     * After the clerk has failed to write the notes, it tries again at this time. Otherwise this is
-     * 0.
-     */
+    /* After a failed write of the disk numbers (disk_notes.h), the write is retried at this time.
+     * Otherwise this is 0. */
     uint64_t notes_again_ns;
     bool has_logged_doubt;
     /*
@@ -78,7 +75,7 @@ struct sharing {
     /* Only the centre (see the head of this file) uses the following fields. */
     struct journal *journal; /* the shared journal; the owner sets it */
     bool is_cutting;
-    /* This is the place of the cut while the journal writes the checkpoint for it. */
+    /* The shared journal is cut at this record, once it has written the checkpoint for that. */
     decree_lsn cut_lsn;
 };
 
@@ -101,7 +98,8 @@ static inline void sharing_fail(struct sharing *sharing, const struct store_erro
     sharing->executor->on_trouble(sharing);
 }
 
-/* The owner has set the first three fields, and zeroed the others. `run` is a random number. */
+/* Initialises the struct. The owner must have set the first three fields, and zeroed the others.
+ * `run` is a random number that identifies this start of the process. */
 void sharing_init(struct sharing *sharing, const char *name, uint64_t run);
 
 /* Call this before the first group opens. `lsn` is passed to shared_log_init(). */
@@ -111,16 +109,17 @@ void sharing_release(struct sharing *sharing);
 struct journal_sink sharing_journal_sink(struct sharing *sharing);
 struct transport_sink sharing_transport_sink(struct sharing *sharing);
 
-/* The transport's watch calls this, with the sharing as its context. */
+/* This is the transport's callback for a failed link. Its context is the struct sharing. */
 void sharing_on_link_failure(void *context, decree_node_id peer);
 
-/* Call this at links.tick_ns, with the lock held. */
+/* Does the periodic work on the links. Call it at links.tick_ns, with the lock held. */
 void sharing_tick(struct sharing *sharing, uint64_t now_ns);
 
 /* Passes the bundles to the transport, and flushes it. The owner calls sharing_tick() before, when that is due. */
 void sharing_flush_links(struct sharing *sharing, struct transport *transport);
 
-/* Passes the batch to the shared journal, and continues its cut. */
+/* Passes the groups' waiting records to the shared journal, and continues to cut off its old
+ * part. */
 void sharing_flush_journal(struct sharing *sharing);
 
 #endif

@@ -26,7 +26,8 @@ struct waking_line {
 void waking_line_init(struct waking_line *line, uint32_t places);
 void waking_ticket_init(struct waking_ticket *ticket);
 
-/* Asks for a place. Returns true if the ticket has one. Otherwise the ticket waits in the line. */
+/* Asks for one of the places that allow a group to wake. Returns true if the ticket has one.
+ * Otherwise the ticket waits in the line. */
 bool waking_line_ask(struct waking_line *line, struct waking_ticket *ticket, bool is_urgent);
 
 /* The ticket stops waiting. If it already has a place, it keeps that. */

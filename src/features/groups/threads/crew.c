@@ -10,20 +10,21 @@
 #include "thread_util.h"
 
 #define MS_NS UINT64_C(1000000)
-/* During a long series of turns, the lead flushes at this interval. */
+/* During a long series of turns, the lead thread flushes the network and the journal at this
+ * interval. */
 #define FLUSH_NS (MS_NS / 2)
-/* After this time, the lead interrupts a series of turns for a poll. */
+/* After this time, the lead thread interrupts a series of turns to poll for I/O. */
 #define ROW_NS (4 * MS_NS)
-/* The watcher checks the lead at this interval. */
+/* The watcher thread checks at this interval whether the lead thread is stuck in a turn. */
 #define WATCH_NS (5 * MS_NS)
-/* The watcher becomes the lead when a turn has lasted this long. */
+/* The watcher thread takes over from the lead thread when a turn has lasted this long. */
 #define TAKE_OVER_NS (10 * MS_NS)
-/* After this many checks without a turn, the watcher sleeps until the next turn. */
+/* After this many checks without a turn, the watcher thread sleeps until the next turn. */
 #define QUIET_WATCHES 20u
 #define HELPERS_MAX 8u
 /* The disk counts as slow if one run of a writer's task takes this long. */
 #define SLOW_DISK_NS (20 * MS_NS)
-/* A timer is rounded to the grid if it is this many grid steps away. */
+/* A timer is rounded to a multiple of grid_ns if it is this many such steps away. */
 #define FAR_STEPS 4u
 
 /* A group counts as slow if one of eight turns is long, or one is very long. A single long turn is not enough, because the
@@ -214,7 +215,8 @@ static uint64_t crew_flush(struct crew *crew, uint64_t now_ns)
     return due_ns;
 }
 
-/* Runs the turns that are ready now; those that they wake come after the next poll. Returns false if another thread has become the lead. */
+/* Runs the turns that are ready now. Turns that become ready meanwhile run after the next poll.
+ * Returns false if another thread has become the lead thread. */
 static bool crew_run_ready(struct crew *crew)
 {
     uint64_t now_ns = uv_hrtime(), flushed_ns = now_ns, until_ns = now_ns + ROW_NS;
@@ -425,7 +427,8 @@ void crew_init(struct crew *crew, const struct crew_centre *centre, uint64_t gri
     list_init(&crew->slow);
 }
 
-/* With only one thread for turns, the crew still works, but a slow turn delays the others. */
+/* If only one thread for turns can be started, everything still works, but a slow turn delays the
+ * others. */
 int crew_start(struct crew *crew)
 {
     bool has_started;

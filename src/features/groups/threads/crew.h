@@ -23,12 +23,11 @@
 #define CREW_WRITERS_MAX 16u
 #define CREW_TURNERS_MAX 32u
 
-struct crew_task {           /* Only one thread at a time runs a task. */
+/* Work that the threads run again and again. Only one thread at a time runs a task. */
+struct crew_task {
     struct timer_node timer; /* must be first */
-    /*
-     * Returns the time when the task is due again unless it is woken earlier, or 0 for at once. A
-     * writer's task is called with the lock held.
-     */
+    /* Runs the task. Returns the time when it is due again unless it is woken earlier, or 0 for at
+     * once. Tasks of the writer threads are called with the lock held. */
     uint64_t (*run)(struct crew_task *task, uint64_t now_ns);
     struct crew_queue *queue;
     struct list_link link;
@@ -43,7 +42,9 @@ struct crew_queue {
     uint32_t tasks;
 };
 
-struct crew_centre { /* The lead calls these without holding the lock. */
+/* The functions that poll and flush the network and the shared journal. The lead thread calls them
+ * without holding the lock. */
+struct crew_centre {
     void *context;
     uint64_t (*flush)(void *context, uint64_t now_ns); /* returns when it is due again */
     void (*poll)(void *context, uint64_t until_ns); /* If until_ns is 0, the poll does not wait. */
@@ -57,12 +58,14 @@ struct crew {
     pthread_cond_t changed; /* The owner waits on this condition. */
     pthread_cond_t for_watcher, for_helpers, for_writers;
     struct crew_centre centre;
-    uint64_t grid_ns; /* timers that are far away fire together, at multiples of this */
+    /* Timers that are far away are rounded to multiples of this, so that they fire together. */
+    uint64_t grid_ns;
 
     struct crew_queue turns, disks;
-    struct list_link slow; /* turns that are ready, and wait for a helper */
+    /* the turns of slow groups that are ready, and wait for a helper thread */
+    struct list_link slow;
     const void *lead;      /* identifies the lead thread; NULL: there is none */
-    uint64_t lead_turn_ns; /* when the lead has begun its present turn; 0: it is in none */
+    uint64_t lead_turn_ns; /* when the lead thread began its present turn; 0: it runs none */
     uint64_t lead_turns;
     bool is_polling, is_centre_due, owes_interrupt, is_stopping;
     bool has_watcher, watcher_sleeps;
@@ -73,13 +76,12 @@ struct crew {
 /* The struct must be all zero. Tasks may be added before the start. */
 void crew_init(struct crew *crew, const struct crew_centre *centre, uint64_t grid_ns);
 
-/*
- * Starts the threads. After the error IO, the owner calls crew_stop() and then closes the centre
- * itself.
- */
+/* Starts the threads. After the error IO, the owner calls crew_stop() and then calls the close() of
+ * struct crew_centre itself. */
 int crew_start(struct crew *crew);
 
-/* Stops the threads. The tasks of all groups must have ended. The lead closes the centre. */
+/* Stops the threads. The tasks of all groups must have ended. The lead thread calls the close() of
+ * struct crew_centre. */
 void crew_stop(struct crew *crew);
 void crew_release(struct crew *crew);
 

@@ -19,7 +19,8 @@
 #define SECOND_NS (1000 * MS_NS)
 #define KIB (UINT64_C(1) << 10)
 #define MIB (UINT64_C(1) << 20)
-/* The grid of the crew's timers has this many steps in a heartbeat. */
+/* Timers that are far away are rounded (crew.h). A heartbeat interval has this many steps of that
+ * rounding. */
 #define GRID_STEPS 8u
 /*
  * The heap is trimmed when at least this many groups, and three quarters of those awake, have
@@ -481,7 +482,8 @@ static int host_open_journal(struct groups_host *host, char *sentence)
     return 0;
 }
 
-/* After another error than FULL, the process has lost its lock, and must touch no file. */
+/* After an error other than FULL, the process no longer has the lock of its directory, and must
+ * touch no file. */
 int groups_host_complete_start(struct groups_host *host, char *sentence)
 {
     struct store_error failure;
@@ -553,7 +555,8 @@ static int host_open_files(struct groups_host *host, char *sentence)
     return error == 0 ? 0 : sentence_fail(sentence, error, "%s", failure.text);
 }
 
-/* A group's own journal syncs when records for 2 MiB of memory wait for that, for a cut, or after half a minute. */
+/* Returns the limits for sharing.h. A group's own journal syncs when its waiting records take 2 MiB
+ * of memory, when the shared journal is cut, or after half a minute. */
 static struct sharing_limits host_limits(const struct groups_host_options *options)
 {
     return (struct sharing_limits){.log = {.entry_bytes = 512 * KIB,

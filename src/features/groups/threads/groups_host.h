@@ -18,7 +18,7 @@
 #include "sharing.h"
 #include "waker.h"
 
-/* Most groups are small, so their first segment is too. */
+/* Most groups are small, so the first file of their journal is too. */
 #define GROUP_FIRST_SEGMENT_BYTES (32u << 10)
 
 /* The options are borrowed until the host is closed. No defaults are filled in. */
@@ -37,7 +37,8 @@ struct groups_host_options {
     const struct logger *logger;
 };
 
-struct listed_group {       /* a part of struct hosted_group */
+/* The part of struct hosted_group that the host keeps in its lists. */
+struct listed_group {
     struct hash_entry name; /* must be first */
     struct list_link link;
     struct crew_task turn, disk;
@@ -64,13 +65,15 @@ struct groups_host {
 
     /* The lock guards the following fields. */
     struct hash_table names; /* finds a struct listed_group by its name */
-    /* This lists the same groups, and removed ones whose journal has not left yet. */
+    /* This lists all groups in `names`, and removed ones whose journal has not left the shared log
+     * yet. */
     struct list_link groups;
     uint32_t running;
     struct crew_task clerk;
     struct journal_thread *started_journal; /* NULL until the start is complete */
-    uint32_t most_awake;   /* the most groups that were awake since the last trim */
-    struct crew_task trim; /* This task returns free heap memory to the system. */
+    /* the most groups that were awake at once since free heap memory was last returned */
+    uint32_t most_awake;
+    struct crew_task trim;                   /* This task returns free heap memory to the system. */
     struct machine_threads *machine_threads; /* NULL until a group has a machine on disk */
     /* These are the shared journal's metrics, as of the last heartbeat. */
     uint64_t syncs, journal_bytes;
@@ -91,14 +94,15 @@ struct groups_host {
 int groups_host_open(struct groups_host *host, const struct groups_host_options *options,
                      char *sentence);
 
-/* Completes a start that has found the disk full; this comes before a group is opened. Errors, with a sentence: FULL, and those
- * of groups_host_open(). */
+/* Completes a start that has found the disk full. Call it before a group is opened. Errors, with a
+ * sentence: FULL, and those of groups_host_open(). */
 int groups_host_complete_start(struct groups_host *host, char *sentence);
 
 /* Deletes the files of a group that the caller has claimed. Errors: as group_folder_remove(). */
 int groups_host_remove(struct groups_host *host, const char *name, struct store_error *ret_error);
 
-/* Returns true if the process writes the line later, together with equal ones of other groups. Any thread may call this. */
+/* Offers a group's log line for a summary (log_fold.h). Returns true if the process writes it
+ * later, together with equal lines of other groups. Any thread may call this. */
 bool groups_host_fold(struct groups_host *host, const struct group_line *line);
 
 /*

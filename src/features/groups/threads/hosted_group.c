@@ -26,7 +26,7 @@ struct group_logger { /* This logger adds the group's name to each line. */
     struct logger logger;
     const struct logger *target;
     struct hosted_group *group;
-    bool is_shared; /* the target writes to the log of the process */
+    bool is_shared; /* `target` writes to the log of the process. */
 };
 
 struct hosted_group {
@@ -422,7 +422,8 @@ static void admission_take(void *context, const struct section *section)
                            (roster_find(answer, admission->id)->flags & ROSTER_STARTED) == 0;
 }
 
-/* Asks the listed members for some seconds, because they may not know of this one yet. */
+/* Asks the listed members for the group's roster. It repeats that for some seconds, because they
+ * may not know of this member yet. */
 static int group_ask_peers(struct hosted_group *group, const struct host_options *options,
                            struct admission *admission)
 {
@@ -453,8 +454,9 @@ static int group_ask_peers(struct hosted_group *group, const struct host_options
     return error;
 }
 
-/* Finds out whether the group exists, and chooses its life (group_folders.h). A member that joins has a new id, so it may
- * take any life. A founder's id may have voted in a life that was removed here. */
+/* Finds out whether the group exists, and chooses its generation (group_folders.h). A member that
+ * joins has a new id, so it may take any generation. A founder's id may have voted in one that was
+ * removed here. */
 static int group_prepare(struct hosted_group *group, const struct host_options *options,
                          struct admission *admission, bool *ret_exists, char *sentence)
 {

@@ -24,14 +24,15 @@ int hosted_group_claim(struct hosted_group **ret_group, struct groups_host *host
 
 const char *hosted_group_path(const struct hosted_group *group);
 
-/* The group logs to the same place as its process, which may then write one line for many groups. This comes before the open. */
+/* Declares that the group logs to the same place as its process, which may then write one line for
+ * many groups. Call it before hosted_group_open(). */
 void hosted_group_share_log(struct hosted_group *group);
 
 /* Completes the options, and opens the host on the caller's thread. Errors: as host_open(). */
 int hosted_group_open(struct hosted_group *group, struct host_options *options,
                       struct host **ret_host, char *sentence);
 
-/* Lets the crew run the group's turns. */
+/* Lets the shared threads (crew.h) run the group's turns. */
 void hosted_group_run(struct hosted_group *group, const struct host_owner_calls *calls,
                       void *context);
 
