@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* chat_log.c -- an array of texts in order, and a table that finds them; see chat_log.h.
+/* chat_log.c -- keeps the chat log's texts in an array, with a hash table to find them.
  *
  * The hash table uses linear probing. Its size is a power of two, and twice that of the array. Each
  * entry holds the index of a text plus 1.
@@ -26,10 +26,10 @@ struct chat_text {
 
 struct chat_log {
     struct chat_text *texts;
-    size_t count, room; /* room: a power of two */
+    size_t count, room; /* `room` is the array's capacity, and a power of two. */
     size_t *table;      /* has 2 * room entries */
     size_t bytes;       /* the size of all texts */
-    decree_slot answer; /* what apply returned last */
+    decree_slot answer; /* the result of the last apply() */
     uint64_t loads;     /* This counts the states that were loaded. Each replaces all texts. */
 };
 
@@ -238,7 +238,7 @@ static int load_element(void *context, struct reader *input)
     int error;
 
     if (load->done)
-        return DECREE_CORRUPT; /* bytes after the end */
+        return DECREE_CORRUPT; /* The state has bytes after its last text. */
     if (!load->began)
         return load_head(load, input);
     if (load->left > 0)

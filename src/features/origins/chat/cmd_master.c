@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* cmd_master.c -- decree master: the command line. */
+/* cmd_master.c -- parses the command line of `decree master`. */
 #include <argp.h>
 #include <stddef.h>
 

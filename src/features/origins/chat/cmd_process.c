@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* cmd_process.c -- decree process: the command line of one process of the chat log. */
+/* cmd_process.c -- parses the command line of `decree process`, which runs one process of the chat
+ * log. */
 #include <argp.h>
 #include <assert.h>
 #include <signal.h>

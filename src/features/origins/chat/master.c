@@ -29,11 +29,13 @@
 #include "text_lookalike.h"
 #include "utf8.h"
 
-struct sent {            /* a message of the script */
+/* A message that the script has sent to a process. */
+struct sent {
     struct sent *next;   /* the next older message */
     struct child *child; /* the process that was given the message */
     bool acked;
-    unsigned put_off; /* the line of the script that waits for its ack; 0: none */
+    /* This is the script's line whose wait for this message's ack was postponed, or 0. */
+    unsigned put_off;
     char *text;
     char name[];
 };
@@ -54,7 +56,7 @@ struct master {
     size_t all_count, all_room;
     struct sent *messages; /* newest first */
     uint64_t slot;         /* the highest slot that was acknowledged */
-    char *log;             /* the answer to get chatLog; NULL: not here yet */
+    char *log;             /* the answer to `get chatLog`; NULL until it arrives */
     bool pong;
     bool expired, interrupted, failed;
     char complaint[SENTENCE_BYTES]; /* an error that a process has reported, or "" */
@@ -69,7 +71,7 @@ static void master_conclude(struct master *master);
 
 /* ---- saying ---- */
 
-/* Says what went wrong in the present line, and notes that something did; returns false. */
+/* Prints an error about the script's present line, and marks the run as failed. Returns false. */
 __attribute__((format(printf, 2, 3))) static bool master_fail(struct master *master,
                                                               const char *format, ...)
 {
@@ -139,7 +141,7 @@ static bool master_wait(struct master *master,
 
 /* ---- lines ---- */
 
-/* Waits until the script has more, or is over. Returns false after a signal. */
+/* Waits until the script's file has more input, or has ended. Returns false after a signal. */
 static bool wait_for_more(void *context, int descriptor)
 {
     struct master *master = context;
@@ -415,7 +417,7 @@ static void master_on_gone(void *context, struct child *child)
     char last[512];
 
     if (child->told || child->port == 0)
-        return; /* The code that waits for it reports its end. */
+        return; /* The code that waits for this process reports its end. */
     if (child->armed && child->exit_signal == SIGKILL) {
         master_note(master, "process %u has crashed, as requested in line %u", child->id,
                     child->ordered);

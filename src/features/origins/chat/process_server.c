@@ -39,7 +39,8 @@ struct session {
     uint32_t references;
 };
 
-struct message { /* a text on its way into the log */
+/* A text that waits to be decided and applied. */
+struct message {
     struct message *next;
     struct session *session;
     char id[MESSAGE_ID_BYTES];
@@ -48,19 +49,21 @@ struct message { /* a text on its way into the log */
     char text[];
 };
 
-struct ask { /* a request to see the log */
+/* A client's request to see the log. */
+struct ask {
     struct ask *next;
     struct session *session;
     /* The answer waits until this slot is applied. 0 asks for the log as it is. */
     decree_slot slot;
     uint64_t iteration; /* the iteration of the loop in which the request came */
     uint64_t since_ms;
-    bool reading; /* The engine makes a linearizable read for it. */
+    bool reading; /* A linearizable read for this request is under way. */
     bool answered;
 };
 
-struct order {                /* an order to crash at a failpoint */
-    enum failpoint_when when; /* NEVER: there is none */
+/* An order from the master to crash at a failpoint. */
+struct order {
+    enum failpoint_when when; /* NEVER if no crash is ordered */
     uint32_t receivers;
 };
 
@@ -68,7 +71,7 @@ struct process {
     uv_loop_t loop;
     uv_signal_t signals[2];
     uv_check_t check; /* runs after each turn of the host */
-    uv_timer_t tick;  /* active while somebody waits */
+    uv_timer_t tick;  /* runs while a request waits */
     const struct process_options *options;
     struct run_folder folder;
     struct cluster_spec cluster;

@@ -12,7 +12,8 @@
 #define LOG_TLS_SETTINGS 19u
 
 struct log_tls {
-    char values[LOG_TLS_SETTINGS][PATH_MAX]; /* empty: not given */
+    /* An empty value means that the setting was not given. */
+    char values[LOG_TLS_SETTINGS][PATH_MAX];
     struct tls_paths client_paths, peer_paths;
 };
 

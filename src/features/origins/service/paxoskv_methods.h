@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* paxoskv_methods.h -- the rows of the service paxoskv.PaxosKV, in the form of method_table.h. */
+/* paxoskv_methods.h -- lists the methods of paxoskv.PaxosKV for the method table
+ * (method_table.h). */
 #ifndef DECREE_FEATURES_PAXOSKV_METHODS_H
 #define DECREE_FEATURES_PAXOSKV_METHODS_H
 

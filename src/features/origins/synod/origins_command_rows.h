@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* origins_command_rows.h -- the commands of this feature, in the form of commands.h. */
+/* origins_command_rows.h -- lists this feature's commands for the command table (commands.h). */
 #ifndef DECREE_CMD_ORIGINS_COMMAND_ROWS_H
 #define DECREE_CMD_ORIGINS_COMMAND_ROWS_H
 

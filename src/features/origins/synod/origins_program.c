@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* origins_program.c -- connects this feature with the hooks of the program. */
+/* origins_program.c -- registers this feature's commands with the `decree` program. */
 #include <stddef.h>
 
 #include "command_feature.h"

@@ -17,13 +17,14 @@ struct synod_lines {
     uint64_t began_ns;
 };
 
-/* The printed times count from this call. */
+/* Initialises the printer. The printed times count from this call. */
 void synod_lines_init(struct synod_lines *lines, const struct synod_arguments *arguments);
 
 /* Prints which node this is. Call it once the node listens. */
 void synod_lines_start(const struct synod_lines *lines);
 
-/* The observer of a synod_host; context is the struct synod_lines. */
+/* Prints one step. This is the observer of a synod_host, and its context is the struct
+ * synod_lines. */
 void synod_lines_print(void *context, const struct synod_happening *happening);
 
 double synod_seconds_since(uint64_t began_ns);

@@ -5,7 +5,8 @@
 
 #include "synod_arguments.h"
 
-/* Writes a value in quotes, with escapes, and shortened if it does not fit. Returns its target. */
+/* Writes a value to `target` in quotes, with escapes, and shortened if it does not fit. Returns
+ * `target`. */
 const char *synod_value_text(char *target, size_t size, const struct decree_value *value);
 
 /* Prints a step to stdout, without a newline: "ballot 1 of :5001: asks for votes for "tea"". */

@@ -26,7 +26,7 @@ struct synod_warnings {
     struct synod_warning recent[SYNOD_WARNINGS_KEPT];
 };
 
-/* Lines begin with the seconds since began_ns. */
+/* Initialises the logger. Its lines begin with the seconds since began_ns. */
 void synod_warnings_init(struct synod_warnings *warnings, const struct synod_arguments *arguments,
                          uint64_t began_ns);
 

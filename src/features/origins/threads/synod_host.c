@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* synod_host.c -- runs a synod on an event loop, and reports its steps to an observer. It opens mostly by host_common.h:
- * it locks the data directory, listens, restores the state, and only then begins to send.
- */
+/* synod_host.c -- runs a synod on an event loop, and reports its steps to an observer. At its
+ * start, it uses host_common.h for most steps: it locks the data directory, listens, restores the
+ * state, and only then begins to send. */
 #include "synod_host.h"
 
 #include <assert.h>
@@ -44,8 +44,9 @@ struct synod_host {
     struct decree_value *decided; /* borrowed from the core */
     bool everyone_knows;
     uint64_t propose_at_ns, ask_at_ns, wake_at_ns; /* UINT64_MAX: never */
-    uint64_t ask_again_ns;                         /* the wait before the next question */
-    decree_node_id told_by;                        /* the node that reported the decision */
+    /* the wait before the node next asks the others for the decision */
+    uint64_t ask_again_ns;
+    decree_node_id told_by; /* the node that reported the decision */
 };
 
 const char *synod_happening_name(enum synod_happening_type type)
@@ -66,7 +67,8 @@ static void synod_host_notice(struct synod_host *host, const struct synod_happen
         host->observe(host->observe_context, happening);
 }
 
-/* Passes an event to the synod. That never fails, because the host passes only valid events. */
+/* Passes an event to the synod's core. That never fails, because the host passes only valid
+ * events. */
 static void step(struct synod_host *host, struct decree_synod_event event)
 {
     int error;
