@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_choice.c -- from words to the options of a run, and back; see sim_choice.h. */
+/* sim_choice.c -- converts between words of a command line and the options of a run; see
+ * sim_choice.h. */
 #include "sim_choice.h"
 
 #include <assert.h>

@@ -11,7 +11,7 @@
 
 struct sim_choice {
     uint64_t seed;
-    const char *scenario; /* borrowed; NULL: random faults */
+    const char *scenario; /* The scenario's name is borrowed. NULL means random faults. */
     struct sim_overrides overrides;
     bool calm, registers, etcd;
 };

@@ -14,7 +14,7 @@
 #include "sim_scenario_inside.h"
 
 #define RECORDS 6u
-/* The value of a record is this plus its number. */
+/* Each test record has this value plus its own number. */
 #define TOKEN UINT64_C(0x7265636f72640000)
 #define LIMIT_ELECTIONS 10u
 
@@ -174,6 +174,7 @@ void scenario_script_damaged_records(struct sim_run *run)
         trial_damage(&trial, &cluster->nodes[id]);
     trial_read(&trial);
     for (unsigned id = 1; id <= cluster->node_count; id++)
-        sim_node_crash(&cluster->nodes[id], false); /* open requests point to the trial */
+        /* The crash ends open requests, which point to `trial`. */
+        sim_node_crash(&cluster->nodes[id], false);
     world_stop(&run->world);
 }

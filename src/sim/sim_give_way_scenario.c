@@ -78,7 +78,7 @@ static void expect_no_election(struct sim_run *run, uint64_t ns, const char *whe
 }
 
 /* Expects that the second client completes ten operations in five seconds, without an election.
- * Most commands are large, so that cannot happen by chance. */
+ * Most commands are large, so they cannot pass a faulty link by chance. */
 static void expect_writes(struct sim_run *run, const char *when)
 {
     uint64_t completed = run->workload.clients[2].completed;
@@ -139,7 +139,7 @@ void scenario_script_no_better_leader(struct sim_run *run)
     unsigned majority = run->cluster.node_count / 2 + 1, leader, follower;
     uint64_t value_bytes = run->options.value_bytes;
 
-    run->options.value_bytes = 1; /* the leader would wait longer for large commands */
+    run->options.value_bytes = 1; /* The leader would wait longer for large commands. */
     leader = script_start(run);
     follower = node_after(run, leader, 1);
     for (unsigned i = 1; i <= majority; i++)
@@ -195,6 +195,6 @@ void scenario_script_crawling_links(struct sim_run *run)
     sim_run_expect(run, run->workload.acknowledged > acknowledged + 2, "writes on slow links");
     limit_bandwidth(run, 0);
     workload_stop(&run->workload);
-    sim_run_for(run, 150 * SIM_SECOND); /* the links deliver what they have taken */
+    sim_run_for(run, 150 * SIM_SECOND); /* The links deliver the packets that are under way. */
     workload_start(&run->workload, sim_cluster_everyone(&run->cluster));
 }

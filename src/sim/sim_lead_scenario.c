@@ -27,8 +27,8 @@ static void script_await_leader(struct sim_run *run, unsigned set, unsigned lead
     sim_run_expect(run, sim_cluster_leader(&run->cluster, set) == leader, "%s", expected);
 }
 
-/* Starts the clients, and waits until node 1 leads. It lets some time pass first, because the first
- * roster takes a ballot of its own. */
+/* Starts the clients, and waits until node 1 leads. It lets some time pass first, because deciding
+ * the first roster takes a ballot of its own. */
 static void script_begin(struct sim_run *run, unsigned set)
 {
     workload_start(&run->workload, set);
@@ -97,7 +97,7 @@ void scenario_script_flapping_site(struct sim_run *run)
     script_await_leader(run, ALL, 1, 10, "that the lead returns when the link is steady");
 }
 
-/* With five nodes, only node 5 reaches a quorum. */
+/* Prepares a scenario with five nodes, in which only node 5 reaches a quorum. */
 void scenario_prepare_last_resort(struct sim_options *options)
 {
     scenario_prepare_two_sites(options);

@@ -148,7 +148,8 @@ void scenario_script_wiped_disk(struct sim_run *run)
     script_serve(run, FIRST_THREE);
 }
 
-/* Each node is a prepare quorum, so a read of a register needs no peer. */
+/* Prepares a cluster in which each node is a prepare quorum by itself, so a read of a register
+ * needs no peer. */
 void scenario_prepare_wiped_alone(struct sim_options *options)
 {
     scenario_prepare_roster(options);
@@ -174,7 +175,8 @@ void scenario_script_wiped_alone(struct sim_run *run)
     register_clients_start(&run->registers, FIRST_THREE);
 }
 
-/* Gives the node its folder from another cluster with the same settings. */
+/* Replaces the node's data folder with that of the same node in another cluster with the same
+ * settings. */
 static void script_take_foreign_folder(const struct sim_run *run, struct sim_node *node)
 {
     struct sim_run *other = malloc(sizeof(*other));
@@ -210,7 +212,8 @@ void scenario_script_foreign_folder(struct sim_run *run)
 void scenario_prepare_old_folder(struct sim_options *options)
 {
     scenario_prepare_roster(options);
-    /* No such fault happens in a scenario, but the option makes the engines' numbers random. */
+    /* Scenarios have no random faults, but the option old_copy also makes the engines begin with
+     * random numbers. */
     options->old_copy = options->seconds;
     options->value_bytes = 1;
     if (options->seed % 2 == 0)
@@ -237,8 +240,9 @@ static void script_expect_repair(struct sim_run *run, struct sim_node *node, uns
     sim_run_expect(run, run->cluster.counts.repairs == 1, "that the next start repairs the node");
 }
 
-/* Node 3 returns on an old copy of its disk. The seed selects whether the later state has a start
- * of its own, whether the peers restart, and how often the copy starts while they are frozen. */
+/* Node 3 returns on an old copy of its disk. The seed selects whether the node has restarted since
+ * the copy was made, whether the peers restart, and how often it starts on the copy while they are
+ * frozen. */
 void scenario_script_old_folder(struct sim_run *run)
 {
     struct sim_node *nodes = run->cluster.nodes, *node = &nodes[3];
@@ -262,8 +266,8 @@ void scenario_script_old_folder(struct sim_run *run)
     script_expect_repair(run, node, FIRST_THREE);
 }
 
-/* Node 3 returns on an old copy of its disk. Node 1 has missed the later state, and is the first to
- * answer it. */
+/* Node 3 returns on an old copy of its disk. Node 1 was down while node 3 went on after the copy,
+ * and is the first to answer it. */
 void scenario_script_late_witness(struct sim_run *run)
 {
     struct sim_node *nodes = run->cluster.nodes, *node = &nodes[3];
@@ -321,7 +325,8 @@ void scenario_script_no_witness(struct sim_run *run)
 
 /* ---- members that leave, come late or differ ---- */
 
-/* The leader's promise to itself takes so long that a follower with an earlier timer would win. */
+/* Prepares five nodes with slow syncs. The leader's promise to itself then takes so long that a
+ * follower with an earlier timer would win. */
 void scenario_prepare_follower_removed(struct sim_options *options)
 {
     scenario_prepare_roster(options);
@@ -433,7 +438,7 @@ void scenario_script_slow_heartbeats(struct sim_run *run)
     script_serve(run, NODE(2) | NODE(3));
     sim_run_for(run, 6 * run->options.election); /* its first greetings may take that long */
     liveness_hand_over(&run->workload, FIRST_THREE, 1, script_limit(run));
-    workload_stop(&run->workload); /* reads cause heartbeats too */
+    workload_stop(&run->workload); /* Reads would cause heartbeats too. */
     adopted = run->cluster.ballots.adopted;
     sim_run_for(run, 10 * run->options.election);
     sim_run_expect(run, run->cluster.ballots.adopted == adopted, "that node 1 stays the leader");
@@ -474,7 +479,7 @@ void scenario_script_all_others_replaced(struct sim_run *run)
         return;
     script_serve(run, others);
     script_expect_fate(run, &cluster->nodes[1], ENGINE_FATE_REMOVED);
-    sim_node_crash(&cluster->nodes[6], true); /* so the cluster needs node 3 */
+    sim_node_crash(&cluster->nodes[6], true); /* Now the cluster needs node 3 for a quorum. */
     sim_node_restart(&cluster->nodes[3]);
     script_serve(run, NODE(3) | NODE(4) | NODE(5));
 }

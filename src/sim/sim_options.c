@@ -22,7 +22,7 @@
 /* No option may exceed this, so that sums of a few values fit into 64 bits. */
 #define KNOB_VALUE_MAX 1e18
 #define MS SIM_MILLISECOND
-/* With --etcd, a segment has room for this many of the largest values. */
+/* With --etcd, a journal file has room for this many of the largest values. */
 #define SEGMENT_VALUES 4u
 #define ETCD_KEYS_MAX 99u
 #define ETCD_KEY_BYTES_MAX 40u
@@ -377,8 +377,8 @@ void sim_options_calm_etcd(struct sim_options *ret_options, uint64_t seed)
     ret_options->clients = ret_options->watchers = ret_options->sessions = 2;
 }
 
-/* Switches most faults of the cluster off. With half of all faults, a cluster often has no leader,
- * but the races of the services need one that is busy. */
+/* Switches most faults of the cluster off. With the usual half of all faults on, a cluster often
+ * has no leader, but the races in etcd's services need a busy one. */
 static void spare_cluster(struct sim_options *options)
 {
     options->crash = options->power = options->leader_loss = options->promise_crash = 0;
@@ -387,9 +387,9 @@ static void spare_cluster(struct sim_options *options)
     options->change = options->wipe = options->damage = options->old_copy = 0;
 }
 
-/* Draws the options of the store. A server has slab files, streams and reused segments, so most
- * seeds have them too. The others are like a member of an earlier release. Small leaves give an
- * index of several levels with less than a hundred keys. */
+/* Draws the options of the store. A real server has slab files, streams its state, and reuses
+ * journal files, so most seeds do too. The others are like a member of an earlier release. Small
+ * leaves give an index of several levels with less than a hundred keys. */
 static void choose_store(struct sim_options *options)
 {
     struct prng prng;
@@ -427,8 +427,9 @@ static void choose_operator(struct sim_options *options)
     options->auto_join = prng_below(&prng, options->recover != 0 ? 2 : 8) == 0;
 }
 
-/* A seed is about leases, about watches, or about both. Leases count seconds, so some faults last that long, and
- * heartbeats are rarer than in other runs. The journals are cut early, because few commands fill them. */
+/* A seed stresses leases, watches, or both. Leases count seconds, so some faults last that long,
+ * and heartbeats are rarer than in other runs. Checkpoints come early, because few commands fill
+ * the journals. */
 void sim_options_draw_etcd(struct sim_options *options, uint64_t seed)
 {
     static const uint64_t lease_seconds[] = {1, 1, 1, 2, 2, 3, 4, 5};
@@ -587,8 +588,8 @@ static void override_roster(struct sim_options *options, const struct sim_overri
         options->roster = 0;
 }
 
-/* Makes the store's options consistent with those from the command line. slab_rot needs streams,
- * because only a machine with streams can wait for a repair. */
+/* Makes the store's options consistent with those from the command line. slab_rot needs the option
+ * `exchange`, because only a machine that streams its state can wait for a repair. */
 static void override_store(struct sim_options *options, const struct sim_overrides *overrides)
 {
     if (!overridden(overrides, "slab_rot") &&

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_options.h -- the table of all options ("knobs") of a simulation. A seed draws them, and the
- * command line can override them.
+/* sim_options.h -- lists all options ("knobs") of a simulation. A seed draws them, and the command
+ * line can override them.
  *
  * A seed turns on a random subset of the faults, each with a random strength. With all faults on at
  * once, some bugs would hide behind others ("swarm testing", Groce et al. 2012). Faults that happen
@@ -161,13 +161,11 @@ struct sim_overrides {
 
 const struct sim_knob *sim_knobs(size_t *ret_count);
 
-/* Returns the index of the knob with this name, or -1. */
+/* Returns the index of the option with this name, or -1. */
 int sim_knob_index(const char *name);
 
-/*
- * Reads a value in the knob's unit, such as "10%", "250ms", "64k" or "5". Returns false if the text
- * is invalid.
- */
+/* Overrides an option with a value in its unit, such as "10%", "250ms", "64k" or "5". Returns false
+ * if the text is invalid. */
 bool sim_override(struct sim_overrides *overrides, int knob, const char *text);
 
 /* Fills in the options for a healthy cluster under load. Every scenario begins with these. */
@@ -180,13 +178,13 @@ void sim_options_draw(struct sim_options *ret_options, uint64_t seed);
 void sim_options_calm_etcd(struct sim_options *ret_options, uint64_t seed);
 void sim_options_draw_etcd(struct sim_options *ret_options, uint64_t seed);
 
-/* Applies the overrides, and then makes the dependent knobs consistent with them. */
+/* Applies the overrides, and then makes the options that depend on them consistent. */
 void sim_options_override(struct sim_options *options, const struct sim_overrides *overrides);
 
-/* Gives half of the seeds bursts of sets on the registers. */
+/* For half of the seeds, this turns on bursts of writes to the registers. */
 void sim_options_draw_bursts(struct sim_options *options);
 
-/* Draws the knobs `compare` and `diverge` from the seed. */
+/* Draws the options `compare` and `diverge` from the seed. */
 void sim_options_draw_comparison(struct sim_options *options);
 
 /* Moves the load to the registers: the log's clients become clients of the registers, and the log
@@ -197,7 +195,7 @@ void sim_options_prefer_registers(struct sim_options *options,
 /* Returns NULL, or a sentence that says why such a run is impossible. */
 const char *sim_options_check(const struct sim_options *options);
 
-/* Writes a knob's value in the form that the command line accepts. */
+/* Writes an option's value in the form that the command line accepts. */
 void sim_knob_print(const struct sim_options *options, int knob, char *text, size_t size);
 
 #endif

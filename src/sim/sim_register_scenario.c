@@ -48,10 +48,8 @@ void scenario_script_busy_disk(struct sim_run *run)
 
 /* --- killed_in_turn --- */
 
-/*
- * Returns true if the node is in the minority that is down in this round. Each node in turn is the
- * first of it.
- */
+/* Returns true if the node is in the minority that is down in this round. That minority begins with
+ * another node in each round. */
 static bool is_victim(const struct sim_run *run, unsigned round, unsigned id)
 {
     unsigned nodes = run->cluster.node_count, victims = (nodes - 1) / 2;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_run.c -- the phases of a run. */
+/* sim_run.c -- runs the phases of one simulation; see sim_run.h. */
 #include "sim_run.h"
 
 #include <assert.h>
@@ -11,7 +11,7 @@
 #include "engine_machine.h"
 #include "random_range.h"
 
-/* A leader must stay for this many election timeouts. */
+/* A leader counts as steady when it has stayed for this many election timeouts. */
 #define RUN_STEADY_ELECTIONS 4u
 #define RUN_COPY_LIMITS_MAX 4u
 /* The cluster must recover within this many election timeouts. */
@@ -84,7 +84,8 @@ static unsigned draw_member(struct prng *prng, unsigned set)
     return id;
 }
 
-/* Returns all nodes, or a random set that is just large enough, or something in between. */
+/* Draws the set of nodes that are healed after the faults. It has all nodes, or just enough for the
+ * quorums, or something in between. */
 static unsigned run_draw_survivors(struct sim_run *run, struct prng *prng)
 {
     const struct sim_options *options = &run->options;
@@ -168,11 +169,9 @@ static bool run_is_changing(const struct sim_run *run)
     return !roster_is_at_rest(&run->cluster.roster) || admin_waits(&run->faults.admin);
 }
 
-/*
- * Runs the safety phase with a roster. Operations come in bursts, so that they last for the whole
- * phase and still compete. Bursts are four times as frequent during changes and repairs. Later
- * phases have a light load.
- */
+/* Runs the phase with faults, in a run with a roster. Operations come in bursts, so that they last
+ * for the whole phase and still compete. Bursts are four times as frequent during changes and
+ * repairs. Later phases have a light load. */
 static void run_in_bursts(struct sim_run *run)
 {
     struct sim_options *options = &run->options;
@@ -208,7 +207,8 @@ static uint64_t latest_epoch(const struct sim_run *run)
     return latest;
 }
 
-/* Returns true if all nodes have the members of the options, in a configuration after this one. */
+/* Returns true if all nodes have the members that the options give, in a configuration after this
+ * epoch. */
 static bool has_first_members(const struct sim_run *run, uint64_t epoch)
 {
     for (unsigned id = 1; id <= run->cluster.node_count; id++) {
@@ -225,12 +225,10 @@ static bool has_first_members(const struct sim_run *run, uint64_t epoch)
     return true;
 }
 
-/*
- * Restores the quorums of the options, which the next phases rely on. All nodes are healed, and the
- * leader is asked until all have them. Where the log has room for only a few slots, another node's
- * command could wait for long. The configuration must be a new one, so that earlier requests have
- * no effect any more.
- */
+/* Restores the quorums of the options, which the next phases rely on. It heals all nodes, and
+ * repeats the request until all have these quorums. It asks the leader, because another node's
+ * command could wait long if the log has room for only a few slots. The configuration must be a new
+ * one, so that earlier requests have no effect any more. */
 static void run_restore_members(struct sim_run *run)
 {
     uint64_t until_ns = run->world.now_ns + run_limit(run);
@@ -253,9 +251,9 @@ static void run_restore_members(struct sim_run *run)
     }
 }
 
-/* Returns the time limit of a phase, extended for copying the registers. That takes a round trip
- * for each page, and some seeds have pages of a few bytes. The extension is bounded, so a copy that
- * always begins again still fails. */
+/* Returns the time limit of a phase, extended for copying the registers to other members. That
+ * takes a round trip for each page, and some seeds have pages of a few bytes. The extension is
+ * bounded, so a copy that always begins again still fails. */
 static uint64_t run_limit_with_copy(const struct sim_run *run, uint64_t pages)
 {
     uint64_t copy_ns = pages * 2 * (run->options.delay + run->options.delay_spread);

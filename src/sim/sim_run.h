@@ -28,28 +28,28 @@ struct sim_run {
 
 struct sim_result {
     struct verdict verdict;
-    uint64_t digest; /* equal for equal runs */
+    uint64_t digest; /* a checksum of the run, which is equal for equal runs */
     uint64_t events, virtual_ns, packets, crashes, partitions, disk_errors, transfers,
         unfit_programs;
     uint64_t operations, acknowledged; /* Both count the operations of all clients. */
     uint64_t slots, leaders; /* These count the log's decided slots, and its changes of leader. */
     /* These count the registers' versions that were seen, and their ballots. */
     uint64_t versions, ballots;
-    /* These count batches of a register's versions; see check_proposals.h. */
+    /* These count the batches ("runs") in which several versions of a register are proposed
+     * together; see check_proposals.h. */
     uint64_t runs, runs_completed;
     struct sim_member_counts members;
-    /*
-     * register_clients.h measures the first two for the registers. A script compares them with
-     * retry_ns.
-     */
+    /* The first two are measured by the registers' clients (register_clients.h). A scenario
+     * compares them with retry_ns, the retransmission interval. */
     uint64_t longest_wait_ns, longest_gap_ns, retry_ns;
 };
 
 struct sim_scenario {
     const char *name, *text;
-    /* This changes the options of sim_options_calm(). */
+    /* Adapts the options, which begin as those of sim_options_calm(), to the scenario. */
     void (*prepare)(struct sim_options *options);
-    /* This plays the scenario, and may fail run->verdict. A stopped world is not judged. */
+    /* Plays the scenario, and may fail run->verdict. If it stops the world, the final checks are
+     * skipped. */
     void (*script)(struct sim_run *run);
 };
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* check_broadcast.h -- the checkers of total order broadcast, one for each property. */
+/* check_broadcast.h -- checks the properties of total order broadcast, with one checker for
+ * each. */
 #ifndef DECREE_SIM_CHECK_BROADCAST_H
 #define DECREE_SIM_CHECK_BROADCAST_H
 
@@ -9,13 +10,14 @@
 #include "network.h"
 #include "verdict.h"
 
-struct broadcast_checks { /* It begins all zero, except for `verdict`. */
+/* The state of all broadcast checkers. It begins all zero, except for `verdict`. */
+struct broadcast_checks {
     struct verdict *verdict;
     uint64_t lives[SIM_NODES_MAX + 1]; /* counts the starts ("lives") of each node */
     /* The checker total_order keeps the common order of all nodes here, from index 0. */
     struct message_name *order;
     size_t order_count, order_room;
-    /* This counts the messages that each node has delivered in its present life. */
+    /* This counts the messages that each node has delivered since its last start. */
     uint64_t places[SIM_NODES_MAX + 1];
     /* The checker no_duplication keeps here the life in which each node last delivered each
      * message. */
@@ -61,7 +63,7 @@ void fifo_on_deliver(struct broadcast_checks *checks, uint64_t now_ns, unsigned 
  * must deliver it in the end. */
 void uniform_agreement_on_deliver(struct broadcast_checks *checks, unsigned node,
                                   const struct message_name *name);
-/* Checks at the end of the run that the node has delivered everything in its present life. */
+/* Checks at the end of the run that the node has delivered everything since its last start. */
 void uniform_agreement_finish(struct broadcast_checks *checks, uint64_t now_ns, unsigned node);
 
 #endif

@@ -41,7 +41,7 @@ void configurations_on_vote(struct configurations *checker, decree_node_id membe
     checker->votes[checker->vote_count++] = (struct configurations_vote){slot, ballot, member};
 }
 
-/* Returns the number of voters that have one of these votes in the ballot. */
+/* Returns how many voters have voted in this ballot, according to `votes`. */
 static uint32_t configurations_count(const struct decree_members *members,
                                      const struct configurations_vote *votes, size_t count,
                                      struct decree_ballot ballot)

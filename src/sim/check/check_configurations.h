@@ -16,7 +16,7 @@ struct configurations_vote;
 
 struct configurations {
     struct verdict *verdict;
-    /* These members govern the next slot. Their notes are left out. */
+    /* These members decide the next slot. The configuration's notes are left out. */
     struct decree_members members;
     decree_slot decided;
     bool is_forced; /* an operator recovers the cluster, so slots are decided without votes */

@@ -42,7 +42,8 @@ void agreement_on_decision(struct agreement *agreement, uint64_t now_ns, unsigne
 
 struct apply_order {
     struct verdict *verdict;
-    decree_slot decided[SIM_NODES_MAX + 1]; /* the last slot since the node's start */
+    /* the last slot that each node has reported since its start */
+    decree_slot decided[SIM_NODES_MAX + 1];
     bool to_apply[SIM_NODES_MAX + 1]; /* the last decision is a command that was not applied yet */
 };
 
@@ -85,7 +86,8 @@ void exactly_once_on_decision(struct exactly_once *once, uint64_t now_ns, unsign
 
 struct durability_slot {
     uint64_t acknowledged; /* the operation that was acknowledged to a client; 0: none */
-    uint64_t found[SIM_NODES_MAX + 1]; /* the operation that each node has had since its start */
+    /* the operation that each node has reported for this slot since its start */
+    uint64_t found[SIM_NODES_MAX + 1];
 };
 
 struct durability {

@@ -32,8 +32,8 @@ enum sim_node_state { SIM_NODE_DOWN = 1, SIM_NODE_UP, SIM_NODE_FROZEN };
 struct sim_packet;
 struct sim_cluster;
 
-/* This is a message with the set of its receivers. The trace prints the messages of a turn that
- * differ only in their receiver as one. */
+/* A sent message, with the set of its receivers. Messages of one turn that differ only in their
+ * receiver are printed as one line of the trace. */
 struct sim_sending {
     struct decree_message message;
     unsigned to; /* has a bit for each receiver */
@@ -88,7 +88,8 @@ struct sim_node {
     unsigned sending_count;
 };
 
-struct sim_watch { /* hooks for faults that follow from what a node does; each may be NULL */
+/* Hooks that let a fault strike right when a node does something. Each may be NULL. */
+struct sim_watch {
     void *context;
     void (*on_trace)(void *context, struct sim_node *node, const struct decree_trace *trace);
     /* The node sends a promise for a register. */
@@ -101,7 +102,9 @@ struct sim_watch { /* hooks for faults that follow from what a node does; each m
     void (*on_event)(void *context, struct sim_node *node, const struct engine_event *event);
 };
 
-struct sim_observer { /* The lab sets these hooks. Otherwise they are all zero. */
+/* Hooks through which the interactive lab observes the nodes. Without the lab, they are all
+ * zero. */
+struct sim_observer {
     void *context;
     void (*on_trace)(void *context, struct sim_node *node, const struct decree_trace *trace);
     /* The node appends a record; or restores it, if the node is still down. */
@@ -132,9 +135,11 @@ struct sim_cluster {
     struct broadcasts broadcasts;
     struct proposals proposals;
     uint64_t crashes, checkpoints, transfers, disk_errors, unfit_programs;
-    uint64_t register_pages; /* counts the pages of registers sent for moves and repairs */
+    /* This counts the messages with registers that nodes have sent for changes of members and for
+     * repairs. */
+    uint64_t register_pages;
     struct sim_member_counts counts;
-    bool has_spread; /* a checkpoint has given a wrong state to another node */
+    bool has_spread; /* A node has passed a wrong state to another node in a checkpoint. */
     /* A node has loaded a checkpoint that lacks the checksum of its commands. */
     bool has_lacked_sum;
     struct sim_watch watch;

@@ -19,8 +19,8 @@ struct sim_executor {
     struct sim_journal *journal;
     /* These are the driver's own functions. This file wraps some of them. */
     struct journal_ops shipped;
-    uint64_t timer_ns[WORKERS_END]; /* the earliest event for a sleeping worker */
-    uint64_t members_ns;            /* the duration of the next JOB_MEMBERS */
+    uint64_t timer_ns[WORKERS_END]; /* the earliest scheduled wake-up of each sleeping worker */
+    uint64_t members_ns;            /* how long the next write of the file "members" takes */
     bool runs;
 };
 
@@ -345,8 +345,8 @@ static void journal_end(struct sim_journal *journal)
     journal->life++;
 }
 
-/* Of the jobs that are under way, one in three runs up to a random operation of the disk. The
- * others leave no trace, which is the hardest case for a node that has not waited for a sync. */
+/* One in three of the jobs under way runs up to a random disk operation. The others leave no trace,
+ * which is the hardest case for a node that has not waited for a sync. */
 void sim_journal_kill(struct sim_journal *journal)
 {
     bool cuts_off = journal->executor->runs && journal->options->thread_delay != 0;

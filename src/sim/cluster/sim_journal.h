@@ -2,8 +2,9 @@
 /* sim_journal.h -- runs the real journal's jobs on a simulated disk and in virtual time. It is the
  * simulator's executor for journal_driver.h.
  *
- * It plays the part of the threads. A job reaches the disk at the end of its time, and meanwhile the other workers and
- * the node continue. A crash may cut off the jobs that are under way. The struct outlives the lives of its node.
+ * It plays the part of the threads. A job reaches the disk at the end of its time, and meanwhile
+ * the other workers and the node continue. A crash may cut off the jobs that are under way. The
+ * struct outlives the restarts of its node.
  */
 #ifndef DECREE_SIM_JOURNAL_H
 #define DECREE_SIM_JOURNAL_H
@@ -21,7 +22,7 @@ struct sim_journal_owner {
     void (*notify)(void *context);
     void (*synced)(void *context);                  /* records have become durable */
     void (*fatal)(void *context, const char *text); /* a sync failed: the node must end */
-    /* The file "members" is durable with these contents. */
+    /* This is called when the file "members" has become durable with these contents. */
     void (*kept)(void *context, const struct decree_value *members);
     void (*appended)(void *context, const struct decree_record *record); /* may be NULL */
 };
@@ -35,11 +36,14 @@ struct sim_journal {
     struct disk_journal *journal;
     struct sim_journal_owner owner;
     const struct sim_options *options;
-    /* These are this node's own values of the two options; see sim_node_open.c. */
+    /* Each node may have its own values of these two options; see sim_node_open.c. */
     uint64_t checkpoint_bytes, tail_bytes;
-    struct prng prng; /* The lab's lessons depend on the order of this generator's draws. */
+    /* The interactive lab's lessons depend on the order in which numbers are drawn from this
+     * generator. */
+    struct prng prng;
     struct prng luck; /* This generator makes all other choices. */
-    /* This grows with every opening and closing. Events of an earlier life are ignored. */
+    /* This grows whenever the journal opens or closes. Events that were scheduled before that are
+     * ignored. */
     uint64_t life;
     uint64_t stalled_until_ns;
     bool frozen;

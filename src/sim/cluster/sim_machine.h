@@ -28,7 +28,8 @@ struct sim_machine_command {
     enum operation_kind kind;
     uint32_t key;
     uint64_t value;
-    const uint8_t *guest; /* the bytes of the padding; NULL: a pattern */
+    /* These bytes are used as the command's padding. If this is NULL, a fixed pattern is used. */
+    const uint8_t *guest;
 };
 
 void sim_machine_release(struct sim_machine *machine);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_member.c -- the settings and the folder of a member; see sim_member.h. */
+/* sim_member.c -- assigns members to simulated nodes, and wipes or copies their disks; see
+ * sim_member.h. */
 #include <assert.h>
 #include <stdio.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_member.h -- the member that a simulated node runs, and the checks of its conduct.
+/* sim_member.h -- tracks which member a simulated node runs, and checks that member's behaviour.
  *
  * A node is a machine with an address: its number is the port of its contact. With a roster it runs one
  * member after the other, each with a new id and a new folder. Without a roster, the id is the node's number.
@@ -15,7 +15,8 @@
 struct sim_cluster;
 struct sim_node;
 
-/* This is the truth about a data folder, which the engine must find out by itself. */
+/* The true state of a data folder. The simulator knows it, but the engine must find it out by
+ * itself. */
 enum sim_folder {
     SIM_FOLDER_WHOLE = 1,
     /* The folder counts as damaged until the next start. */
@@ -28,15 +29,15 @@ enum sim_folder {
 };
 
 struct sim_member {
-    decree_node_id id; /* 0: the node is unused */
+    decree_node_id id; /* 0 if the node runs no member */
     enum sim_folder folder;
-    enum engine_fate fate; /* why its last run has ended */
-    bool recovers;         /* the next start makes a new cluster */
-    /* In its present run, the member awaits a repair (in_doubt), or has sent a message under its
-     * incarnation (has_spoken). */
+    enum engine_fate fate; /* why the member last ended */
+    bool recovers;         /* Its next start makes a new cluster, as `decree recover` does. */
+    /* in_doubt says that the member awaits a repair. has_spoken says that it has sent a message
+     * that depends on its incarnation. Both concern only the time since its last start. */
     bool in_doubt, has_spoken;
     uint64_t known_epoch; /* the epoch of the first roster that names its folder; 0: none */
-    uint64_t last_round;  /* the last round of its heartbeats, in any run */
+    uint64_t last_round;  /* the round number of its last heartbeat, across restarts */
     /* These are the incarnation and the last record in the saved copy of its disk. They are 0 if
      * there is no copy. */
     uint64_t copy_incarnation;
@@ -44,11 +45,11 @@ struct sim_member {
     /* The member runs on an old copy of its disk, beside members that have not seen a later
      * state. */
     bool lacks_witness;
-    /* These are for the faults that make the member's state wrong; see sim_tally.h. */
+    /* These record the faults that have made the member's state wrong; see sim_tally.h. */
     bool is_suspect, edits_checkpoint;
     uint8_t edited_bits;
     bool has_rot; /* a slab file that its next start may need is damaged */
-    /* These fields reflect the durable file "members". */
+    /* These say what the durable file "members" contains. */
     uint64_t kept_epoch;
     bool kept_doubt, can_repair;
 };
@@ -57,18 +58,16 @@ struct sim_member_counts {
     uint64_t changes; /* the changes of members that were accepted */
     uint64_t wipes;
     uint64_t old_copies; /* the old copies of disks that were put back */
-    /* Renewals, the repairs through the leader, also count as repairs. */
+    /* A renewal is a repair through the leader. It also counts in `repairs`. */
     uint64_t repairs, renewals;
-    /*
-     * These count the states that faults have made wrong, the nodes that ended for that reason, and
-     * those that an operator told to concede.
-     */
+    /* These count the states that faults have made wrong, the nodes that have ended for that
+     * reason, and the nodes that an operator has told to give up their state. */
     uint64_t spoiled, noticed, conceded;
 };
 
 struct roster_contact sim_member_contact(unsigned node);
 
-/* Writes the roster of epoch 0. */
+/* Fills in the roster of the cluster's first members. */
 void sim_member_founders(const struct sim_cluster *cluster, struct roster *ret_roster);
 
 /*
@@ -82,10 +81,8 @@ void sim_member_become(struct sim_node *node, decree_node_id id);
 /* Wipes the disk of a node that is down. Its settings stay. */
 void sim_member_wipe(struct sim_node *node);
 
-/*
- * The first copies the disk of a running node. The second stops the node and puts the copy back,
- * and may be called any number of times.
- */
+/* The first function copies the disk of a running node. The second stops the node and puts the copy
+ * back, and may be called any number of times. */
 void sim_member_copy(struct sim_node *node);
 void sim_member_return_copy(struct sim_node *node);
 

@@ -110,7 +110,7 @@ static void member_on_exit(void *context, uint64_t life, void *memory)
         return;
     sim_journal_close(&node->journal);
     sim_node_crash(node, false);
-    if (node->member.fate == ENGINE_FATE_UNFIT) /* the operator installs another program */
+    if (node->member.fate == ENGINE_FATE_UNFIT) /* The operator will install another program. */
         sim_node_restart(node);
 }
 
@@ -205,8 +205,8 @@ static bool member_uses_incarnation(const struct decree_message *message)
     return message->type == DECREE_P1A || (message->type == DECREE_P2B && message->count > 0);
 }
 
-/* Checks that a member's rounds of heartbeats never go back. Small rounds are exempt, because a
- * node counts from 0 until its start is durable. */
+/* Checks that the round numbers in a member's heartbeats never go back. Small numbers are exempt,
+ * because a node counts from 0 until its start is durable. */
 static void member_check_round(struct sim_node *node, uint64_t round)
 {
     if (round <= UINT32_MAX || node->cluster->options->roster == 0)

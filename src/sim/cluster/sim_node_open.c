@@ -15,7 +15,7 @@
 /* ---- the settings of the engine and the journal ----
  *
  * With the chance that the option `unequal` gives, a starting node draws its own settings, near
- * those of the run. The draws depend on the seed, the node and its life alone. */
+ * those of the run. The draws depend on the seed, the node and the number of its start alone. */
 
 #define REGISTER_REQUESTS_MAX 512u
 #define NEAR_THE_END 64u
@@ -36,9 +36,9 @@ static uint64_t settings_around(struct prng *prng, uint64_t number)
     return number == 0 ? 0 : random_magnitude(prng, (number + 3) / 4, 4 * number);
 }
 
-/* Varies the node's limits and times. It still accepts values of half the run's size. Times only
- * grow, because the run's delays are short beside its heartbeat. A node may keep versions longer
- * than the checker expects, but never shorter. */
+/* Varies the node's limits and timeouts. The node still accepts values of half the option
+ * value_bytes. Timeouts only grow, so that the run's network delays stay short beside a heartbeat.
+ * A node may keep a register's versions longer than the checker expects, but never shorter. */
 static void settings_vary_cores(const struct sim_node *node, struct decree_config *core,
                                 struct decree_registers_config *registers)
 {
@@ -166,9 +166,9 @@ static struct engine_numbers node_numbers(const struct sim_node *node,
     return numbers;
 }
 
-/* Passes a decision to the checkers. With slab_rot, the guest's commands may wait for a repair, so
- * the simulator's own machine applies each one here. After damage in the journal, the start's
- * second engine reports those again that have waited in the first. */
+/* Passes a decision to the checkers. With the option slab_rot, the store's commands may wait for a
+ * repair, so the simulator's own machine applies each command here. After damage in the journal, a
+ * start opens a second engine, which reports the commands again that were waiting in the first. */
 static void node_on_decision(void *context, decree_slot slot, const struct decree_command *command)
 {
     const struct sim_node *node = context;
@@ -244,7 +244,7 @@ static void sim_settings_of_journal(struct sim_node *node, struct disk_journal_o
 
 /* ---- the callbacks of start.h ---- */
 
-/* Setting a journal aside takes about this many operations on the disk. */
+/* Moving a damaged journal out of the way takes about this many operations on the disk. */
 #define SET_ASIDE_OPERATIONS 36u
 /* A record has at most this many bytes beside the padding of its value. */
 #define RECORD_OVERHEAD_BYTES 128u
@@ -264,8 +264,9 @@ static struct sim_node *node_of(void *context)
  * only some peers answer, so that the greetings are tested too. In other runs only a node that
  * joins gets answers.
  *
- * A peer that has not heard of this member yet is silent. If its roster had an earlier member at
- * this address, the two would be like an emptied member and a peer that has never met it. */
+ * A peer that has not heard of this member yet is silent. Its roster may have an earlier member at
+ * this address, and the two nodes would then look like an emptied member and a peer that has never
+ * met it. */
 static bool node_ask(void *context, struct start_peers *peers, unsigned attempt)
 {
     const struct start_settings *settings = &((struct node_start *)context)->run.settings;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_state.c -- see sim_state.h. The bytes are, for each slot, origin, incarnation, sequence, the size
- * of the value plus one (0: none) and the value. In runs that compare, the errors of the tally come first. */
+/* sim_state.c -- see sim_state.h. For each slot, a saved state has the origin, the incarnation, the
+ * sequence, the size of the value plus one (0: no value), and the value. With the option `compare`,
+ * the errors of sim_tally.h come first. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,7 +15,8 @@
 /* This is the size of an entry without its value. */
 #define ENTRY_BYTES 24u
 
-struct sim_bytes { /* a saved state, as bytes */
+/* A saved state, and how far it has been read. */
+struct sim_bytes {
     uint8_t *data;
     size_t size, at;
 };

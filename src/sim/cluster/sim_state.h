@@ -13,7 +13,8 @@
 
 struct sim_node;
 
-struct sim_state { /* all zero: empty */
+/* It is empty when it is all zero. */
+struct sim_state {
     /* Slot 1 is at index 0. Each command holds a reference to its value. */
     struct decree_command *decisions;
     size_t count, capacity;

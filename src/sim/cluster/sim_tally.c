@@ -9,14 +9,14 @@
 #include "sim_node_inside.h"
 
 #define ODD_FACTOR UINT64_C(0x9e3779b97f4a7c15)
-/* This is the offset in a checkpoint of the slot after which its checksum of commands begins; see
- * loader.h. */
+/* A checkpoint names the slot after which its checksum of commands begins. This is the offset of
+ * that field; see loader.h. */
 #define SUM_BASE_AT 8u
 
 /* ---- the machine ---- */
 
-/* Returns the machine's digest. Now and then it is 0, which means unknown, as during a compaction.
- * So that of an empty log must not be 0. */
+/* Returns the machine's digest. Now and then it returns 0, which means unknown, as a store does
+ * during a compaction. So the real digest of an empty log must not be 0. */
 static uint64_t tally_digest(void *context)
 {
     struct sim_node *node = context;
@@ -93,8 +93,8 @@ void sim_tally_spoil(struct sim_node *node, enum tally_fault fault)
 }
 
 /* Returns true if checkpoints in this run may lose their checksum of commands, as after an upgrade.
- * The other runs get errors in that checksum instead, which last only while all nodes have it from
- * the first slot on. */
+ * The other runs get errors in that checksum instead. Such an error lasts only while all nodes keep
+ * the checksum from the first slot on. */
 static bool tally_upgrades(const struct sim_cluster *cluster)
 {
     return cluster->options->seed % 2 == 0;
@@ -177,8 +177,8 @@ bool sim_tally_has_suspects(struct sim_cluster *cluster)
     return has_suspects;
 }
 
-/* Makes one node concede whose state is wrong and disputed. Only one concedes at a time, so that
- * the others keep all decisions. */
+/* Tells one node whose state is wrong and disputed to give that state up. Only one does so at a
+ * time, so that the others keep all decisions. */
 static void tally_decide_dispute(struct sim_cluster *cluster)
 {
     for (unsigned id = 1; id <= cluster->node_count; id++)

@@ -25,10 +25,12 @@ enum tally_fault {
     TALLY_SKIP,            /* The next command has no effect. */
     TALLY_FLIP,            /* A bit flips, and only the comparison with peers can show it. */
     TALLY_ROT,             /* A bit flips, and the scrub finds it. */
-    TALLY_OTHER_COMMANDS   /* the next start finds a checkpoint of a log with other commands */
+    /* The next start finds a checkpoint that was made from other commands. */
+    TALLY_OTHER_COMMANDS
 };
 
-struct sim_tally { /* all zero at a start */
+/* One node's sum of commands, and its errors. It is all zero at a start. */
+struct sim_tally {
     uint64_t sum;
     /* Faults set this error, which is added to the sum. */
     uint64_t error;
@@ -68,11 +70,12 @@ bool sim_tally_deserves(const struct sim_node *node, enum engine_fate fate);
 
 void sim_tally_on_event(struct sim_node *node, const struct engine_event *event);
 
-/* Ends the suspicion of nodes whose state is right again. Returns true if a suspect is left. */
+/* Clears the mark of each node that a fault has hit, if its state is right again. Returns true if a
+ * marked node (a suspect) is left. */
 bool sim_tally_has_suspects(struct sim_cluster *cluster);
 
-/* Makes a node with a wrong state concede, as an operator would after the faults have ended.
- * Returns true when no difference is left. */
+/* Tells a node with a wrong state to give that state up, as an operator would after the faults have
+ * ended. Returns true when all nodes have the same state. */
 bool sim_tally_settle(struct sim_cluster *cluster);
 
 #endif

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_transport.c -- the transport port of a node in the simulator: each message becomes the bytes
- * that it has on a real wire, and a packet of the network; and back. With a roster, a packet ends
- * with the ids of its sender and its receiver, which a real connection knows from its beginning.
+/* sim_transport.c -- the transport of a simulated node. It encodes each message as on a real wire,
+ * sends it as a packet of the simulated network, and decodes the packets that arrive. With a
+ * roster, a packet ends with the ids of its sender and its receiver, which a real connection knows
+ * from its beginning.
  *
  * The trace, the drawing and the checker of proposals see each message before it is sent. */
 #include "sim_transport.h"
@@ -239,7 +240,7 @@ static void transport_send(struct transport *transport, const struct peer_messag
     unsigned to = transport_route(node, peer_message_to(message));
 
     assert(to >= 1 && to <= cluster->node_count);
-    if (to == node->id) /* another member has, or had, this address */
+    if (to == node->id) /* Another member has, or had, this address. */
         return;
     if (peer_message_is_again(message) && network_waiting(&cluster->network, node->id, to) > 0)
         return;

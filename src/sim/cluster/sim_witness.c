@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_witness.c -- passes on to the checkers and to the trace what the engine of a node does. */
+/* sim_witness.c -- reports what a node's engine does to the checkers and to the trace. */
 #include "sim_witness.h"
 
 #include <errno.h>

@@ -12,7 +12,8 @@
 #include "kv_digest.h"
 #include "kv_mend.h"
 
-struct store_sums { /* A sum is 0 until a member has shown it. */
+/* The hash and the digest of the store after one step. Each is 0 until a member has shown it. */
+struct store_sums {
     uint64_t hash, digest;
 };
 

@@ -19,11 +19,11 @@
 #define MS SIM_MILLISECOND
 /* Members count whole milliseconds, so the checks allow this much error. */
 #define ROUNDING_NS (3 * MS)
-/* A new leader adds this grace to each lease. */
+/* A new leader adds this much time to each lease. */
 #define GRACE_MS 250
 #define PROOF_NS \
     (100 * MS) /* For this long, a deposed leader may renew a lease that another has revoked. */
-/* A shorter lease may end without a checkpoint. */
+/* A lease of fewer seconds may end without a lease checkpoint in the log. */
 #define CHECKPOINTED_SECONDS 4
 
 static uint64_t later(uint64_t a, uint64_t b)
@@ -63,7 +63,8 @@ static void check_promise(struct etcd_checks *checks, const struct model_lease *
                          lease->promised_ns / MS);
 }
 
-/* Returns the number of leases that have had this id since a step, and the last of them. */
+/* Returns how many leases have had this id since the given step of the model. *ret_lease is the
+ * last of them. */
 static size_t find_since(const struct model *model, int64_t id, size_t step,
                          struct model_lease **ret_lease)
 {
@@ -227,9 +228,9 @@ static void check_overdue(struct etcd_checks *checks, const struct model_lease *
                          lease->id, seconds, noted_ns / MS);
 }
 
-/* Checks that the leader answers a question in the log about a lease with a lease checkpoint,
- * because another member waits for it. A leader without room tries again, but other commands may
- * come first. */
+/* Checks that the leader answers a COMMAND_LEASE_QUESTION with a lease checkpoint, because another
+ * member waits for that. A leader that has no room for the command tries again, but other commands
+ * may come first. */
 static void check_question(struct etcd_checks *checks, const struct model_lease *lease)
 {
     const struct model_step *asked = &checks->model.steps[lease->question_step];
@@ -259,9 +260,9 @@ size_t check_leases_end(struct etcd_checks *checks)
     return count;
 }
 
-/* Checks that a new leader gives the lease its time and the grace. The grace is not demanded if a
- * client has ever tried to renew the lease: a renewal that reaches the new leader ends it, and may
- * have been sent even before the grant. */
+/* Checks that a new leader gives the lease its time plus GRACE_MS. The latter is not demanded if a
+ * client has ever tried to renew the lease. A renewal that reaches the new leader ends the extra
+ * time, and it may have been sent even before the grant. */
 static void check_inherited(struct etcd_checks *checks, struct model_lease *lease)
 {
     const struct model *model = &checks->model;

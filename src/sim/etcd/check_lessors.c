@@ -2,8 +2,9 @@
 /* check_lessors.c -- the part of the checker "leases" that watches the lessors, the members' timers
  * for leases; see etcd_checks.h.
  *
- * A mistake in a proof or in the clock ends a lease early only together with a rare change of leader. The rules that
- * prevent that are checked here, so the mistake shows when it is made.
+ * A leader proves by a linearizable read that it still leads. A mistake in such a proof or in the
+ * clock ends a lease early only together with a rare change of leader. The rules that prevent that
+ * are checked here, so the mistake shows when it is made.
  *
  * PROOFS. A renewal without the log needs a read that began at most 50 ms before it, and took at most 250 ms. The
  * answer that a lease is missing needs a read that began after the request.

@@ -95,8 +95,8 @@ void check_proclaimed(struct etcd_checks *checks, const struct check_call *call,
                          call->node, wanted->key, revision, wanted->create);
 }
 
-/* Returns true if a compaction has passed the observer's last pair. The observer may then begin
- * again, with the leader's present value. */
+/* Returns true if the store was compacted beyond the last pair that the election's observer has
+ * got. The observer may then begin again, with the leader's present value. */
 static bool may_begin_again(const struct model *model, const struct check_observer *observer)
 {
     return model_now(model)->compacted > observer->last.mod;

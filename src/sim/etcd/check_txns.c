@@ -10,8 +10,8 @@
 
 struct open_write {
     const char *request;
-    struct model_caller caller; /* the one with the latest login among these writes */
-    size_t count;               /* the number of equal writes */
+    struct model_caller caller; /* the caller of these writes that has logged in last */
+    size_t count;               /* the number of equal writes that are under way */
 };
 
 static const char *request_of(struct etcd_checks *checks, const struct check_call *call)
@@ -66,7 +66,7 @@ static bool is_of_a_member(const struct etcd_checks *checks, const struct model_
     if (op->kind == COMMAND_AUTH)
         return op->action == AUTH_LOGIN;
     if (op->kind == COMMAND_LEASE_REVOKE)
-        return op->lease == 0; /* the command of Insight.Probe */
+        return op->lease == 0; /* Insight.Probe revokes the lease 0. */
     return op->kind > COMMAND_LEASE_REVOKE;
 }
 

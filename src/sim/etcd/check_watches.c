@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* check_watches.c -- the checker "watches", and "rights" for events; see etcd_checks.h.
  *
- * A watch is a place in the model's list of changes. Each event must be the next change that the watch wants, so
- * events are ordered, unique and without a gap. The revision of a response is a mark: no wanted change up to it may
- * be missing, so a revision is never split. The place outlasts a stream, so the same holds across members.
+ * The checker keeps each watch's position in the model's list of changes. Each event must be the
+ * next change that the watch wants, so events are ordered, unique and without a gap. The revision
+ * of a response is a mark: no wanted change up to it may be missing, so a revision is never split.
+ * The place outlasts a stream, so the same holds across members.
  */
 #include "etcd_checks.h"
 

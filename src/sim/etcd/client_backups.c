@@ -19,19 +19,20 @@
 struct saved_snapshot {
     struct kv_bytes bytes;
     bool is_native;
-    int64_t revision; /* 0: there is no snapshot */
+    int64_t revision; /* 0 if there is no snapshot */
 };
 
 struct archivist {
     struct etcd_client client;
     struct saved_snapshot last;
-    uint8_t *file; /* the file that it receives; NULL before the first blob */
+    uint8_t *file; /* the snapshot file that is being received; NULL before its first piece */
     size_t size, received;
     bool is_native, is_deaf;
     uint64_t due_ns;
 };
 
-struct kept_frame { /* a message of the stream of changes */
+/* A message of the stream of changes, kept for a later replay. */
+struct kept_frame {
     struct kept_frame *next;
     struct kv_bytes entries;
     int64_t revision, compacted;
@@ -45,7 +46,7 @@ struct follower {
     Decree__V1__BackupRequest position; /* the position of last_whole */
     int64_t first_revision;
     bool is_deaf;
-    bool is_foreign; /* its request has the digest of another history */
+    bool is_foreign; /* The request has a wrong digest, as if the backup had another history. */
     uint64_t due_ns;
 };
 
@@ -60,7 +61,8 @@ static int file_read(void *context, uint64_t at, uint8_t *data, size_t size)
     return 0;
 }
 
-/* Returns the store, or fails the run and returns NULL. */
+/* Restores a saved snapshot, and returns the store. After an error it fails the run and returns
+ * NULL. */
 static struct kv *snapshot_restore(struct etcd_client *client, struct saved_snapshot saved)
 {
     const struct kv_options options = {.leaf_keys = (uint32_t)client->clients->options->leaf_keys};
@@ -99,8 +101,8 @@ static void operator_listen(struct etcd_client *client, bool *is_deaf)
         client_read_on(client);
 }
 
-/* Returns true in the phase of work. In the quiet phases it closes the client's stream, and returns
- * false. */
+/* Returns true while the run is in ETCD_PHASE_WORK. In later phases it closes the client's stream,
+ * and returns false. */
 static bool operator_works(struct etcd_client *client)
 {
     if (client->clients->phase != ETCD_PHASE_WORK)
@@ -177,7 +179,7 @@ static void archivist_ended(struct etcd_client *client, enum grpc_status status,
     (void)text;
     if (status != GRPC_OK || client_stream_member(client)->is_stopping ||
         client_stream_member(client)->is_halted)
-        return; /* a member that stops drops the blobs that it has not sent */
+        return; /* A member that stops drops the pieces that it has not sent. */
     if (archivist->file == NULL || archivist->received != archivist->size + SHA256_BYTES) {
         etcd_checks_fail(client->clients->checks, "restores",
                          "node %u ends a snapshot early; expected all its bytes and their sum",

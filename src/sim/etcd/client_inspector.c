@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* client_inspector.c -- a simulated client that asks members about themselves; see etcd_client.h.
  *
- * It asks the questions of an operator's tools while the faults go on. Each question is a row. A member may refuse any of them,
- * but a steady cluster must answer, and the checker "reports" holds an answer against the model where that knows it.
+ * It asks the questions of an operator's tools while the faults go on. A table lists them. A member
+ * may refuse any of them, but a steady cluster must answer. The checker "reports" compares an
+ * answer with the model, if the model knows it.
  */
 #include "etcd_client.h"
 
@@ -193,7 +194,7 @@ static bool role_fits(struct inspector *inspector, const void *answer, size_t st
 
 /* ---- the questions ---- */
 
-/* Sets the request's first field at random. It asks for a linearizable answer. */
+/* Sets the request's first field at random. That field asks for a linearizable answer. */
 static void flag_write(struct inspector *inspector, struct byte_buffer *out)
 {
     pb_number(out, 1, client_one_in(&inspector->client, 2));

@@ -1,35 +1,35 @@
 /* SPDX-License-Identifier: MIT */
 /* client_keepers.c -- simulated clients that keep leases alive; see etcd_client.h.
  *
- * A keeper renews the lease of its session on a stream: in good time, at the last moment, in bursts, or not at all. At
- * times it stops reading, or closes its side. Where there are users, it tries leases that it may not renew, right after
- * one that it might.
+ * Such a client, a "keeper", renews another client's lease (client_leases.c) on a stream: in good
+ * time, at the last moment, in bursts, or not at all. At times it stops reading, or closes its
+ * side. Where there are users, it tries leases that it may not renew, right after one that it
+ * might.
  */
 #include "etcd_client.h"
 
 #include <inttypes.h>
 
-/* A keeper has at most this many renewals under way. */
+/* A client has at most this many lease renewals under way. */
 #define RENEWALS_MAX 4u
 
 struct keeper {
     struct etcd_client client;
     struct renewal {
-        int64_t id; /* 0: the place is free */
+        int64_t id; /* the lease's id; 0 if this entry is free */
         struct check_call call;
     } renewals[RENEWALS_MAX];
-    /* The keeper's next renewal comes after this share of the lease's time. */
+    /* The next renewal comes after this percentage of the lease's time. */
     uint64_t percent;
-    /*
-     * If chance_node is not 0, the keeper renews chance_lease at that node when it acts next. The
-     * lease 0 stands for a recent one.
-     */
+    /* If chance_node is not 0, the client renews chance_lease at that node when it acts next. The
+     * lease 0 stands for a recent one. */
     unsigned chance_node;
     int64_t chance_lease;
     int64_t permitted; /* the last lease that its stream has renewed; 0: none */
-    /* If this is not 0, the keeper renews this lease on its stream when it acts next. */
+    /* If this is not 0, the client renews this lease on its stream when it acts next. */
     int64_t tried;
-    uint64_t deaf_until_ns; /* The keeper does not read until this time. It is 0 while it reads. */
+    /* The client reads no answers until this time. It is 0 while the client reads. */
+    uint64_t deaf_until_ns;
 };
 
 static struct session *session_of(const struct etcd_client *keeper)
@@ -91,8 +91,9 @@ static void keeper_try(struct keeper *keeper, int64_t id)
     client_rest(&keeper->client, 0);
 }
 
-/* Tries the stream's last permitted lease again, above all when the right to it is gone. That tests
- * the member, which caches a stream's last permission until a key or a right changes. */
+/* Plans another renewal of the last lease that the stream was allowed to renew, above all when the
+ * user has lost that right. This tests the member's cache, which keeps a stream's last permission
+ * until a key or a right changes. */
 static void keeper_sees(struct etcd_client *client)
 {
     struct keeper *keeper = (struct keeper *)client;
@@ -139,8 +140,8 @@ static void keeper_tempt(struct etcd_client *client, unsigned node, int64_t leas
                                                2 * options->heartbeat));
 }
 
-/* Renews a lease at the awkward moment that keeper_tempt() has noted. This is usually the lease's
- * last renewal, so that the promised time is put to the test. */
+/* Renews a lease at a moment when a race is likely, which keeper_tempt() has noted. This is usually
+ * the lease's last renewal, so that the promised time is put to the test. */
 static void keeper_take_chance(struct keeper *keeper)
 {
     struct etcd_client *client = &keeper->client;
@@ -165,8 +166,8 @@ static void keeper_take_chance(struct keeper *keeper)
         keeper->percent = 200;
 }
 
-/* Ends a time in which the keeper did not read. Its renewals may have waited behind the unread
- * answers, so the checker lets their leases live longer. */
+/* Ends a pause in which the client did not read its stream. Its renewals may have waited behind the
+ * unread answers, so the checker lets their leases live longer. */
 static void keeper_end_deafness(struct keeper *keeper)
 {
     for (unsigned i = 0; i < RENEWALS_MAX && keeper->deaf_until_ns != 0; i++)
@@ -175,8 +176,8 @@ static void keeper_end_deafness(struct keeper *keeper)
     keeper->deaf_until_ns = 0;
 }
 
-/* May stop reading the stream, or try a lease that is not its own. Returns false if the keeper does
- * nothing unusual now. */
+/* At random, stops reading the stream, or tries to renew a lease that is not its own. Returns false
+ * if the client does nothing unusual now. */
 static bool keeper_misbehaves(struct keeper *keeper)
 {
     struct etcd_client *client = &keeper->client;

@@ -16,8 +16,8 @@
 
 /* ---- writers ---- */
 
-/* This divides the keys for a random txn. A txn may change a key only once, so it puts keys on one
- * side of a border, and deletes on the other. */
+/* This divides the keys for a random txn. A txn may change a key only once, so it puts keys from
+ * one range, and deletes keys from another. */
 struct txn_plan {
     uint64_t next_put, puts_end, deletes_first, deletes_end;
     unsigned ops_left;
@@ -234,14 +234,15 @@ const struct etcd_role etcd_writer = {.size = sizeof(struct etcd_client), .act =
 
 struct administrator {
     struct etcd_client client;
-    uint64_t compact_ns, users_ns, move_ns; /* when each is due */
+    /* when the next compaction, change of users, and move of the leader are due */
+    uint64_t compact_ns, users_ns, move_ns;
     bool has_set_up, compacts_ahead;
 };
 
 enum { PERMISSION_ALL = 0, PERMISSION_LOWER, PERMISSION_UPPER, PERMISSION_COUNT = 6 };
 
-/* Returns the permission with this number. PERMISSION_LOWER and PERMISSION_UPPER together cover all
- * keys. */
+/* Returns the test permission with this number. PERMISSION_LOWER and PERMISSION_UPPER together
+ * cover all keys. */
 static struct model_permission permission_of(struct etcd_client *client, uint64_t number)
 {
     uint64_t keys = client->clients->options->keys, border = keys > FEW_KEYS ? keys / 2 : 2;
@@ -282,11 +283,9 @@ static bool set_permission(struct model_op *op, enum auth_action action, unsigne
     return set_action(op, action, 0, role);
 }
 
-/*
- * Draws the next command towards this state: each user has the role of its number, and each role
- * some permission. With the option `narrow`, a role has both PERMISSION_LOWER and PERMISSION_UPPER.
- * Returns false if nothing is missing.
- */
+/* Draws the next command that sets up users and roles. The goal is that each user has the role with
+ * its own number, and each role has some permission. With the option `narrow`, a role has both
+ * PERMISSION_LOWER and PERMISSION_UPPER. Returns false if nothing is missing. */
 static bool draw_repair(struct etcd_client *client, const struct model_rights *rights,
                         struct model_op *op)
 {

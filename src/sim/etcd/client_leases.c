@@ -248,8 +248,8 @@ static void session_closed(struct etcd_client *client)
     session->last_lease = 0;
 }
 
-/* Returns true while the session waits for a lock. Beyond that, it only asks about leases in the
- * quiet phases. */
+/* Returns true while the session waits for a lock. Apart from that wait, a session only asks about
+ * leases once the run's work has ended. */
 static bool session_waits(const struct etcd_client *client)
 {
     return client->stream != NULL;

@@ -70,7 +70,8 @@ static void observer_rests(struct etcd_client *client, int64_t revision)
         check_observer_complete(client->clients->checks, &observing->check, revision);
 }
 
-/* Returns false: the observer stays in the quiet phases, but the run does not wait for it. */
+/* Returns false. The observer keeps its stream open to the end, but the run does not wait for
+ * it. */
 static bool observer_waits(const struct etcd_client *client)
 {
     (void)client;

@@ -2,8 +2,9 @@
 /* client_registers.c -- a simulated client that uses one register through decree.v1.Register; see
  * etcd_client.h.
  *
- * `decree sim --registers` judges the protocol under competition. This client only shows that the service passes it on truly,
- * beside a store with files: a version has one value that was offered, and no answer is older than an earlier one.
+ * `decree sim --registers` judges the protocol under competition. This client only shows that the
+ * service reports its results correctly, beside a store with files: a version has one value that
+ * was offered, and no answer is older than an earlier one.
  */
 #include "etcd_client.h"
 
@@ -24,8 +25,9 @@ enum registrar_call {
 struct registrar {
     struct etcd_client client;
     enum registrar_call call;
-    uint8_t offered;              /* the last value; each is one byte, from 1 */
-    uint8_t values[VERSIONS_MAX]; /* by version; 0: not known */
+    /* the last value that was offered; values are single bytes, from 1 */
+    uint8_t offered;
+    uint8_t values[VERSIONS_MAX]; /* the value of each version; 0 if it is unknown */
     uint64_t count;               /* the number of versions that an answer has shown to exist */
     uint64_t due_ns;
 };

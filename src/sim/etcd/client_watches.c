@@ -14,7 +14,8 @@
 #define WATCHES_FEW 4u
 /* Some watchers have this many watches, so that the server's first table of ids must grow. */
 #define WATCHES_MANY 10u
-/* This is the index of the first of the two spare watches. */
+/* Two watches are reserved for rare moments (see the head of this file). This is the index of the
+ * first. */
 #define SPARE 0u
 #define WATCHES_MAX (WATCHES_MANY + 2)
 /* A progress response for a whole stream has this id. */
@@ -34,10 +35,10 @@ struct client_watch {
 struct watching {
     struct etcd_client client;
     struct client_watch watches[WATCHES_MAX];
-    unsigned usual_count; /* the number of watches, without the spare ones */
+    unsigned usual_count; /* the number of watches, without the two reserved ones */
     /* The watcher acts now because its member has a large revision. */
     bool meets_large;
-    size_t first_step; /* its member's step when the stream began */
+    size_t first_step; /* the step of the model that its member had reached when the stream began */
     uint64_t requests;
     /* The watcher reads this many more messages, and then stops reading. */
     uint64_t reads_left;
@@ -230,8 +231,8 @@ static void watcher_change(struct watching *watching)
     }
 }
 
-/* Reads all messages in the quiet phases. It also cancels watches of future revisions, because they
- * hold back the progress of the stream. */
+/* Reads all waiting messages, once the run's work has ended. It also cancels watches of future
+ * revisions, because they hold back the progress of the stream. */
 static void watcher_finish(struct watching *watching)
 {
     struct etcd_client *client = &watching->client;
@@ -430,7 +431,8 @@ static void watcher_rests(struct etcd_client *client, int64_t revision)
     }
 }
 
-/* A watcher still gets events after it has closed its side, so its stream must not end. */
+/* Returns false. A watcher still gets events after it has closed its side, so its stream must not
+ * end. */
 static bool watcher_may_end(const struct etcd_client *client)
 {
     (void)client;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_checks.c -- what the checkers of etcd_checks.h share. */
+/* etcd_checks.c -- implements the functions that all checkers of etcd_checks.h use. */
 #include "etcd_checks.h"
 
 #include <inttypes.h>

@@ -36,14 +36,16 @@ struct check_call {
     size_t floor;
     uint64_t sent_ns;
     unsigned node;
-    size_t own_step;   /* the step that this node had made when the call began */
+    /* the step of the model that the called node had reached when the call began */
+    size_t own_step;
     uint64_t awake_ms; /* that node's check_lessor.awake_ms at the same time */
 };
 
 struct check_lessor {
     /* This is the node's clock, and the same clock without the node's pauses. */
     uint64_t clock_ms, awake_ms;
-    uint64_t asked_ms, asked_ns; /* when its last read began, by both clocks */
+    /* when the lessor's last read began, by the node's clock and by the world's */
+    uint64_t asked_ms, asked_ns;
     /* These are the start times of the lessor's last finished read, and of the last one that was
      * also quick. Such a read proves that the node still leads. */
     uint64_t proven_ns, quickly_proven_ns;
@@ -60,7 +62,7 @@ struct etcd_checks {
      * UINT64_MAX if it is not.
      */
     uint64_t steady_ns;
-    uint64_t crowded_ns; /* when a member last had no room for a command */
+    uint64_t crowded_ns; /* when a member last had no room for another command */
     bool server_compacts;
     struct check_lessor lessors[SIM_NODES_MAX + 1]; /* by node */
     /* These writes were sent, and are neither in the log nor refused yet. */
@@ -70,7 +72,7 @@ struct etcd_checks {
     size_t renewed_count;
     struct model_pair *held; /* the keys of locks that clients hold */
     size_t held_count;
-    struct store_sums *sums; /* by step */
+    struct store_sums *sums; /* the members' hashes, indexed by the model's step */
     size_t sum_count;
 };
 
@@ -84,7 +86,7 @@ void etcd_checks_release(struct etcd_checks *checks);
 void etcd_checks_step(struct etcd_checks *checks, uint64_t slot, unsigned node, const uint8_t *data,
                       size_t size);
 
-/* Fails the verdict and stops the world. */
+/* Fails the run with this text, and stops the simulation. */
 __attribute__((format(printf, 3, 4))) void etcd_checks_fail(struct etcd_checks *checks,
                                                             const char *checker, const char *format,
                                                             ...);
@@ -120,12 +122,13 @@ struct check_watch {
     bool no_put, no_delete, prev_kv, progress_notify, fragment;
     /* The watch has all revisions before this one. 0 means that it begins when it is created. */
     int64_t next;
-    size_t part; /* This counts the events of the next revision that have come in fragments. */
+    /* This counts the events of the next revision that have already arrived in fragments. */
+    size_t part;
     /* The watch's member has been idle at this revision, so the watch must lack no event up to
      * it. */
     int64_t offered;
-    /* This is the call that has created the watch. Its `floor` is the step that its member had
-     * made. */
+    /* This is the call that has created the watch. Its `floor` is the step of the model that its
+     * member had reached then. */
     struct check_call call;
 };
 
@@ -142,8 +145,8 @@ void check_watch_progress(struct etcd_checks *checks, struct check_watch *watch,
 void check_watch_compacted(struct etcd_checks *checks, const struct check_watch *watch,
                            int64_t compacted);
 
-/* Checks a watch that was refused for lack of a permission. `floor` is its member's step when the
- * stream began. */
+/* Checks a watch that was refused for lack of a permission. `floor` is the step of the model that
+ * its member had reached when the stream began. */
 void check_watch_denied(struct etcd_checks *checks, const struct check_watch *watch, size_t floor);
 
 /*
@@ -189,10 +192,8 @@ size_t check_leases_end(struct etcd_checks *checks);
  */
 void check_lessor_runs(struct etcd_checks *checks, unsigned node, uint64_t clock_ms);
 
-/*
- * These report that the node is the first to apply the last step, that it proposes an expiry, that
- * its lessor begins a read, and that this read ends.
- */
+/* These report, in this order: the node is the first to apply the model's last step; it proposes a
+ * lease's expiry; its lessor begins a linearizable read; that read ends. */
 void check_lessor_step(struct etcd_checks *checks, unsigned node);
 void check_lessor_expires(struct etcd_checks *checks, unsigned node, int64_t id);
 void check_lessor_asks(struct etcd_checks *checks, unsigned node);
@@ -226,7 +227,8 @@ void check_proclaimed(struct etcd_checks *checks, const struct check_call *call,
                       const struct model_pair *wanted, int64_t revision);
 
 struct check_observer {
-    struct check_call call; /* its op names the range of the election's keys */
+    /* The observer's call. Its op names the range of the election's keys. */
+    struct check_call call;
     /* This is the last pair that the observer has got. Its key is NULL at first. */
     struct model_pair last;
     uint64_t reads_since_ns;
@@ -235,10 +237,9 @@ struct check_observer {
 void check_observed(struct etcd_checks *checks, struct check_observer *observer,
                     const struct model_pair *pair);
 
-/*
- * Both check an observer that is reading. For the first, its member is idle at this revision. For
- * the second, a steady cluster must have told it the leader within this time.
- */
+/* Both check the observer of an election while it reads. The first checks that it has missed
+ * nothing, when its member is idle at this revision. The second checks that a steady cluster has
+ * told it the leader within this time. */
 void check_observer_complete(struct etcd_checks *checks, const struct check_observer *observer,
                              int64_t revision);
 void check_observer_knows(struct etcd_checks *checks, const struct check_observer *observer,
@@ -246,7 +247,7 @@ void check_observer_knows(struct etcd_checks *checks, const struct check_observe
 
 /* ---- check_hashes.c ---- */
 
-/* Call this when a member has made this step, with this result. */
+/* Checks a member's result of applying the command of this step of the model. */
 void check_applied(struct etcd_checks *checks, unsigned node, size_t step,
                    const struct kv_result *result);
 

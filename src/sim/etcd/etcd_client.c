@@ -499,9 +499,9 @@ void client_close(struct etcd_client *client)
     client_forget_stream(client);
 }
 
-/* The time is longer if members have room for only a few reads, because these then crowd each other
- * out, and each is repeated only after a timeout. It is also longer if the member has lagged since
- * the faults: it waits for a checkpoint, or for its last slow sync. */
+/* The limit is longer if members have room for only a few reads, because these then crowd each
+ * other out, and each is repeated only after a timeout. It is also longer if the member has lagged
+ * since the faults: it waits for a checkpoint, or for its last slow sync. */
 uint64_t client_patience_ns(const struct etcd_client *client)
 {
     const struct etcd_clients *clients = client->clients;
@@ -538,7 +538,8 @@ static bool client_give_up(struct etcd_client *client)
     return true;
 }
 
-/* Runs a client's turn. In the quiet phases a client waits for its lock without a limit. */
+/* Runs a client's next action. Once the run's work has ended, a client waits for its lock without a
+ * limit. */
 static void client_act(void *context, uint64_t turn, void *memory)
 {
     struct etcd_client *client = context;

@@ -26,7 +26,7 @@
 enum etcd_phase {
     ETCD_PHASE_WORK = 1,
     ETCD_PHASE_QUIET,   /* No new work begins, but watchers stay and read. */
-    ETCD_PHASE_PROGRESS /* This is like QUIET, and watchers also ask for progress. */
+    ETCD_PHASE_PROGRESS /* As in ETCD_PHASE_QUIET, but watchers also ask for progress. */
 };
 
 struct etcd_client;
@@ -51,7 +51,7 @@ struct etcd_clients {
 
 struct etcd_role {
     size_t size;      /* the size of the role's struct, which begins with the client */
-    bool is_operator; /* The client is root, and has a pace of its own. */
+    bool is_operator; /* The client logs in as root, and acts at a pace of its own. */
     /* Begins a call, or returns the time until it acts again. */
     uint64_t (*act)(struct etcd_client *client);
     /* Handles an answer without an error. This function and all that follow may be NULL. */
@@ -64,24 +64,21 @@ struct etcd_role {
      */
     void (*ended)(struct etcd_client *client, enum grpc_status status, const char *text);
     void (*closed)(struct etcd_client *client);
-    /* This is called when the member of the stream has nothing to do. */
+    /* This is called when the member that serves the client's stream is idle at this revision. */
     void (*rests)(struct etcd_client *client, int64_t revision);
-    /*
-     * This is called when the member of the stream has applied commands. It must not call a member.
-     */
+    /* This is called when the member that serves the client's stream has applied commands. It must
+     * not call a member. */
     void (*sees)(struct etcd_client *client);
     /*
      * Returns true if the server may end the stream without an error now. If this is NULL, every
      * end is right.
      */
     bool (*may_end)(const struct etcd_client *client);
-    /* This reports an awkward moment for a renewal; see etcd_members.on_chance. It must not call a
-     * member. */
+    /* This is called at a moment when a lease's renewal is likely to meet a race; see
+     * etcd_members.on_chance. It must not call a member. */
     void (*tempt)(struct etcd_client *client, unsigned node, int64_t lease);
-    /*
-     * Returns true if the client still waits for something on its stream. The quiet phases use
-     * this.
-     */
+    /* Returns true if the client still waits for something on its stream. The run's last phases ask
+     * this. */
     bool (*waits)(const struct etcd_client *client);
 };
 
@@ -93,19 +90,20 @@ struct etcd_client {
     struct model_caller caller;
     char token[ETCD_TOKEN_BYTES];
     bool needs_login, lies; /* `lies` says that its login has a wrong password. */
-    bool has_said_all;      /* It has closed its side of the stream. */
+    bool has_said_all;      /* The client has closed its side of the stream. */
     /* The client acts now because of etcd_clients_stir(). */
     bool is_stirred;
-    uint64_t turn; /* Events of an earlier turn are ignored. */
+    /* This numbers the client's scheduled actions. Events with an earlier number are ignored. */
+    uint64_t turn;
     /* This counts the client's answers, including refusals for lack of a right. */
     uint64_t answers;
-    struct grpc_local *local, *stream; /* NULL: none */
+    struct grpc_local *local, *stream; /* the open call and the open stream; each may be NULL */
     struct check_call call, stream_call;
     struct byte_buffer pieces; /* gathers the pieces of a large message of the stream */
     void (*answered)(struct etcd_client *client, const uint8_t *message, size_t size);
     /* The client's range comes from RangeStream, and `pieces` gathers the chunks. */
     bool is_chunked;
-    bool is_modelled; /* call.op is the request, so check_txns.c judges the answer */
+    bool is_modelled; /* call.op describes the request, so check_txns.c can check the answer. */
 };
 
 struct session {
@@ -113,7 +111,7 @@ struct session {
     int64_t lease, seconds; /* The lease is 0 if the session has none. */
     int64_t last_lease;
     uint64_t renewed_ns; /* when the last grant or renewal was sent */
-    const char *held;    /* the key of its lock; NULL: none */
+    const char *held;    /* the key of the lock that the session holds, or NULL */
     /* This is the revision of the key `held`, if a campaign has won it, and otherwise 0. */
     int64_t made;
     /* This is the lease that the session has asked about, or 0 if it has asked for the list. */
@@ -138,7 +136,7 @@ void etcd_clients_release(struct etcd_clients *clients);
  * snapshots it replays changes. */
 void etcd_clients_add(struct etcd_clients *clients, const struct etcd_role *role);
 
-/* Makes about half of the resting clients act within this time. */
+/* Makes about half of the pausing clients act within this time. */
 void etcd_clients_stir(struct etcd_clients *clients, uint64_t within_ns);
 
 /* Restricts the clients to this set of nodes. */
@@ -178,10 +176,11 @@ void client_rest(struct etcd_client *client, uint64_t pause_ns);
 /* Returns the time in which a steady cluster must answer. */
 uint64_t client_patience_ns(const struct etcd_client *client);
 
-/* Chooses a member anew, often the leader. */
+/* Chooses the client's member again, often the leader. */
 void client_move(struct etcd_client *client);
 
-/* Returns the client's member if it takes a request now. Otherwise the client chooses another for the next time. */
+/* Returns the client's member if that can take a request now, and otherwise NULL. A client without
+ * a stream may first move to another member. */
 struct etcd_member *client_member(struct etcd_client *client);
 
 /* These make the parts of requests. */
@@ -193,15 +192,14 @@ struct kv_bytes client_draw_value(struct etcd_client *client);
 int64_t client_draw_revision(struct etcd_client *client);
 int64_t client_draw_lease(struct etcd_client *client);
 
-/* Describes a request that is sent now. */
+/* Returns what the checkers need to know about a request that is sent now. */
 struct check_call client_describe(const struct etcd_client *client, unsigned node,
                                   const struct model_op *op, bool is_serializable);
 
-/*
- * These send clients->out to the client's member, which must be serving. client_perform() first
- * adds the op's request. client_open() opens a stream. With waits_for, the range of a lock's keys,
- * that stream has only this request, and the client waits for its end as for a call.
- */
+/* These send the request in clients->out to the client's member, which must be serving.
+ * client_perform() first encodes the op there. client_open() opens a stream. For a lock, waits_for
+ * is the range of its keys. The stream then has only this request, and the client waits for its end
+ * as for a call. */
 void client_perform(struct etcd_client *client, const struct model_op *op, bool is_serializable);
 void client_invoke(struct etcd_client *client, const char *path, const char *what);
 void client_open(struct etcd_client *client, const char *path, const struct model_op *waits_for);
@@ -221,8 +219,8 @@ void client_read_on(struct etcd_client *client);
 void *client_read(struct etcd_client *client, const ProtobufCMessageDescriptor *descriptor,
                   const uint8_t *message, size_t size);
 
-/* Returns true if the error's text refuses the client's user or its token. The client then logs in
- * again if that may help. */
+/* Returns true if the error text says that the client's user or token was refused. The client then
+ * logs in again if that may help. */
 bool client_is_refused(struct etcd_client *client, const char *text);
 
 __attribute__((format(printf, 3, 4))) void client_trace(const struct etcd_client *client,

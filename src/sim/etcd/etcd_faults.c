@@ -30,10 +30,8 @@ static void members_elect(void *context, uint64_t id, void *memory)
         sim_node_campaign(members->all[id].node);
 }
 
-/*
- * The other member campaigns at once, because an election timeout would give the old leader time to
- * notice.
- */
+/* Another member campaigns at once, because an election timeout would give the old leader time to
+ * notice. */
 void etcd_member_depose(struct etcd_member *member)
 {
     struct etcd_members *members = member->members;
@@ -75,8 +73,8 @@ static void member_reload(struct etcd_member *member)
                          member->node->id);
 }
 
-/* A real load of a peer's checkpoint is rare, and almost never comes while watches are behind or in
- * a large revision. So this fault aims at those moments. */
+/* A member rarely loads a peer's checkpoint by chance, and almost never while watches lag or are in
+ * the middle of a large revision. So this fault aims at those moments. */
 void etcd_member_try_reload(struct etcd_member *member)
 {
     struct watch_stats stats;
@@ -85,10 +83,10 @@ void etcd_member_try_reload(struct etcd_member *member)
     if (!etcd_member_serves(member) || (!member->is_busy && member->turn_step == member->step))
         return;
     if (member->began_rotten)
-        return; /* a damaged store gives no image */
+        return; /* A damaged store cannot be saved. */
     if (member->members->options->exchange != 0 &&
         engine_transfer_progress(member->node->engine, &received, &bytes) != 0)
-        return; /* the store may be taking a delta */
+        return; /* The store may be receiving a peer's changes (a delta). */
     watch_hub_stats(etcd_services(member->etcd)->watch_hub, &stats);
     if (stats.watchers == 0 ||
         prng_below(&member->prng, member->is_busy && stats.behind > 0 ? 3 : 24) != 0)

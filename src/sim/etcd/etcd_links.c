@@ -19,8 +19,8 @@ static void links_renew(struct etcd_links *links, unsigned from, unsigned to, bo
                                                                         cluster->nodes[to].life};
 }
 
-/* Checks a connection as its sender would. A receipt comes back if the connection is alive, neither
- * direction is cut, and the peer is not frozen. */
+/* Checks a connection as its sender would (link_silence.h). The peer's acknowledgement arrives if
+ * the connection is alive, neither direction is cut, and the peer is not frozen. */
 static void links_check(struct etcd_links *links, unsigned from, unsigned to, bool is_urgent)
 {
     struct sim_cluster *cluster = links->cluster;

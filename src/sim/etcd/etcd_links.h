@@ -12,8 +12,8 @@
 #include "sim_cluster.h"
 
 struct etcd_connection {
-    /* This is the sum of the two nodes' `life` when the connection was made, so a restart of either
-     * shows. */
+    /* This is the sum of both nodes' counters `life` when the connection was made. It changes if
+     * either restarts. */
     uint64_t lives;
     struct link_silence silence;
 };
@@ -21,7 +21,7 @@ struct etcd_connection {
 struct etcd_links {
     struct sim_cluster *cluster;
     struct prng prng;
-    bool are_spared; /* no further connection dies */
+    bool are_spared; /* No further connection is killed. */
     /* This is indexed by sender, receiver and lane. */
     struct etcd_connection all[SIM_NODES_MAX + 1][SIM_NODES_MAX + 1][2];
 };

@@ -16,8 +16,8 @@
 #define MS SIM_MILLISECOND
 #define WALL_START_MS UINT64_C(1700000000000)
 #define JOB_MS_MAX 60u
-/* The whole store is checked only once in this many steps, because reading it may do work that was
- * left. */
+/* The whole store is checked only once in this many steps, because reading it may finish work that
+ * the store has put off. */
 #define STEPS_PER_CHECK 64u
 #define SIZE_BYTES 8u
 
@@ -88,7 +88,7 @@ static void *port_resize(void *context, void *block, size_t size)
     return NULL;
 }
 
-/* Reports the node's figures. The simulated network counts no bytes for each link, so each packet
+/* Reports the node's metrics. The simulated network counts no bytes for each link, so each packet
  * counts as one byte. */
 static bool port_read_node(struct backend *backend, struct node_figures *ret_figures)
 {
@@ -149,9 +149,9 @@ static void member_on_proof(void *argument, int error, decree_slot slot, void *r
     member->on_proof(etcd_services(member->etcd)->lessor, error, slot, result);
 }
 
-/* Wraps the backend's read, so that the checker sees those of the lessor. If a lease is due, it may
- * provoke a renewal at another member, which may still get ahead of the expiry that follows the
- * read. */
+/* Wraps the backend's linearizable read, so that the checker sees the lessor's reads. If a lease is
+ * due to expire, this may make a client renew it at another member. That renewal may still get
+ * ahead of the expiry that follows the read. */
 static int read_in_view(struct backend *backend, decree_done *done, void *argument)
 {
     struct etcd_member *member = list_owner(backend, struct etcd_member, backend.base);
@@ -228,7 +228,7 @@ static int propose_in_envelope(struct backend *backend, struct decree_value *com
 
 /* ---- the state machine: the simulator's own, and the store ---- */
 
-/* This is a save or a load of both states. */
+/* A save or a load of both the simulator's own state and the store. */
 struct both_states {
     struct byte_buffer own;
     size_t at;
@@ -292,7 +292,7 @@ static void *member_begin_with(struct etcd_member *member, void *store)
     size_t part;
     void *save;
 
-    if (store == NULL) /* the store is incomplete */
+    if (store == NULL) /* The store is incomplete, and cannot be saved. */
         return NULL;
     states = states_new(store);
     save = own.save_begin(own.context);
@@ -320,7 +320,8 @@ static void *member_local_begin(void *context)
     return member_begin_with(member, kv_backend_local_begin(&member->backend));
 }
 
-/* The image comes in small portions, so that commands are applied while it is written. */
+/* Returns the next portion of the saved state. The store's part comes in small portions, so that
+ * commands are applied while it is written. */
 static int member_save_next(void *context, void *save, uint8_t *data, size_t size, size_t *ret_size)
 {
     struct etcd_member *member = context;
@@ -445,7 +446,8 @@ static int own_load_end(void *context, void *load, bool accept)
     return error;
 }
 
-/* Passes commands to the store's prefetch without their envelopes, as member_apply() does. */
+/* Passes commands to the store's prefetch without their wrapping of sim_machine.h, as
+ * member_apply() does. */
 static void prefetch_unwrapped(void *context, const struct decree_value *const *commands,
                                uint32_t count)
 {

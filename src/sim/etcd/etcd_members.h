@@ -23,7 +23,8 @@
 
 #define ETCD_ROTTEN_FILES_MAX 16u
 
-struct rotten_files { /* slab files with damage, which a start may still need */
+/* The slab files that a fault has damaged, and that a start may still need. */
+struct rotten_files {
     uint64_t numbers[ETCD_ROTTEN_FILES_MAX];
     unsigned count;
 };
@@ -39,10 +40,12 @@ struct etcd_member {
     struct etcd *etcd; /* NULL: the node is down */
     struct kv_backend backend;
     struct joint_exchange joint;
-    struct sim_slabs slabs; /* This field and the next two are used with the knob slab_bytes. */
+    /* This field and the next two are used only with the option slab_bytes. */
+    struct sim_slabs slabs;
     struct slab_folder folder;
     uint64_t slab_job_ms[2]; /* when the first job of each worker runs; 0: it has none */
-    /* These are the backend's functions, except that commands get the simulator's envelope. */
+    /* These are the backend's functions, except that commands are wrapped in the format of
+     * sim_machine.h. */
     struct backend_ops ops;
     const struct backend_ops *own_ops;
     struct member_memory memory;
@@ -53,12 +56,13 @@ struct etcd_member {
     uint64_t job_ms; /* when the first of `jobs` ends */
     /* This is the longest time between two slices of work. Commands may arrive in between. */
     uint64_t turn_ns;
-    size_t step;           /* the step of the model that its store has made */
-    size_t turn_step;      /* the step that its store had made in its last turn */
-    decree_done *on_proof; /* the completion of the lessor's read */
+    size_t step;           /* the step of the model that its store has reached */
+    size_t turn_step;      /* the step that its store had reached in its last turn */
+    decree_done *on_proof; /* the callback of the lessor's linearizable read */
     size_t fragment_bytes; /* 0: the default */
-    bool is_busy;          /* its last turn has left work */
-    /* The member reloads its store at the next awkward moment; see etcd_member_try_reload(). */
+    bool is_busy;          /* Its last turn has left work undone. */
+    /* The member reloads its store at the next moment that is hard for its watches; see
+     * etcd_member_try_reload(). */
     bool reloads;
     char name[4];
     bool is_stopping, is_halted;
@@ -74,15 +78,14 @@ struct etcd_members {
     struct etcd_member all[SIM_NODES_MAX + 1]; /* by node */
     uint64_t commands;                         /* the number of commands proposed so far */
     bool has_jwts, are_healed;
-    /* A member has finished its work for all revisions up to this one. */
+    /* This is called when a member has finished its work for all revisions up to this one. */
     void (*on_rest)(void *context, unsigned node, int64_t revision);
-    /* A member has applied commands, and its services have not seen them yet. */
+    /* This is called when a member has applied commands, and its services have not seen them
+     * yet. */
     void (*on_steps)(void *context, unsigned node);
-    /*
-     * This reports an awkward moment for a renewal at this node. The lease's time is up at the
-     * leader, or the node proposes its end or a checkpoint. If `lease` is 0, the node has lost the
-     * lead and does not know it.
-     */
+    /* This is called when a lease's renewal at this node is likely to meet a race. Either the
+     * lease's time is up at the leader, or the node proposes its expiry or a lease checkpoint. If
+     * `lease` is 0, the node has lost the lead and does not know it. */
     void (*on_chance)(void *context, unsigned node, int64_t lease);
     void *context;
 };
@@ -119,7 +122,8 @@ static inline uint64_t member_now(const struct etcd_member *member)
  * files. */
 struct slab_folder *etcd_slabs_open(struct etcd_member *member);
 
-/* Scrubs a little, and runs the jobs that are due. Returns the time of the next one. */
+/* Lets the store check a part of its slab files, and runs their jobs that are due. Returns the time
+ * of the next job. */
 uint64_t etcd_slabs_turn(struct etcd_member *member, uint64_t now_ms);
 
 /* Fails the run if the store has found damage that no fault can have made. */
@@ -130,10 +134,8 @@ void etcd_slabs_halt(struct etcd_member *member);
 
 /* ---- etcd_faults.c ---- */
 
-/*
- * The first starts these faults: wall clocks jump, members stop in order or reload their stores,
- * and leaders are deposed. The second ends them.
- */
+/* The first function starts these faults: wall clocks jump, members stop in an orderly way or
+ * reload their stores, and leaders are deposed. The second ends them. */
 void etcd_members_disturb(struct etcd_members *members, const struct admin *admin);
 void etcd_members_heal(struct etcd_members *members);
 
@@ -141,10 +143,9 @@ void etcd_members_heal(struct etcd_members *members);
  * now. */
 void etcd_member_depose(struct etcd_member *member);
 
-/*
- * Call this before a turn of the services of a member with `reloads`. If the moment is awkward for
- * its watches, the member replaces its store by an image of it, as a checkpoint of a peer would.
- */
+/* Call this before each turn of a member's services while `reloads` is set. If the moment is hard
+ * for its watches, the member replaces its store by a saved and loaded copy, as a peer's checkpoint
+ * would. */
 void etcd_member_try_reload(struct etcd_member *member);
 
 #endif

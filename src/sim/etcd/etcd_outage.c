@@ -2,9 +2,10 @@
 /* etcd_outage.c -- checks what `decree diagnose` says about a lasting outage (the checker
  * "margin"); see etcd_run.h.
  *
- * Some nodes stop, and some links are cut. After a while the shipped judge joins the diagnoses of the running members, as
- * `decree diagnose` does. Its verdict must equal what a search through all subsets of the nodes finds. Then the verdict is
- * tried: as many further nodes stop as it allows, and the others must still take a write.
+ * Some nodes stop, and some links are cut. After a while the real code of judgement.h combines the
+ * diagnoses of the running members, as `decree diagnose` does. Its verdict must equal what a search
+ * through all subsets of the nodes finds. Then the verdict is tried: as many further nodes stop as
+ * it allows, and the others must still take a write.
  */
 #include "etcd_run.h"
 
@@ -155,9 +156,9 @@ static void outage_check_margin(struct outage *outage)
             judgement->text, fatal);
 }
 
-/* Stops as many further nodes as the verdict allows, and checks that writes work exactly if it says
- * so. A leader may go on although no election could succeed. The verdict then promises nothing, and
- * is not tested. */
+/* Tests the diagnosis: stops as many further nodes as it allows, and checks that writes work
+ * exactly if it says so. A leader may go on although no election could succeed. The diagnosis then
+ * promises nothing, and is not tested. */
 static void outage_try_verdict(struct outage *outage)
 {
     struct etcd_run *etcd = outage->etcd;

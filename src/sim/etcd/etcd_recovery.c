@@ -10,10 +10,8 @@
 /* The old members are offered writes for this many election timeouts. */
 #define REFUSAL_ELECTIONS 3u
 
-/*
- * Draws a survivor without a damaged slab file, because it could not mend that without peers.
- * Returns 0 if all nodes have one.
- */
+/* Draws the node that survives. It must have no damaged slab file, because it could not repair that
+ * without peers. Returns 0 if all nodes have one. */
 static unsigned recovery_draw_survivor(struct etcd_run *etcd)
 {
     struct sim_cluster *cluster = &etcd->run.cluster;

@@ -62,7 +62,8 @@ static void rejoining_admit(struct rejoining *rejoining, struct sim_node *leader
         admin_ask(admin, leader, &change);
 }
 
-/* Returns true if a member has answered. */
+/* Lets a replica without data ask the replica with this number, and notes the answer in `round`.
+ * Returns true if the asked replica is a member, and has answered. */
 static bool rejoining_hear(struct rejoining *rejoining, struct replica_round *round,
                            uint32_t number, bool may_fail)
 {

@@ -15,7 +15,7 @@ struct etcd_run {
     struct etcd_links links;
     unsigned leader;
     bool is_probing;
-    decree_slot probed; /* the slot of the probe that has passed; 0: none yet */
+    decree_slot probed; /* the slot in which the test command was decided; 0: not yet */
     uint64_t adopted;   /* changes of leader so far */
     /* This counts each client's answers at the time when the cluster was healed. */
     uint64_t answers[ETCD_CLIENTS_MAX];
@@ -24,7 +24,7 @@ struct etcd_run {
         uint64_t trial;          /* the trial in which the command was offered; 0: none is open */
     } offers[SIM_NODES_MAX + 1]; /* etcd_run_takes_writes() uses these */
     uint64_t trial, passed_trial;
-    char expected[80]; /* what a phase waits for */
+    char expected[80]; /* This describes what the present phase waits for. */
 };
 
 /* Returns the time in which each phase must end. */

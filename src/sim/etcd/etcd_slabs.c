@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_slabs.c -- the slab files of a member, on its node's disk; see etcd_members.h. */
+/* etcd_slabs.c -- keeps a simulated member's slab files on its node's disk; see etcd_members.h. */
 #include "etcd_members.h"
 
 #include "folder_damage.h"
@@ -75,8 +75,8 @@ static void slabs_inherit_rot(struct etcd_member *member)
         member->rotten.numbers[member->rotten.count++] = slabs->inherited[--slabs->inherited_count];
 }
 
-/* Forgets the damaged files that the folder has dropped. It keeps a file until no durable
- * checkpoint names it. */
+/* Forgets the damaged slab files that the store has dropped. The store keeps a file until no
+ * durable checkpoint names it. */
 static void slabs_forget_rot(struct etcd_member *member)
 {
     for (unsigned i = member->rotten.count; i > 0; i--) {
@@ -98,7 +98,7 @@ struct slab_folder *etcd_slabs_open(struct etcd_member *member)
     if (bytes == 0)
         return NULL;
     if (!member->node->member.has_rot || member->node->member.folder == SIM_FOLDER_EMPTIED)
-        member->rotten.count = 0; /* the node may have got another folder */
+        member->rotten.count = 0; /* The node may have got another data folder. */
     slabs_rot(member);
     member->began_rotten = member->node->member.has_rot = member->rotten.count > 0;
     limits.most = prng_below(prng, 4) == 0 ? 2 * bytes : 0;

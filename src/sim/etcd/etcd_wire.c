@@ -179,7 +179,8 @@ const char *pb_request(struct byte_buffer *out, const struct model_op *op, bool 
 
 /* ---- responses ---- */
 
-/* Each message has one field, with a part of the response. Parts that follow each other read as one. */
+/* Each message has one field, which holds a part of the response. Protobuf reads such parts as one
+ * message if they follow each other. */
 void pb_join_chunks(struct byte_buffer *chunks)
 {
     size_t joined = 0;

@@ -24,7 +24,7 @@ const char *pb_request(struct byte_buffer *out, const struct model_op *op, bool 
 /* Turns the messages of a RangeStream, one behind the other, into a single RangeResponse. */
 void pb_join_chunks(struct byte_buffer *chunks);
 
-/* Returns the message, which lives in the heap; NULL if it is malformed. */
+/* Decodes a message into memory from `heap`. Returns NULL if it is malformed. */
 void *pb_read(struct model_heap *heap, const ProtobufCMessageDescriptor *descriptor,
               const uint8_t *message, size_t size);
 

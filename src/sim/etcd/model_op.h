@@ -31,7 +31,8 @@ enum model_order { MODEL_BY_KEY = 0, MODEL_BY_KEY_DOWN, MODEL_BY_MOD, MODEL_BY_C
 struct model_pair {
     const char *key;
     struct kv_bytes value;
-    int64_t create, mod, version, lease; /* version 0: the key was deleted at mod */
+    /* A version of 0 means that the key was deleted at the revision `mod`. */
+    int64_t create, mod, version, lease;
 };
 
 struct model_compare {
@@ -67,7 +68,8 @@ struct model_caller {
 
 /* ---- memory that lasts for a run ---- */
 
-struct model_heap { /* all zero: empty */
+/* Memory that is freed all at once. It is empty when it is all zero. */
+struct model_heap {
     struct model_block *blocks;
     size_t left;
 };
@@ -77,7 +79,7 @@ void *model_new(struct model_heap *heap, size_t size);
 char *model_string(struct model_heap *heap, const void *bytes, size_t size);
 void model_heap_release(struct model_heap *heap);
 
-/* Returns an array with room for one more than count elements. */
+/* Returns the array, grown if necessary, so that it has room for count + 1 elements. */
 void *model_grow(void *array, size_t count, size_t element_size);
 
 /* ---- ops ---- */

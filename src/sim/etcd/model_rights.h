@@ -15,11 +15,11 @@ struct model_permission {
 
 struct model_rights {
     bool is_enabled;
-    uint64_t revision; /* counts from 1 */
+    uint64_t revision; /* the auth revision, which counts from 1 */
     struct {
         bool exists;
         unsigned roles; /* a bit for each role */
-        uint64_t since; /* the revision that has set its password */
+        uint64_t since; /* the auth revision at which the user's password was set */
     } users[MODEL_NAMES];
     struct model_role {
         bool exists;

@@ -4,13 +4,12 @@
 
 #define NESTED_TXNS_MAX 64u
 
-/*
- * This is one evaluation of an op. Its writes have the next revision, so its reads are at that one.
- */
+/* One evaluation of an op in the model. Its writes get the next revision, so its reads happen at
+ * that revision. */
 struct evaluation {
     struct model *model;
     size_t step;                 /* the step that the op follows */
-    int64_t revision, compacted; /* the values after that step */
+    int64_t revision, compacted; /* the store's revisions after that step */
     int64_t visible;             /* the revision of its reads */
     bool branches[NESTED_TXNS_MAX];
     size_t branch_count, branches_taken;
@@ -382,8 +381,8 @@ static enum kv_error grant_lease(struct model *model, const struct model_op *op)
     return KV_OK;
 }
 
-/* Returns true if a command about the lease has no effect, because its stamp is old. It was then
- * made without knowledge of a renewal, or by an earlier leader. */
+/* Returns true if a command about the lease has no effect, because its stamp (command.h) is old.
+ * Its proposer then did not know of a renewal, or was an earlier leader. */
 static bool is_void(const struct model *model, const struct model_lease *lease, uint64_t stamp)
 {
     return stamp < lease->stamp || stamp < model->begun_stamp;

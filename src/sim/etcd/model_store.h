@@ -19,8 +19,8 @@ struct model_step {
     const char *request, *result; /* both in the text form of model_op.h */
     enum kv_error error;
     unsigned node;    /* the node that has proposed the command; 0: unknown */
-    uint64_t stamp;   /* the stamp of an expiry or a checkpoint */
-    bool is_answered; /* for check_txns.c */
+    uint64_t stamp;   /* the stamp (command.h) of a lease's expiry or checkpoint */
+    bool is_answered; /* check_txns.c has matched a client's answer to this step. */
 };
 
 struct model_change {
@@ -32,20 +32,20 @@ struct model_change {
 /* This describes a lease from its grant to its end. Its id may be granted again. */
 struct model_lease {
     int64_t id, granted;
-    /*
-     * These are the seconds in its last checkpoint, or 0 if it has had none since its last renewal.
-     */
+    /* These are the remaining seconds in the lease's last checkpoint, or 0 if it has had none since
+     * its last renewal. */
     int64_t remaining;
     uint64_t stamp;
     size_t first_step, end_step; /* end_step is 0 while the lease exists. */
     /* The steps of its last renewal and checkpoint in the log. */
     size_t renewed_step, checkpoint_step;
-    /* This is the step of the first question about the lease after its last renewal and
-     * checkpoint. */
+    /* This is the step of the first COMMAND_LEASE_QUESTION about the lease after its last renewal
+     * and checkpoint. */
     size_t question_step;
     bool is_expired;
-    uint64_t promised_ns, promise_made_ns, touched_ns, inherited_ns; /* for check_leases.c */
-    unsigned timing_node; /* For check_lessors.c, this node has seen the lease's time begin. */
+    /* check_leases.c keeps these times. */
+    uint64_t promised_ns, promise_made_ns, touched_ns, inherited_ns;
+    unsigned timing_node; /* This node has seen the lease's time begin. check_lessors.c uses it. */
     uint64_t due_ms;      /* The lease's time is up when that node's awake_ms reaches this. */
 };
 
@@ -67,7 +67,8 @@ struct model {
 void model_init(struct model *model);
 void model_release(struct model *model);
 
-/* Makes the next step. Returns false if the bytes are no command. */
+/* Applies a command to the model, which is its next step. Returns false if the bytes are no
+ * command. */
 bool model_apply(struct model *model, uint64_t slot, uint64_t now_ns, const uint8_t *data,
                  size_t size);
 
@@ -79,7 +80,8 @@ static inline const struct model_step *model_now(const struct model *model)
     return &model->steps[model->step];
 }
 
-/* Returns the result of an op that does not write, after a step. It is valid until the model makes another text. */
+/* Returns the result that a read has after this step of the model. The text is valid until the
+ * model makes another one. */
 const char *model_read(struct model *model, size_t step, const struct model_op *op);
 
 /*

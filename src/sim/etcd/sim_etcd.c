@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_etcd.c -- the phases of a run; see sim_etcd.h. */
+/* sim_etcd.c -- runs the phases of a simulation with etcd's services; see sim_etcd.h. */
 #include "sim_etcd.h"
 
 #include <stdio.h>
@@ -11,7 +11,8 @@
 #define LIMIT_ELECTIONS 80u
 #define LIMIT_NS (20 * SIM_SECOND)
 #define STEADY_NS SIM_SECOND
-/* A lease may end this much too late, plus some heartbeats. That is a few ticks of the lessor. */
+/* A lease may end this much too late, plus SLACK_HEARTBEATS heartbeats. That is a few ticks of the
+ * leader's timer for leases. */
 #define SLACK_NS (300 * SIM_MILLISECOND)
 #define SLACK_HEARTBEATS 6u
 
@@ -95,8 +96,8 @@ static bool run_is_damaged(const struct etcd_member *member)
            engine_machine_slot(member->node->engine) < engine_applied(member->node->engine);
 }
 
-/* Returns true if all nodes that clients use are undamaged, and have applied the test command. A
- * node that still waits for a checkpoint soon has no room for further votes. */
+/* Returns true if all nodes that clients use are undamaged, and have applied the test command of
+ * run_probe(). A node that still waits for a checkpoint soon has no room for further votes. */
 static bool run_has_caught_up(struct etcd_run *etcd)
 {
     for (unsigned id = 1; id <= etcd->run.cluster.node_count; id++) {
@@ -138,8 +139,8 @@ static void run_until(struct etcd_run *etcd, bool (*is_done)(struct etcd_run *et
 
     etcd->leader = 0;
     while (!world->stopped) {
-        /* Restart nodes that are down, because a member may still end for a difference in its state
-         * that it has seen earlier. */
+        /* Restart nodes that are down. A member may still end after the faults, because it has
+         * noticed earlier that its state differs. */
         for (unsigned id = 1; id <= etcd->run.cluster.node_count; id++)
             if ((etcd->clients.nodes >> id & 1) != 0)
                 sim_node_restart(sim_cluster_node(&etcd->run.cluster, id));
@@ -190,8 +191,8 @@ static bool run_is_quiet(struct etcd_run *etcd)
     return true;
 }
 
-/* Returns the set of nodes that are healed. In some runs with majority quorums, one node is left
- * out. */
+/* Draws the set of nodes that are healed after the faults. In some runs with majority quorums, one
+ * node is left out. */
 static unsigned run_draw_survivors(struct etcd_run *etcd, struct prng *prng)
 {
     const struct sim_options *options = &etcd->run.options;
@@ -226,8 +227,8 @@ static bool run_has_old_lease(struct etcd_run *etcd)
     return run_is_quiet(etcd);
 }
 
-/* Runs the quiet phases. The lead is handed over once a lease is old, to test that the next leader
- * does not give the lease its full time again. */
+/* Runs the phases in which no new work begins. The lead is handed over once a lease is old, to test
+ * that the next leader does not give the lease its full time again. */
 static void run_quietly(struct etcd_run *etcd)
 {
     unsigned nodes = etcd->clients.nodes;

@@ -2,8 +2,9 @@
 /* sim_slabs.h -- implements slab_disk.h on a simulated disk, from a process's start to its end. Its
  * owner decides when a job runs.
  *
- * A mapping is a copy of the file, in which a hole shows at once, as in a shared mapping. It is freed when it is unmapped, so a
- * sanitizer finds a reader that keeps its bytes.
+ * A memory mapping is simulated by a copy of the file. A punched hole shows in it at once, as in a
+ * shared mapping. It is freed when it is unmapped, so a sanitizer finds a reader that keeps its
+ * bytes.
  */
 #ifndef DECREE_SIM_SLABS_H
 #define DECREE_SIM_SLABS_H
@@ -27,11 +28,13 @@ struct sim_slabs {
     uint64_t changes_left;
     bool lacks_holes, is_cold;
     struct sim_mapping *mappings;
-    /* The number and the descriptor of the file that was opened last. No other one is mapped or punched. */
+    /* These are the number and the descriptor of the file that was opened last. Only that file is
+     * ever mapped, or gets holes punched. */
     uint64_t opened;
     int opened_file;
     uint64_t written_bytes, punched_bytes;
-    /* These files have got damaged values from a peer's image. The owner resets their count. */
+    /* These files have received damaged values from a peer's saved state. The owner resets
+     * inherited_count. */
     uint64_t inherited[SIM_SLABS_INHERITED_MAX];
     unsigned inherited_count;
     unsigned events[SLAB_MENDED + 1]; /* counts the events so far, by kind */

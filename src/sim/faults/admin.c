@@ -32,9 +32,8 @@ static void admin_on_answer(void *argument, int error, const struct roster_outco
         sim_trace_put(cluster->trace, cluster->world->now_ns, 0, "refused: %s", outcome->text);
 }
 
-/*
- * Returns a free entry, or else that of a lost request with the same risk as the new one, or NULL.
- */
+/* Finds an entry for a new request: a free one, or else that of a lost request with the same risk.
+ * Returns NULL if there is neither. */
 static struct admin_request *admin_find_place(struct admin *admin, const struct admin_request *next)
 {
     struct admin_request *found = NULL;
@@ -118,7 +117,8 @@ void admin_start_newcomers(struct admin *admin)
 }
 
 /* Now and then restarts the node, wipes it if its member was removed, or asks to replace a lost
- * member. A member may never hear of its fate, so the operator does not wait for that for ever. */
+ * member. A member may never learn that it was removed, so the operator does not wait for that for
+ * ever. */
 static void admin_tend(struct admin *admin, struct sim_node *node)
 {
     const struct roster *roster = &admin->cluster->roster;

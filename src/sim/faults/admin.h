@@ -16,25 +16,23 @@
 struct admin_request {
     struct admin *admin;
     bool is_open;
-    /*
-     * After the error LOST, the change may still happen until the roster of this epoch is decided.
-     */
+    /* If the request has ended with the error LOST, the change may still happen until the roster of
+     * this epoch is decided. */
     uint64_t void_epoch;
     bool removes; /* The request removes a member. */
     bool stops;   /* The request stops a healthy member, whose successor gets its address. */
-    /*
-     * This is how many losses the new voters tolerate. If the request sets none, it is the number
-     * of nodes.
-     */
+    /* This is how many lost members the requested voters tolerate. If the request sets no voters,
+     * it is the number of nodes. */
     int tolerance;
 };
 
 struct admin {
     struct sim_cluster *cluster;
     struct prng prng;
-    bool tends;                  /* The operator looks after the nodes, once in a heartbeat. */
+    /* The operator restarts, wipes and replaces nodes as needed, once in a heartbeat. */
+    bool tends;
     bool hurries;                /* The operator takes each step at once. */
-    enum roster_refusal refusal; /* the refusal in the last answer */
+    enum roster_refusal refusal; /* why the last request was refused, if it was */
     struct admin_request requests[ADMIN_REQUESTS_MAX];
 };
 
@@ -47,7 +45,7 @@ void admin_start(struct admin *admin);
 /* Starts the members that the latest roster has for unused nodes. */
 void admin_start_newcomers(struct admin *admin);
 
-/* Makes a change that sets the nodes of the set as the voters. */
+/* Fills in a change that makes the nodes in `set` the voters. */
 void admin_draft_set(unsigned set, struct roster_quorums quorums, struct roster_change *ret_change);
 
 /* Asks the node for the change, unless it is down or too many requests are open. */
@@ -68,15 +66,14 @@ struct admin_request admin_describe(struct admin *admin, const struct roster_cha
 /* Returns true if the request may still take effect. */
 bool admin_is_pending(const struct admin *admin, const struct admin_request *request);
 
-/*
- * These return true if every present and planned configuration keeps its quorums and a copy of each
- * record. The first assumes this change, and the second that this node loses its records.
- */
+/* These return true if every present and planned configuration keeps its quorums and a copy of each
+ * record. The first assumes that this change is made, and the second that this node loses its
+ * records. */
 bool admin_survives_change(struct admin *admin, const struct roster_change *change);
 bool admin_survives_loss(const struct admin *admin, const struct sim_node *node);
 
-/* Returns true if all nodes vote, no change of members is pending, and their data have had no fault
- * but damage in slab files. */
+/* Returns true if all nodes vote, no change of members is pending, and the only fault in their data
+ * is damage in slab files. */
 bool admin_has_only_rot(const struct admin *admin);
 
 #endif

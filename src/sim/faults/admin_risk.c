@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* admin_risk.c -- compares the members that cannot vote with the losses that the quorums tolerate; see admin.h.
+/* admin_risk.c -- decides whether the cluster survives a further loss or change of members; see
+ * admin.h.
  *
  * n voters tolerate n - max(q1, q2) losses. That is less than either quorum, so each promise and vote that has
  * counted keeps a copy. A further voter never lowers the number, and a removal lowers it by at most one. A

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* faults.c -- one function for each kind of fault, and their table. Each fault heals by itself after a
- * random time. */
+/* faults.c -- injects the simulator's faults, with one function for each kind. Each fault heals by
+ * itself after a random time. */
 #include "faults.h"
 
 #include <assert.h>
@@ -67,7 +67,8 @@ static void fault_disk_full(struct faults *faults)
     faults_fill_disk(faults, faults_pick_node(faults));
 }
 
-/* Sets the chances that a call of a disk fails: those of the options, or none. */
+/* Sets the chances that calls of the disks fail: to those of the options, or to 0 if `calm` is
+ * set. */
 static void faults_set_disks(struct faults *faults, bool calm)
 {
     const struct sim_options *options = faults->cluster->options;
@@ -117,7 +118,8 @@ static void partition_sides(struct faults *faults, unsigned side, bool one_way)
                   one_way ? "one way" : "partition", side >> 1);
 }
 
-/* Cuts random single links, which leaves bridges, chains and worse. */
+/* Cuts random single links. That can leave nodes connected only through one other node, or through
+ * a chain. */
 static void partition_links(struct faults *faults, bool one_way)
 {
     struct network *network = &faults->cluster->network;
@@ -204,16 +206,15 @@ static void fault_clog(struct faults *faults)
 
 /* ---- nodes that crash, freeze, or are asked to hand over the lead ---- */
 
-/*
- * Encodes a node and its present life in one number, for events that must be ignored after a
- * restart.
- */
+/* Encodes a node and the number of its present start (`life`) in one number, for events that must
+ * be ignored after a restart. */
 static uint64_t life_of(const struct sim_node *node)
 {
     return node->life * 16 + node->id;
 }
 
-/* Returns the node, or NULL if that life is over or the faults have ended. */
+/* Returns the node that life_of() has encoded, or NULL if it has restarted since, or the faults
+ * have ended. */
 static struct sim_node *node_in_life(struct faults *faults, uint64_t life)
 {
     struct sim_node *node = sim_cluster_node(faults->cluster, (unsigned)(life % 16));
@@ -277,7 +278,8 @@ static void blink(struct faults *faults, struct sim_node *node)
     uint64_t soon_ns = down_ns + faults_time(faults, faults->cluster->options->heartbeat / 4);
 
     crash_for(faults, node, true, down_ns);
-    if (prng_below(&faults->prng, 3) == 0) /* its next life has the next number */
+    /* The event is for the node's next start, which has the next number. */
+    if (prng_below(&faults->prng, 3) == 0)
         world_at(faults->cluster->world, faults_now(faults) + soon_ns, on_blink, faults,
                  life_of(node) + 16, NULL);
 }
@@ -366,8 +368,8 @@ static void on_checkpoint(void *context, struct sim_node *node)
                  life_of(node), NULL);
 }
 
-/* After a node has loaded a peer's state, this may cut it off together with another node. That one
- * then has only this node to ask for what it lacks. */
+/* After a node has loaded a peer's state, this may cut it off together with another node. The other
+ * node can then ask only this one for the slots that it lacks. */
 static void on_transfer(void *context, struct sim_node *node)
 {
     struct faults *faults = context;
@@ -474,8 +476,8 @@ static void on_trace(void *context, struct sim_node *node, const struct decree_t
         on_adopted(faults, node);
 }
 
-/* May hit a node that has a new roster, or begins or ends a repair. It loses power before that is
- * durable, or it is cut off together with the only other node that knows. */
+/* May inject a fault at a node that has a new roster, or begins or ends a repair. The node loses
+ * power before that is durable, or it is cut off together with the only other node that knows. */
 static void on_member_event(void *context, struct sim_node *node, const struct engine_event *event)
 {
     struct faults *faults = context;
@@ -495,7 +497,8 @@ static void on_member_event(void *context, struct sim_node *node, const struct e
                  on_blink, faults, life_of(node), NULL);
 }
 
-/* Makes crashes and cuts follow from what nodes do: promises, and a new leader. */
+/* Sets the hooks that crash or isolate a node right after it does something, such as a promise or
+ * becoming leader. */
 static void faults_watch_nodes(struct faults *faults)
 {
     faults->cluster->watch = (struct sim_watch){.context = faults,
@@ -561,10 +564,8 @@ static unsigned changes_draw_unused(struct faults *faults)
     return id;
 }
 
-/*
- * Draws any set but the empty one, with any quorums that fit. Large sets are more likely, because
- * they tolerate faults.
- */
+/* Draws a change to any non-empty set of voters, with any quorums that fit. Large sets are more
+ * likely, because they tolerate faults. */
 static void changes_draw_set(struct faults *faults, struct roster_change *change)
 {
     struct roster_quorums quorums = {0, 0};
@@ -643,7 +644,7 @@ static void fault_wipe(struct faults *faults)
 
 /* Crashes a node, and damages its folder. A lost end of the journal is noticed only if the end mark
  * was written (journal/format.h). So the power stays on, and a node whose writes may have failed
- * stops in order. */
+ * stops in an orderly way. */
 static void fault_damage(struct faults *faults)
 {
     static const char *const texts[] = {"", "SEGMENT ROTS", "CHECKPOINT ROTS", "SEGMENT DELETED",
@@ -673,12 +674,12 @@ static void fault_damage(struct faults *faults)
  * may be a quorum that no protocol can stop (member/peers/marks.h). Then the others may lose power or
  * freeze, and the copy may start many times before it meets one of them. */
 
-/* An old copy starts up to this many times before it meets a peer. That is more than a member's
- * record of its earlier starts can list. */
+/* A node on an old copy of its disk starts up to this many times before it meets a peer. That is
+ * more than a member's record of its earlier starts can list. */
 #define LONELY_STARTS_MAX 40u
 
-/* Returns true if a copy of the node's disk would need its peers. One that is a quorum by itself
- * would ask nobody who could expose it. */
+/* Returns true if the node would need its peers after a start on a copy of its disk. A node that is
+ * a quorum by itself would ask nobody who could notice that the copy is old. */
 static bool copy_needs_peers(const struct sim_node *node)
 {
     return node->member.can_repair && node->member.kept_epoch == node->cluster->roster.epoch;
@@ -779,7 +780,7 @@ typedef void fault_action(struct faults *faults);
 
 struct fault_kind {
     fault_action *action;
-    size_t every; /* the offset of the mean time in struct sim_options */
+    size_t every; /* the offset in struct sim_options of the mean time between two such faults */
 };
 
 static const struct fault_kind kinds[] = {

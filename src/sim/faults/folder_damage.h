@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* folder_damage.h -- ways in which the data folder of a stopped node loses records. */
+/* folder_damage.h -- damages the data folder of a stopped node, so that it loses records. */
 #ifndef DECREE_SIM_FOLDER_DAMAGE_H
 #define DECREE_SIM_FOLDER_DAMAGE_H
 
@@ -7,15 +7,16 @@
 
 enum folder_damage {
     FOLDER_SEGMENT_ROTS = 1,
-    FOLDER_CHECKPOINT_ROTS, /* If there is no checkpoint, a segment rots instead. */
-    /* The newest segment in use is deleted, and perhaps the one that was made in advance. */
+    /* Bits of the checkpoint flip, or of a journal file if there is no checkpoint. */
+    FOLDER_CHECKPOINT_ROTS,
+    /* The newest journal file in use is deleted, and perhaps the one that was made in advance. */
     FOLDER_SEGMENT_DELETED,
-    FOLDER_END_OVERWRITTEN /* The end is overwritten with zeros or with noise. */
+    FOLDER_END_OVERWRITTEN /* The journal's end is overwritten with zeros or with noise. */
 };
 
 void folder_damage(struct disk *disk, enum folder_damage damage, struct prng *prng);
 
-/* Flips a bit wherever a segment has these eight bytes. Returns the number of places. */
+/* Flips a bit wherever a journal file has these eight bytes. Returns the number of such places. */
 unsigned folder_damage_value(struct disk *disk, const uint8_t bytes[8]);
 
 /* Flips a few bits in one of the slab files, if there is any, or deletes it. Returns its number; 0: there is none. */

@@ -20,7 +20,7 @@ struct register_clients;
 
 struct register_call {
     struct register_clients *clients;
-    struct decree_register_request request; /* key and value are not kept */
+    struct decree_register_request request; /* The request's key and value are not kept. */
     uint64_t key, token;
     /*
      * These are positions in the order of all calls and returns. `returned` is 0 until the call
@@ -32,8 +32,8 @@ struct register_call {
     uint64_t highest;
     /* If the call deletes versions, this says which ones are surely gone when it returns. */
     uint64_t gone;
-    /* `client` is 0 for a call of the final reading of all versions (the "sweep"), or of a
-     * burst. */
+    /* `client` is 0 if no client waits for the call: in the final reading of all versions, or in a
+     * burst of sets. */
     unsigned node, client;
     bool answered;
     /* The call has found the key without a version. */
@@ -46,8 +46,9 @@ struct register_client {
     struct register_clients *clients;
     unsigned id, node;
     uint64_t call; /* the call that the client waits for; 0: none */
-    uint64_t turn; /* Events of an earlier operation are ignored. */
-    bool rests;    /* The client has reached the limit of operations. */
+    /* This numbers the client's operations. Events with an earlier number are ignored. */
+    uint64_t turn;
+    bool rests; /* The client has reached the limit of operations. */
     uint64_t completed;
     uint64_t served_from; /* the value of `completed` when the check of liveness began */
 };
@@ -56,8 +57,9 @@ struct register_sweep {
     unsigned node;
     uint64_t key;                         /* the next key to read */
     uint64_t versions[REGISTER_KEYS_MAX]; /* the next version to read of each key */
-    uint64_t first;                       /* the number of the sweep's first call */
-    /* The versions up to these were set before the sweep asked for them. */
+    uint64_t first;                       /* the number of the first call of this final reading */
+    /* For each key, the versions up to this one were set before the final reading asked for
+     * them. */
     uint64_t known[REGISTER_KEYS_MAX];
 };
 
@@ -76,11 +78,9 @@ struct register_clients {
     struct register_history histories[REGISTER_KEYS_MAX];
     uint64_t key_count;
     struct register_sweep sweep;
-    /*
-     * These are the longest time of an operation other than a history, and the longest time between
-     * two returns to any clients. Both are measured until the first stop, and the second ignores
-     * returns before the last start.
-     */
+    /* longest_wait_ns is the longest time that an operation has taken, except reads of a history.
+     * longest_gap_ns is the longest time in which no client's call returned. Both are measured
+     * until the clients first stop, and the second ignores returns before their last start. */
     uint64_t longest_wait_ns, longest_gap_ns;
     uint64_t last_return_ns;
 };

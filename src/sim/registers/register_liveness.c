@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* register_liveness.c -- checks a condition once in each retransmission interval. */
+/* register_liveness.c -- see register_liveness.h. Each condition is checked once in a
+ * retransmission interval. */
 #include "register_liveness.h"
 
 #include <inttypes.h>

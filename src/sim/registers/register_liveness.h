@@ -17,7 +17,7 @@ void register_liveness_settle(struct register_clients *clients, unsigned set);
 /* Stops the clients, and runs until none of them waits. */
 void register_liveness_drain(struct register_clients *clients);
 
-/* Reads everything once more through this node, if clients have used the registers at all. */
+/* Reads all versions of all registers once more through this node, if clients have used any. */
 void register_liveness_sweep(struct register_clients *clients, unsigned node);
 
 /*

@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* user_compare.c -- the reference machine, and comparisons of other machines with it. */
+/* user_compare.c -- compares a user's state machines with a reference, which applies each command
+ * once and never restarts. */
 #include "user_run.h"
 
 #include "array.h"
 #include "checksum.h"
 
-/*
- * The replay is repeated this often, because a machine that uses random numbers may match by
- * chance.
- */
+/* A replay of all commands on a new machine is repeated this often, because a machine that uses
+ * random numbers may match by chance. */
 #define REPLAYS 4u
 
 static uint64_t fingerprint_unordered(const struct byte_buffer *bytes)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* user_disk.c -- all calls of a user's machine on disk. An error or a wrong position fails the run.
+/* user_disk.c -- makes all calls to a user's state machine on disk. An error or a wrong position
+ * fails the run.
  *
  * The machine also gets the functions of a machine in memory, so the reference and the trials work with both kinds.
  */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* user_disk_node.c -- the user's machine on disk as the guest of a simulated node.
+/* user_disk_node.c -- runs a user's state machine on disk in a simulated node (sim_guest.h).
  *
  * The engine's jobs take virtual time, as on a thread. The simulator's own machine is not in the node's files: it follows
  * the decisions, and takes those that the node skips from the run's copy of the log.
@@ -16,7 +16,8 @@
 #include "sim_node_inside.h"
 #include "sim_witness.h"
 
-/* This is the factor in the formula for a position's history; see applier.h. */
+/* This is the factor in the formula for the field `history` of struct decree_position; see
+ * applier.h. */
 #define HISTORY_FACTOR UINT64_C(0x9e3779b97f4a7c15)
 #define APPLIES_PER_TRIAL 24u
 
@@ -101,10 +102,9 @@ static void guest_watch(struct user_node *guest, bool tries)
     folder->prng = tries || guest->disk.is_halting ? &guest->machine.sim->prng : NULL;
 }
 
-/*
- * Tries a crash with the files as they were before an fsync of the call, or at its end.
- * durable_step is the durable step at that end.
- */
+/* Tests a crash during or right after a call of the user's machine. It uses the files as they were
+ * before one of the call's fsyncs, or at the call's end. durable_step is the step that is durable
+ * at that end. */
 static void guest_try_call(struct user_node *guest, const char *call, size_t durable_step)
 {
     struct user_disk_node *disk = &guest->disk;
@@ -410,8 +410,8 @@ static void runner_wait(void *context)
 
 /* ---- the functions of struct sim_guest ---- */
 
-/* Gives the engine the user's machine. It also resets the node's decisions, because a second engine
- * of one start begins with the first slot again. */
+/* Gives the engine the user's machine. It also resets the node's decisions, because a start may
+ * open a second engine, which begins with the first slot again. */
 static void guest_configure(void *context, struct sim_node *node, struct engine_config *config,
                             struct engine_checks *checks)
 {

@@ -32,8 +32,8 @@ struct folder_name {
     char text[FOLDER_NAME_BYTES];
 };
 
-/* The model is empty when it is all zero. A "look" is one listing of the folder. Look 0 has the
- * durable names, and last_look the present ones. */
+/* A model of the folder's files. It is empty when it is all zero. A "look" is one listing of the
+ * folder. Look 0 has the durable names, and last_look the present ones. */
 struct folder_model {
     struct folder_file *files;
     size_t file_count, file_room;
@@ -48,7 +48,8 @@ struct user_folder {
     bool is_modelled;
     const char *mistake; /* the first thing that has failed, or that the model cannot follow */
     uint64_t fsyncs;
-    /* If this is not NULL, `moment` becomes a copy of the model before a random fsync. */
+    /* If this is not NULL, one fsync is chosen at random, and `moment` becomes a copy of the model
+     * just before it. */
     struct prng *prng;
     struct folder_model moment;
     uint64_t moments;
@@ -61,10 +62,10 @@ void user_folder_close(struct user_folder *folder);
 /* From now on, this thread's calls of decree_sim_fsync() concern this folder. NULL means none. */
 void user_folder_enter(struct user_folder *folder);
 
-/* Replaces the copy with the folder as it is now. */
+/* Overwrites `copy` with the folder's present state. */
 void user_folder_copy(struct user_folder *folder, struct folder_model *copy);
 
-/* Gives the folder the files of the copy, which becomes empty. */
+/* Replaces the folder's files with those of `copy`, which becomes empty. */
 void user_folder_restore(struct user_folder *folder, struct folder_model *copy);
 
 void folder_model_lose_power(struct folder_model *model, struct prng *prng);

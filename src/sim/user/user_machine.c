@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* user_machine.c -- all calls of a user's machine. A wrong answer fails the run. */
+/* user_machine.c -- makes all calls to a user's state machine. A wrong answer fails the run. */
 #include "user_run.h"
 
 #include "random_range.h"
@@ -193,7 +193,7 @@ int user_machine_save_next(struct user_machine *machine, struct byte_buffer *byt
         return DECREE_CLOSED;
     byte_buffer_append(bytes, sim->portion, size);
     assert(!bytes->failed);
-    memset(sim->portion, 0, size); /* the next save must not find these bytes */
+    memset(sim->portion, 0, size); /* The next save must not find these bytes in the buffer. */
     sim->complete_saves += more == 0;
     return more;
 }

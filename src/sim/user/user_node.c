@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* user_node.c -- the user's machine as the guest of a simulated node: save, load, start, apply, stop.
+/* user_node.c -- runs a user's state machine in a simulated node (sim_guest.h).
  *
  *     state    step u64 | size of the host's part u64 | the host's part | the user's part
  *
@@ -19,10 +19,10 @@
 #define SINGLE_CALLS 16u
 
 struct guest_save {
-    struct byte_buffer head, user; /* `head` has the header and the host's part. */
+    struct byte_buffer head, user; /* `head` has the header and the simulator's own state. */
     size_t given;                  /* how many bytes of `head` and `user` the engine has got */
     size_t step, awaited_step;
-    uint64_t idle_turns; /* the idle turns that are left */
+    uint64_t idle_turns; /* how many more turns the save may wait for a command */
     bool complete;
 };
 
@@ -74,7 +74,8 @@ static void *guest_save_begin(void *context)
     return save;
 }
 
-/* Continues the user's save in this turn, unless it waits for a command. Returns as save_next. */
+/* Continues the user's save in this turn, unless it waits for a command. It returns what the
+ * machine's save_next would. */
 static int guest_save_turn(struct user_machine *machine, struct guest_save *save)
 {
     int more = 1;
@@ -187,7 +188,8 @@ static size_t guest_head_missing(const struct byte_buffer *head)
     return HEADER_BYTES + (size_t)read_u64(&reader) - head->size;
 }
 
-/* An error of the user's machine has failed the run, so the engine need not see it. */
+/* An error of the user's machine has already failed the run, so it is not returned to the
+ * engine. */
 static int guest_load_next(void *context, void *load, const uint8_t *data, size_t size)
 {
     struct user_machine *machine = &((struct user_node *)context)->machine;
@@ -265,7 +267,8 @@ static void user_node_add_saving(struct decree_machine *machine)
 
 /* ---- start, apply, stop ---- */
 
-/* Returns false, and fails the run, if the reference has taken another step in this slot. */
+/* Checks that the machine's next command or version switch is the one that the reference machine
+ * had in this slot. Otherwise it fails the run, and returns false. */
 static bool guest_expect_step(struct user_machine *machine, decree_slot slot, bool is_switch)
 {
     const struct user_step *step = &machine->sim->steps[machine->step + 1];

@@ -120,7 +120,8 @@ static void knobs_set_load(struct sim_options *knobs, const struct decree_sim_op
     knobs_raise(&knobs->proposal_bytes_max, 2 * knobs->value_bytes);
 }
 
-/* Nodes save several times in each run and keep little of the log, so peers need their states. */
+/* Sets the options so that nodes save several times in each run, and keep little of the log. Peers
+ * that lag then need their saved states. */
 static void knobs_set_saves(struct sim_options *knobs, uint64_t requests)
 {
     struct prng prng;
@@ -155,7 +156,7 @@ void user_options_draw(const struct decree_sim_options *options, uint64_t seed,
                        struct sim_options *ret_knobs)
 {
     sim_options_draw(ret_knobs, seed);
-    ret_knobs->roster = 1; /* each node of node.h has a roster */
+    ret_knobs->roster = 1; /* A real node (node.h) always has a roster. */
     if (options->nodes != 0) {
         ret_knobs->nodes = options->nodes;
         ret_knobs->prepare_quorum = ret_knobs->vote_quorum = 0;
@@ -166,9 +167,9 @@ void user_options_draw(const struct decree_sim_options *options, uint64_t seed,
     assert(sim_options_check(ret_knobs) == NULL);
 }
 
-/* The option diverge is switched off: its faults are in the simulator's own machine, which no
- * checkpoint has here. A seed that deletes a machine's files spares the data directories and the
- * members, so a state is always left. */
+/* The option `diverge` is switched off, because its faults are in the simulator's own machine,
+ * which is in no checkpoint here. A seed that deletes a machine's files damages no data directory
+ * and changes no members, so some node always keeps a state. */
 bool user_options_for_disk(const struct decree_sim_options *options, struct sim_options *knobs)
 {
     knobs->diverge = 0;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* user_report.c -- the texts of decree/sim.h: failures, the summary and the trace. */
+/* user_report.c -- writes the texts of decree/sim.h: failures, the summary and the trace. */
 #include "user_run.h"
 
 #include <inttypes.h>

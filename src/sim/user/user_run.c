@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* user_run.c -- the loop over seeds, and the life of a run. */
+/* user_run.c -- runs a user's simulation (decree/sim.h) for one seed after another. */
 #include "user_run.h"
 
 #include <inttypes.h>
@@ -94,7 +94,7 @@ static void user_run_announce(const struct decree_sim_options *options,
     user_log(options, line);
 }
 
-/* Returns true if result->seed passes. */
+/* Runs the simulation for result->seed. Returns true if it passes. */
 static bool user_run_seed(const struct decree_sim_options *options,
                           const struct user_programs *programs, const struct on_disk *disk,
                           struct decree_sim_result *result)

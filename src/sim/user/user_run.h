@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* user_run.h -- one run of decree/sim.h, as the files of this folder share it.
+/* user_run.h -- the state of one run of decree/sim.h, which the files of this folder share.
  *
  *     user_run.c          the loop over seeds, and the life of a run
  *     user_options.c      checks the options, and chooses the faults of a seed
@@ -48,10 +48,8 @@ struct user_step {
     struct decree_value *command; /* NULL for a switch */
     uint32_t version;
     struct user_fingerprint fingerprint;
-    /*
-     * These are for a machine on disk: the history in the step's position, and the result of the
-     * simulator's own machine.
-     */
+    /* These are for a machine on disk: the field `history` of this step's struct decree_position,
+     * and the result of the simulator's own machine. */
     uint64_t history, previous;
 };
 
@@ -60,23 +58,26 @@ struct user_machine {
     struct decree_machine calls;
     void *state; /* the user's context */
     uint32_t node;
-    size_t step;       /* the number of commands in its state */
-    void *save, *load; /* the user's pointers; as in a real node, at most one is set */
+    size_t step; /* the number of commands and version switches that its state includes */
+    /* the user's handles of a save and a load; as in a real node, at most one is set */
+    void *save, *load;
     uint32_t save_calls;
     bool is_open, has_saved, has_loaded;
-    bool is_old;      /* The machine belongs to the old program. */
-    uint32_t loading; /* the version of the bytes of its next load */
+    bool is_old;      /* In a test of an upgrade, the machine belongs to the old program. */
+    uint32_t loading; /* the version of the saved state that it loads next */
 
     /* The rest is for a machine on disk. */
     struct user_folder *folder;
     bool owns_folder, has_files; /* has_files is true between the machine's open and its close. */
     uint64_t owner, save_bytes;
     size_t load_step;
-    const char *when, *cause; /* for the report of an error */
+    /* If an error is reported, these say when it happened, and its likely cause. */
+    const char *when, *cause;
 };
 
-struct user_disk_node {    /* This struct outlives a crash. */
-    struct sim_node *node; /* NULL: it has never started */
+/* A node that runs a user's machine on disk. The struct outlives a crash. */
+struct user_disk_node {
+    struct sim_node *node; /* NULL if the node has never started */
     struct user_folder folder;
     struct folder_model backup;
     uint64_t owner;
@@ -84,15 +85,13 @@ struct user_disk_node {    /* This struct outlives a crash. */
     /* A fault has deleted the machine's files or brought back old ones, and it has not synced
      * since. */
     bool is_set_back;
-    /*
-     * is_halting says that the node crashes. ends_within says that it does so within the last call,
-     * at folder.moment.
-     */
+    /* is_halting says that the node is crashing. ends_within says that the crash comes during the
+     * machine's last call, which leaves the files of folder.moment. */
     bool is_halting, ends_within;
     struct decree_disk_machine calls;
     struct runner_job *job;       /* the job that has not run yet */
     struct decree_entry *entries; /* the entries of the last apply, with the user's results */
-    uint64_t *previous;           /* the results of the simulator's machine for them */
+    uint64_t *previous;           /* the results of the simulator's own machine for those entries */
     size_t entry_count, entry_room, previous_room;
 };
 
@@ -100,7 +99,7 @@ struct user_node {
     struct user_machine machine;
     struct decree_machine host; /* the simulator's own machine */
     void *result;               /* the result of the last apply */
-    bool refuses;               /* its last save has failed */
+    bool refuses;               /* The machine's last save has failed. */
     uint32_t entered;           /* the version that the engine last told the machine */
     struct user_disk_node disk;
 };
@@ -112,9 +111,10 @@ struct user_programs {
     uint32_t oldest, newest, old_newest;
 };
 
-struct user_host { /* This records the programs that a node has run, and outlives a crash. */
+/* Which programs a node has run during an upgrade. The struct outlives a crash. */
+struct user_host {
     bool runs_old, has_run_new;
-    bool wants_old, wants_new; /* These choose the program of its next start. */
+    bool wants_old, wants_new; /* These choose the program of the node's next start. */
     /* The node's data directory was replaced, and may have lost its agreement to a switch of the
      * version. */
     bool was_set_back;
@@ -131,7 +131,8 @@ struct user_upgrade {
     uint32_t new_ticks; /* All nodes have run the new program for this many heartbeats. */
     /* These are the times of the first upgrade, and of the first request to switch. */
     uint64_t begins_ns, asks_ns;
-    bool is_asked;  /* a switch may be under way from now on */
+    /* The operator has asked for the switch to the new version, so it may be under way. */
+    bool is_asked;
     bool opens_old; /* The machine that is being opened or made belongs to the old program. */
     struct user_host hosts[SIM_NODES_MAX + 1];
 };
@@ -139,10 +140,12 @@ struct user_upgrade {
 struct user_request {
     struct byte_buffer bytes;
     bool is_query;
-    size_t least_step; /* Some client had seen this step when the request began. */
+    /* Some client had seen this step when the request began, so the answer must not be older. */
+    size_t least_step;
 };
 
-struct user_place { /* for the report of a failure */
+/* Where in the run a failure happens, for its report. */
+struct user_place {
     uint32_t node;
     size_t step;
 };
@@ -164,7 +167,7 @@ struct decree_sim {
     uint64_t complete_saves; /* counts the complete saves of all machines */
     struct user_node nodes[SIM_NODES_MAX + 1];
     struct user_request requests[SIM_CLIENTS_MAX];
-    uint8_t *portion; /* USER_PORTION_BYTES for save_next */
+    uint8_t *portion; /* a buffer of USER_PORTION_BYTES for save_next */
     size_t seen_step; /* the latest step that a client has seen */
 
     const struct decree_disk_machine
@@ -172,9 +175,9 @@ struct decree_sim {
     decree_sim_make *make;
     struct sim_state log;    /* all decisions */
     uint32_t version_in_log; /* the version after the last switch; 0: there was none */
-    /* This is the `history` of the next step's position; see applier.h. */
+    /* This is the field `history` of the next step's struct decree_position; see applier.h. */
     uint64_t next_history;
-    bool sets_back; /* this seed deletes the files of machines, or brings back old ones */
+    bool sets_back; /* This seed deletes the files of machines, or brings back old ones. */
 };
 
 /* ---- user_options.c ---- */
@@ -229,17 +232,17 @@ void user_machine_make(struct user_machine *machine);
 void user_machine_close(struct user_machine *machine);
 bool user_machine_can_save(const struct user_machine *machine);
 
-/* Makes the machine's node and step the place of the next failure. */
+/* Notes the machine's node and step, so that the report of the next failure names them. */
 void user_machine_enter(const struct user_machine *machine);
 
 /* Applies the next step of the run, which may be a switch. */
 void *user_machine_apply(struct user_machine *machine);
 
-/* Calls the user's check. */
+/* Calls the user's function that checks the machine's state. */
 void user_machine_check(const struct user_machine *machine);
 
 bool user_machine_save_begin(struct user_machine *machine);
-/* Appends a portion to the earlier ones; returns as save_next. */
+/* Appends the next portion of a save to `bytes`. It returns what the user's save_next does. */
 int user_machine_save_next(struct user_machine *machine, struct byte_buffer *bytes);
 void user_machine_save_end(struct user_machine *machine);
 /* Makes a whole save with the three functions above. Returns false if the machine refuses. */
@@ -249,13 +252,14 @@ void user_machine_load_begin(struct user_machine *machine);
 /* Passes bytes to the machine's load. With `split`, they come in portions of random sizes. */
 int user_machine_load_next(struct user_machine *machine, const uint8_t *data, size_t size,
                            bool split);
-/* Ends the machine's load. `step` is that of the loaded state. */
+/* Ends the machine's load. `step` is the step at which the loaded state was saved. */
 int user_machine_load_end(struct user_machine *machine, bool accept, size_t step);
 
 /* ---- user_disk.c; after a failure, these return CLOSED ---- */
 
-/* Returns a copy for one call, at an odd address and at the end of its allocation. So sanitizers find
- * a machine that keeps the pointer, reads past the end, or casts the bytes to a struct. */
+/* Returns a copy of the bytes for one call of the user's code. It lies at an odd address, and at
+ * the end of its allocation. So sanitizers find a machine that keeps the pointer, reads past the
+ * end, or casts the bytes to a struct. */
 static inline uint8_t *user_lend(const uint8_t *data, size_t size)
 {
     uint8_t *block = malloc(size + 1);
@@ -312,9 +316,9 @@ void user_reference_apply(struct decree_sim *sim, decree_slot slot, const uint8_
 void user_reference_switch(struct decree_sim *sim, decree_slot slot, uint32_t version);
 void user_reference_close(struct decree_sim *sim);
 
-/* Fails the run if the state is not that of the reference at the same step. The report names
- * `cause`. But it blames apply if the states also differ without saves and loads, or if `cause` is
- * NULL. */
+/* Fails the run if the machine's state differs from the reference machine's at the same step. The
+ * report names `cause`. But it blames apply if the states also differ without saves and loads, or
+ * if `cause` is NULL. */
 void user_compare(struct user_machine *machine, const char *when, const char *cause);
 
 /* ---- user_upgrade.c ---- */
@@ -324,7 +328,8 @@ void user_compare(struct user_machine *machine, const char *when, const char *ca
 int user_programs_read(struct user_programs *ret_programs, const struct decree_sim_options *options,
                        bool is_on_disk, char *sentence);
 
-/* Returns the functions of the machine's program; they may be NULL. */
+/* Returns the versions and their functions for the machine's program, old or new. The functions may
+ * be NULL. */
 const struct decree_machine_versions *user_machine_versions(const struct user_machine *machine);
 
 /* Tells the machine the version of its present step. */
@@ -340,7 +345,7 @@ bool user_upgrade_start(struct decree_sim *sim, struct sim_node *node,
 /* Call this when the node's start has succeeded. */
 void user_upgrade_started(struct decree_sim *sim, const struct sim_node *node);
 
-/* Call this for the first node that applies a switch. */
+/* Call this for the first node that applies a switch to a new version. */
 void user_upgrade_on_switch(struct decree_sim *sim, const struct sim_node *node, uint32_t version);
 
 /* Fails the run unless the engine has named the version of the machine's present step. */
@@ -348,10 +353,12 @@ void user_expect_version(const struct user_node *guest);
 
 /* ---- user_trials.c ---- */
 
-/* Saves the machine at once, and loads the bytes in all the ways that node.h allows. */
+/* Tests the machine's save and load: saves it at once, and loads the bytes in all the ways that
+ * node.h allows. */
 void user_try_state(struct user_machine *machine);
 
-/* Tries the last state, and fails the run if the machine saves none of its states. */
+/* Tests the save and load of the run's last state. Fails the run if the machine can save none of
+ * its states. */
 void user_try_at_end(struct decree_sim *sim);
 
 /* Checks the bytes of a save that began at this step, and had applies between its calls. */

@@ -12,11 +12,11 @@
 #define LAST_TRIES 100u
 
 struct trial {
-    bool split;   /* the bytes come in small portions */
-    bool older;   /* the machine has applied some commands */
-    bool dropped; /* load_end does not accept */
-    bool cut;     /* the last bytes are missing */
-    bool is_old;  /* the machine is of the old program */
+    bool split;   /* The bytes come in small portions. */
+    bool older;   /* The machine has applied some commands before the load. */
+    bool dropped; /* load_end is told to discard the loaded state. */
+    bool cut;     /* The last bytes are missing. */
+    bool is_old;  /* The machine belongs to the old program of an upgrade. */
     const char *name, *cause;
 };
 

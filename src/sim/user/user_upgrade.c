@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* user_upgrade.c -- the operator who restarts nodes with the new and the old program, and asks for the switch.
+/* user_upgrade.c -- simulates a rolling upgrade. An operator restarts nodes with the new and the
+ * old program, and asks for the switch to the new version.
  *
  *     time 0        begins_ns                  asks_ns                        the faults end
  *     all are old   upgrades and rollbacks     the same, and nodes ask        all are new, and ask
@@ -16,7 +17,7 @@
 #include "sim_node_inside.h"
 #include "versions.h"
 
-/* The greetings of the last upgrade arrive within this many heartbeats. */
+/* The greetings of the node that was upgraded last arrive within this many heartbeats. */
 #define PATIENT_TICKS 3u
 
 static bool upgrade_is_planned(const struct decree_sim *sim)
@@ -83,8 +84,8 @@ static bool upgrade_asks(struct user_upgrade *upgrade)
                                : prng_below(&upgrade->prng, 2) == 0;
 }
 
-/* Counts for how long all nodes have run the new program. At the moment of the request to switch,
- * it may roll one node back, while the others still trust its greeting. */
+/* Counts for how long all nodes have run the new program. When the switch is requested, it may roll
+ * one node back, while the others still believe that this node runs the new program. */
 static void upgrade_be_patient(struct decree_sim *sim)
 {
     struct user_upgrade *upgrade = &sim->upgrade;

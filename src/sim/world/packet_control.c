@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* packet_control.c -- a table of flights. The world cannot cancel an event, so an arrival checks that its packet is still due. */
+/* packet_control.c -- see packet_control.h. The world cannot cancel an event, so each arrival
+ * checks that its packet is still due. */
 #include "packet_control.h"
 
 #include <assert.h>
@@ -24,7 +25,7 @@ struct packet_flight *packet_control_find(const struct packet_control *control, 
                    control_compare);
 }
 
-/* Ends a flight, and returns its packet, which the caller frees. */
+/* Removes a packet from those under way, and returns it. The caller frees it. */
 static struct network_packet *control_end(struct packet_control *control,
                                           struct packet_flight *flight, enum packet_fate fate)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* packet_control.h -- keeps the packets that are under way, so that its owner can change the fate of each.
+/* packet_control.h -- keeps the simulated packets that are under way, so that the owner can delay,
+ * drop or duplicate each.
  *
  * A packet that the owner leaves alone causes the same event in the world as without this module.
  */
@@ -20,12 +21,10 @@ struct packet_flight {
 
 struct packet_owner {
     void *context;
-    /*
-     * This is called for each new packet, and may change due_ns. If is_lost is set, the flight ends
-     * at once.
-     */
+    /* This is called for each new packet, and may change due_ns. If is_lost is set, the packet is
+     * dropped at once. */
     void (*sent)(void *context, struct packet_flight *flight, bool is_lost);
-    /* This is called when a flight ends, before the receiver gets the packet. */
+    /* This is called when a packet is no longer under way, before the receiver gets it. */
     void (*ended)(void *context, const struct packet_flight *flight, enum packet_fate fate);
 };
 
@@ -43,7 +42,7 @@ void packet_control_init(struct packet_control *control, struct network *network
                          const struct packet_owner *owner);
 void packet_control_release(struct packet_control *control);
 
-/* Returns the flight with this id, or NULL if it is not under way. The flight is valid until any
+/* Returns the packet with this id, or NULL if it is not under way. The pointer is valid until any
  * packet starts or ends. */
 struct packet_flight *packet_control_find(const struct packet_control *control, uint64_t id);
 

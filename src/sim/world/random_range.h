@@ -15,8 +15,8 @@ static inline uint64_t random_between(struct prng *prng, uint64_t low, uint64_t 
     return low + prng_below(prng, high - low + 1);
 }
 
-/* Returns a number in [low, high], each magnitude equally often: chooses a power of two first, then
- * a number near it. */
+/* Returns a number in [low, high], with each order of magnitude equally likely. It chooses a power
+ * of two first, and then a number near it. */
 static inline uint64_t random_magnitude(struct prng *prng, uint64_t low, uint64_t high)
 {
     uint64_t top = low > 0 ? low : 1;

@@ -108,7 +108,7 @@ static inline void world_run_next(struct world *world)
     struct world_event event = world->events[0];
 
     assert(event.at_ns >= world->now_ns);
-    assert(!world->root_is_free); /* an action does not run the world */
+    assert(!world->root_is_free); /* An event's action must not run the world itself. */
     world->root_is_free = true;
     world->now_ns = event.at_ns;
     world->happened++;
