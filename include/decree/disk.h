@@ -70,8 +70,9 @@ struct decree_disk_machine {
     /* Applies 1 to 1024 commands, in order. The outcome must depend on the commands alone: not on a clock or random
      * numbers, nor on how the commands are divided into calls. Need not wait for the disk. */
     int (*apply)(void *context, struct decree_entry *entries, uint32_t count);
-    /* Makes the present state durable, also the part that open has found. The node then deletes the older part of its
-     * journal. Called rarely. May be NULL if open and apply leave nothing that is not durable. */
+    /* Makes the present state durable, including what was already in the files when open() was
+     * called. The node then deletes the older part of its journal. Called rarely. May be NULL if
+     * the state is always durable after open() and apply(). */
     int (*sync)(void *context);
 
     /* The save and load functions below run only when a member needs commands that the journals

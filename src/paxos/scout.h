@@ -7,12 +7,13 @@
  *         pvalues := for each slot the one with the highest ballot
  *         adopted(b, pvalues)
  *
- * An acceptor answers in pages: each has the first run of slots accepted from the slot asked for.
- * The scout asks for further pages up to the highest slot accepted. After its promise an acceptor
- * accepts nothing in lower ballots, so the pages fit together. Slots that any answer reports as
- * decided need no proposal: catch-up learns them. Only pvalues above the highest such slot, base,
- * are kept. Nothing is missing there, because each acceptor reports all that it has accepted above
- * the slot up to which it has decided itself.
+ * An acceptor answers in pages. The scout names a slot, and the page has the first run of
+ * votes at or after that slot. The scout asks for further pages until it has the acceptor's last
+ * vote. After its promise an acceptor accepts nothing in lower ballots, so the pages fit together.
+ *
+ * Slots that any answer reports as decided need no proposal: catch-up learns them. The highest such
+ * slot is `base`, and the scout keeps only the pvalues above it. It misses none of these, because
+ * each acceptor reports all its votes above its own decided slot, which is at most `base`.
  *
  * In the paper the scout also sends preempted(b') when a p1b names a higher ballot b', and exits.
  * Here leadership_check_preempted() in leadership.c does both, for scouts and commanders, before a

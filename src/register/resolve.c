@@ -70,8 +70,9 @@ void resolve_learn(struct decree_registers *registers, struct operation *operati
     (void)register_acceptor_adopt(&registers->acceptor, operation->cell, &record);
 }
 
-/* Returns true if the version is decided here, or compacted with a record. On a busy key another
- * proposer often brings that about. */
+/* Carries out any compaction of the key that is due. Then returns true if the operation's version
+ * needs no more work: this node knows its decision, or has dropped it and recorded that. On a busy
+ * key, another proposer has often done the work. */
 static bool resolve_conclude(struct decree_registers *registers, struct operation *operation)
 {
     uint64_t first = operation->step == STEP_LAST ? operation->version + 1 : 0;

@@ -4,7 +4,8 @@
 
 #include "watch_hub_inside.h"
 
-/* The search looks at only this many watchers of each stream and of each list (watch_lag.h). */
+/* The search looks at only the first watchers of a list. One limit is for each stream's list of
+ * blocked watchers, and the other for each of the hub's lists (places) of lagging ones. */
 #define SEEN_OF_STREAM_MAX 2u
 #define SEEN_OF_PLACE_MAX 1024u
 

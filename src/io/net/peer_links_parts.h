@@ -48,9 +48,9 @@ struct peer_wire {
     /* The size of the wire's own struct for a link, which begins with struct peer_link. */
     size_t link_bytes;
     uint32_t message_bytes_max; /* the default of peer_links_config.message_bytes_max */
-    /* True if the peer answers each message. Then acknowledged bytes are a sign of life only while
-     * at least 4 KiB are not acknowledged yet, because the kernel of a stopped process acknowledges
-     * too, until its buffer is full. */
+    /* True if the peer answers each message. TCP's acknowledgements are then a sign of life only if
+     * at least 4 KiB still wait in the socket. They prove little, because the operating system of a
+     * stopped peer acknowledges too, until its buffer is full. */
     bool has_answers;
 
     /* Encodes a message as a frame. Errors: NOMEM, TOO_LARGE. */

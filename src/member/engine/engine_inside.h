@@ -295,8 +295,9 @@ void engine_on_loaded_version(struct engine *engine);
 /* Returns false if the machine must get no further call, because of its version. A started node ends then. */
 bool engine_check_versions(struct engine *engine);
 
-/* Call this when the latest roster may have changed. The node agrees to that roster's next version,
- * or withdraws its agreement. */
+/* Call this when the latest roster may have changed. If that roster asks for a switch to another
+ * version of the machine (switcher.h), the node agrees if it can run that version. Otherwise it
+ * withdraws any earlier agreement. */
 void engine_follow_versions(struct engine *engine);
 
 /* Warns if a new cluster cannot begin, because its founders have no version in common. */

@@ -149,9 +149,9 @@ static void member_on_proof(void *argument, int error, decree_slot slot, void *r
     member->on_proof(etcd_services(member->etcd)->lessor, error, slot, result);
 }
 
-/* Wraps the backend's linearizable read, so that the checker sees the lessor's reads. If a lease is
- * due to expire, this may make a client renew it at another member. That renewal may still get
- * ahead of the expiry that follows the read. */
+/* Wraps the backend's linearizable read, so that the checker sees the lessor's reads. The lessor
+ * reads before it proposes that a lease expires. To provoke a race with that proposal, this
+ * function sometimes has a client renew the lease at another member. */
 static int read_in_view(struct backend *backend, decree_done *done, void *argument)
 {
     struct etcd_member *member = list_owner(backend, struct etcd_member, backend.base);

@@ -412,8 +412,8 @@ static void follower_report(struct follower *follower)
                backup_age_text(backup_now_ms() - follower->copy_ms).text, follower->whole.revision);
 }
 
-/* Does the work that is due once a second, when a message says that a quorum has confirmed it.
- * Returns false to end the stream. */
+/* Does the follower's periodic work. It is called about once a second, for each frame which says
+ * that a quorum has confirmed that the backup is up to date. Returns false to end the stream. */
 static bool follower_on_check(struct follower *follower, const struct backup_frame *frame)
 {
     if (!follower_sync(follower) || !follower_is_sound(follower) ||

@@ -17,8 +17,9 @@
 
 struct history_answer {
     /*
-     * The code is OK, ABORTED if the member has another history, OUT_OF_RANGE if it has compacted
-     * beyond `end`, or another error of the client.
+     * The outcome of backup_ask_history(). It is OK, ABORTED if the member's history differs from
+     * the backup's, OUT_OF_RANGE if the member has compacted beyond the backup's end, or another
+     * error of the client.
      */
     enum grpc_status code;
     bool compares_digests, is_proven;
@@ -34,8 +35,9 @@ struct history_answer backup_ask_history(struct client *client, uint64_t cluster
                                          const struct backup_place *end);
 
 /*
- * Recomputes the digest in `end` for a store that is compacted at this revision. After an error the
- * follower must begin a new chain, and the folder's sentence says why.
+ * Recomputes the history's digest in `end`, as it would be in a store that is compacted at the
+ * revision `compacted`. After an error, folder->sentence says why, and the follower must begin a
+ * new chain of files.
  */
 int backup_renew_digest(struct backup_folder *folder, struct backup_place *end, int64_t compacted);
 

@@ -99,8 +99,9 @@ static bool undo_take_revision(void *context, const struct backup_revision *revi
     return true;
 }
 
-/* Returns a text that explains why it is unclear which deletion to undo. Returns NULL if the user
- * has named one, or if there is only one candidate. */
+/* Returns a text that explains why it is unclear which deletion to undo, or NULL if it is clear. It
+ * is clear if the user's revision names exactly one deletion. Without a revision there must be
+ * exactly one candidate, and the backup must be up to date and have no gap. */
 static const char *undo_doubt(const struct undo *undo)
 {
     const struct backup_folder *folder = &undo->folder;

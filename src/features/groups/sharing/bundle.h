@@ -130,8 +130,8 @@ struct bundle *bundle_new(uint64_t run, uint64_t number, size_t room);
 bool bundle_add(struct bundle **bundle, const struct section *section, const struct iovec *pieces,
                 uint32_t count);
 
-/* Makes the peer message that carries the bundle. The message points to `carrier`. The caller has
- * the only reference to the bundle's value. */
+/* Makes the peer message that carries the bundle. The message points to `carrier`, which this
+ * function fills. Afterwards bundle->value has one reference, which belongs to the caller. */
 struct decree_message bundle_seal(struct bundle *bundle, decree_node_id from, decree_node_id to,
                                   struct decree_pvalue *carrier);
 

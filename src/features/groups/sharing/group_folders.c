@@ -235,8 +235,9 @@ static int folder_leave_members(const struct group_folders *folders, const struc
     return result == 0 ? 0 : fs_fail(folder->error, result, "rename to", to);
 }
 
-/* Records that the group was removed. The file "life" is renamed to NAME.removed, so that a full
- * disk needs no new block. Generation 0 gets an empty file. */
+/* Records that the group was removed. The file "life", which holds the group's generation, is
+ * renamed to NAME.removed, so that a full disk needs no new block. For generation 0, an empty
+ * "life" is written first. */
 static int folder_leave_trace(const struct group_folders *folders, const struct directory *folder,
                               const char *name)
 {

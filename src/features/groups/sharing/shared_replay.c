@@ -198,9 +198,11 @@ static int pile_add(struct record_pile *pile, struct shared_entry entry, decree_
     return 0;
 }
 
-/* Moves a group's records from the shared journal to its own. `disk` is that journal, or NULL if it cannot be read. A gap
- * among the copies consists of records that have bypassed the shared journal, so the records after it were never reported
- * as durable. */
+/* Moves a group's records from the shared journal to its own journal, `disk`. If `disk` is NULL
+ * because it cannot be read, or if there is other damage, the group is marked as damaged instead.
+ *
+ * The move stops at the first gap in the lsns. The missing records have bypassed the shared journal
+ * and did not reach the disk, so no later record was ever reported as durable. */
 static int replay_move(struct replay *replay, const char *path, uint64_t key,
                        struct disk_journal *disk)
 {
