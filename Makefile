@@ -195,6 +195,13 @@ deb-check:
 	scripts/bare-debian bookworm tests/packages/check
 	scripts/bare-debian trixie tests/packages/check
 
+# Real file systems and systemd, under Debian's kernel in a guest. SCENES names some of the scenes, and
+# PACKAGES a folder with packages that were built before.
+guest:
+	scripts/install-deps guest
+	$(if $(PACKAGES),,$(MAKE) deb)
+	set -f; python3 -B tests/guest/run.py --folder $(BUILD)-guest --packages "$(or $(PACKAGES),.)" $(SCENES)
+
 lint:
 	scripts/install-deps build lint node
 	BUILD=$(BUILD) scripts/lint
@@ -204,7 +211,7 @@ format:
 	scripts/format
 
 clean:
-	rm -rf $(BUILD) $(BUILD)-asan $(BUILD)-tsan $(BUILD)-fuzz $(BUILD)-release $(BUILD)-deb $(BUILD)-cross $(BUILD)-mutation
+	rm -rf $(BUILD) $(BUILD)-asan $(BUILD)-tsan $(BUILD)-fuzz $(BUILD)-release $(BUILD)-deb $(BUILD)-cross $(BUILD)-mutation $(BUILD)-guest
 	rm -rf build-ci build-ci-*
 	rm -f decree_*.deb libdecree*.deb python3-decree_*.deb
 
@@ -212,4 +219,4 @@ clean:
 $(BUILD)/build.ninja:
 	CFLAGS="-g1 $(CFLAGS)" meson setup $(BUILD) -Ddebug=false --prefix="$(PREFIX)" $(MESON_OPTIONS) || { scripts/install-deps --missing build; exit 1; }
 
-.PHONY: all demo lab test test-all slow model mutation cross cross-quick asan tsan fuzz fuzz-setup bench soak sim-coverage install install-steps uninstall deb deb-check lint format clean
+.PHONY: all demo lab test test-all slow model mutation cross cross-quick asan tsan fuzz fuzz-setup bench soak sim-coverage install install-steps uninstall deb deb-check guest lint format clean
