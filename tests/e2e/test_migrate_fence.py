@@ -75,20 +75,24 @@ def test_nobody_gains_a_right_and_writers_see_no_error(sides):
     assert_etcd_is_as_before(sides)
 
 
-def set_full_alarm(sides, action, user="root"):
-    token = call(sides.etcd_client, "Auth", "Authenticate", name=user, password="secret").token
+def log_in_at_etcd(sides, user="root"):
+    return call(sides.etcd_client, "Auth", "Authenticate", name=user, password="secret").token
+
+
+def set_full_alarm(sides, action, token):
     sides.etcd_client.channel.unary_unary("/etcdserverpb.Maintenance/Alarm")(
         messages.AlarmRequest(action=action, memberID=7, alarm=1).SerializeToString(), 20, [("token", token)])
 
 
 def test_a_try_that_is_taken_back_leaves_the_users_as_they_were(sides):
-    proxy = Tripwire(with_users(sides).address, lambda: set_full_alarm(sides, 1))
+    token = log_in_at_etcd(with_users(sides))
+    proxy = Tripwire(sides.address, lambda: set_full_alarm(sides, 1, token))
     with proxy.listener:
         sides.migrate("--from", proxy.url, *ROOT)
         text = sides.migrate("--cut-over", "--ignore-clients", "--max-pause", "60s", *ROOT, status=1)
         assert text.count("was taken back: etcd has an alarm") == 1 and "pause:" in text, text
         assert "failure: the cut-over was taken back" in sides.migrate("--status", *ROOT)
-        set_full_alarm(sides, 2)
+        set_full_alarm(sides, 2, log_in_at_etcd(sides))
         sides.migrate("--cancel", *ROOT)
     assert_etcd_is_as_before(sides)
 
@@ -124,7 +128,7 @@ def test_a_lock_that_was_opened_is_closed_again(sides):
 
 def test_a_lock_outlasts_another_alarm(sides):
     with_users(sides).migrate("--from", sides.url, "--cut-over", *ROOT)
-    set_full_alarm(sides, 1, "root" if etcd_takes(sides, "user", "list", *ROOT) else "decree-migration")
+    set_full_alarm(sides, 1, log_in_at_etcd(sides, "root" if etcd_takes(sides, "user", "list", *ROOT) else "decree-migration"))
     wait_until(lambda: not etcd_takes(sides, "del", "nothing", *GUEST), 30, "etcd checks rights")
     assert_nobody_has_gained(sides)
 

@@ -276,7 +276,7 @@ static int change_auth(struct reading *reading, struct command_auth change)
     char shown[NAME_SHOWN_BYTES + 1] = {0};
     enum kv_error error;
 
-    if (reading->kv == NULL)
+    if (reading->kv == NULL || reading->options->skips_users)
         return 0;
     reading->auth_revision = reading->auth_revision > 2 ? reading->auth_revision : 2;
     error = kv_build_auth(reading->kv, &change, reading->auth_revision);

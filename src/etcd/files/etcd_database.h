@@ -79,6 +79,7 @@ struct etcd_database_options { /* all may be zero */
     /* If skips_changes or take is set, the store gets everything but the changes of keys. These are
      * skipped, or passed to take() in their order until it returns an error. */
     bool skips_changes;
+    bool skips_users; /* The store gets no users and roles, so its limits for them do not apply. */
     int (*take)(void *taker, const struct kv_change *change);
     void *taker;
 };

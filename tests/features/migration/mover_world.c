@@ -481,12 +481,24 @@ static int read_snapshot(void *context, uint64_t at, uint8_t *data, size_t size)
     return 0;
 }
 
+/* etcd does not catch up while it sends a snapshot, so the user must see no time for that. */
+static void assert_no_estimate(void)
+{
+    struct kv_bytes bytes = kv_migration(world.decree)->note;
+    Decree__V1__MigrationProgress *note = decree__v1__migration_progress__unpack(NULL, bytes.size,
+                                                                                 bytes.data);
+
+    assert_int_equal(note->left_ms, 0);
+    remote_free(note);
+}
+
 static bool link_snapshot(void *context, const char *token, link_progress *progress, void *argument,
                           struct bolt_file *ret_file, char *reason)
 {
     struct link_call call = {.path = "/etcdserverpb.Maintenance/Snapshot"};
     struct actor *actor = context;
 
+    assert_no_estimate();
     call_model(&call, token);
     actor->snapshot = call.answer;
     memcpy(reason, call.text, LINK_TEXT_BYTES);

@@ -369,9 +369,10 @@ static bool note_fence(struct mover *mover)
 
 /* Fences etcd, and copies its last changes. The checks at the end show that the fence has held all the time, and that no
  * other cluster of decree takes over too. */
-static bool take_the_rest(struct mover *mover, const struct cut *cut)
+static bool take_the_rest(struct mover *mover, const struct cut *cut, uint64_t began_ms)
 {
-    return raise_fence(mover, cut) && do_chores(mover, true) && other_clients_stay_away(mover) &&
+    return raise_fence(mover, cut) && do_chores(mover, true) &&
+           other_clients_stay_away(mover, began_ms) &&
            (remote_log_index(&mover->remote, &mover->progress.fenced_index) ||
             mover_fail_remote(mover)) &&
            check_users(mover, cut) && check_alarms(mover, !cut->locks) &&
@@ -412,12 +413,17 @@ static bool close_the_gap(struct mover *mover)
     }
 }
 
+/* A login takes about this long at etcd's default cost of bcrypt. A migration that has only a certificate cannot measure it. */
+#define USUAL_LOGIN_MS 70u
+
 /* Fails unless the pause has room to close the lock and to open it again. Closing makes etcd hash three passwords, and
  * takes all roles. Opening reads the users, gives the roles back, and hashes up to two passwords. A change of a role is
  * assumed to cost as much as reading a user. */
 static bool check_time_for_lock(struct mover *mover, struct cut *cut)
 {
-    uint64_t login_ms = remote_time_login(&mover->remote, mover->state.pause_ms);
+    uint64_t login_ms = mover->remote.source->user[0] == '\0'
+                            ? USUAL_LOGIN_MS
+                            : remote_time_login(&mover->remote, mover->state.pause_ms);
     uint64_t began_ms = mover_now_ms(mover), read_ms, users = 0, needed_ms;
     struct kv *present = NULL;
     bool is_read = remote_users_fetch(&mover->remote, &present);
@@ -490,7 +496,7 @@ static bool cut_over(struct mover *mover)
     if (!mover_enter(mover, MIGRATION_FENCED, 0))
         return false;
     mover->remote.deadline_ms = began_ms + mover->state.pause_ms - cut.reserve_ms;
-    has_all = take_the_rest(mover, &cut);
+    has_all = take_the_rest(mover, &cut, began_ms);
     mover->remote.deadline_ms = 0;
     if (has_all && mover_enter(mover, MIGRATION_SERVING, mover->progress.etcd_revision)) {
         mover_count_pause(mover, began_ms);

@@ -277,7 +277,7 @@ bool snapshot_hash(struct mover *mover, struct store_hash *ret_hash);
  * pass on, and leaves them held back. */
 bool other_clients_have_no_streams(struct mover *mover);
 bool other_clients_are_gone(struct mover *mover, bool *ret_are_gone);
-bool other_clients_stay_away(struct mover *mover);
+bool other_clients_stay_away(struct mover *mover, uint64_t paused_at_ms);
 
 bool move_in_step(struct mover *mover);
 /* Keeps the copy of etcd's users up to date in the phase PASSING. */

@@ -186,7 +186,7 @@ bool other_clients_have_no_streams(struct mover *mover)
                                                         : HELD_MS_MAX)));
 }
 
-bool other_clients_stay_away(struct mover *mover)
+bool other_clients_stay_away(struct mover *mover, uint64_t paused_at_ms)
 {
-    return await_all(mover, mover->remote.deadline_ms - mover->state.pause_ms / 2);
+    return await_all(mover, paused_at_ms + mover->state.pause_ms / 2);
 }

@@ -306,7 +306,8 @@ static bool may_send_changes(void *argument)
 /* Notes until when a change without an answer may still reach etcd. One that was never sent cannot. */
 static void note_doubt(struct remote *remote, const struct remote_call *calls, size_t count)
 {
-    uint64_t since_ms = remote->timeout_ms > CALL_MS ? remote_now_ms(remote) : remote->sent_ms;
+    bool may_be_late = remote->timeout_ms > CALL_MS || remote->sends_password;
+    uint64_t since_ms = may_be_late ? remote_now_ms(remote) : remote->sent_ms;
 
     for (size_t i = 0; i < count && remote->sent_ms != 0; i++)
         if (calls[i].wire.status == GRPC_UNAVAILABLE ||

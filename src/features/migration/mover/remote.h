@@ -34,6 +34,8 @@ struct remote {
     uint64_t deadline_ms;
     /* A call may take so long; 0 means the default. */
     uint64_t timeout_ms;
+    /* The present call sets a password. etcd hashes that first, so it may propose the change late. */
+    bool sends_password;
     /* remote_act() sends its changes only if this returns true. */
     bool (*may_act)(void *actor);
     void *actor;

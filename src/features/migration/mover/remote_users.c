@@ -296,9 +296,13 @@ bool remote_users_set_password(struct remote *remote, const char *user, const ch
     Etcdserverpb__AuthUserAddRequest addition = ETCDSERVERPB__AUTH_USER_ADD_REQUEST__INIT;
     Authpb__UserAddOptions options = AUTHPB__USER_ADD_OPTIONS__INIT;
     struct remote_call call = {.request = is_new ? &addition.base : &change.base};
+    bool is_done;
 
     addition.name = change.name = (char *)(uintptr_t)user;
     addition.password = change.password = (char *)(uintptr_t)password;
     addition.options = &options;
-    return act(remote, &call, 1, is_new);
+    remote->sends_password = true;
+    is_done = act(remote, &call, 1, is_new);
+    remote->sends_password = false;
+    return is_done;
 }

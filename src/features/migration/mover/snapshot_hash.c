@@ -54,7 +54,8 @@ static int read_noting(void *context, uint64_t at, uint8_t *data, size_t size)
 
 static bool walk(struct hashing *hashing, int (*take)(void *taker, const struct kv_change *change))
 {
-    const struct etcd_database_options options = {.take = take, .taker = hashing};
+    const struct etcd_database_options options = {
+        .skips_users = true, .take = take, .taker = hashing};
     struct kv *rest = kv_new(NULL);
     int error = DECREE_NOMEM;
 
