@@ -184,6 +184,8 @@ def test_a_full_disk_on_one_node_stops_no_cluster(make_cluster, small_disk):
         assert status == 503 and "the disk of this member is full" in text
     advice = [diagnosis(cluster.nodes[1], "advice")[1]["disk_full"], *victim.text_of_log().splitlines()]
     assert all("own data fill" in line for line in advice if "delete keys" in line), "this member has nothing to free"
+    wait_until(lambda: "deleting keys may not help" in diagnosis(cluster.nodes[1], "advice")[1]["disk_full"], 60,
+               "the advice tells this disk from one that the store has filled")
     assert [check(victim, path)[0] for path in ("/livez", "/health?serializable=true")] == [200, 200]
     os.remove(ballast)
     wait_until(lambda: check(victim, "/readyz")[0] == check(victim, "/health")[0] == 200, 60, "the checks pass again", pause=0.2)

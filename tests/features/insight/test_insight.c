@@ -530,6 +530,9 @@ static void a_member_gets_time_to_catch_up_after_a_full_disk(void **state)
     pass(20, true, 1);
     assert_false(vitals_disk_was_full(&vitals) || vitals_disk_lacked_room(&vitals));
     assert_in_range(reading.now_ms - vitals_undecided_ms(&vitals), 3000, 4000);
+    assert_true(vitals_may_catch_up(&vitals));
+    pass(120, true, 1);
+    assert_false(vitals_may_catch_up(&vitals));
 }
 
 static void an_election_gets_its_time_after_the_quorum_is_back(void **state)

@@ -23,6 +23,11 @@
 /* A link counts as slow from this round trip on. */
 #define LINK_SLOW_US 50000u
 #define BEHIND_SLOTS 10000u
+/* A member's own writes leave at least this much of its disk free, which is the size of the smallest segment. */
+#define RESERVE_BYTES_MIN (UINT64_C(4) << 20)
+
+#define FREE_SPACE \
+    "Free space on that disk or enlarge it, but delete nothing in the data folder. The member then continues by itself. "
 
 #define CHECK_DISK \
     "Look for other writers on that disk with `iostat -x 1`, or give the member a faster one."
@@ -95,6 +100,13 @@ void quorum_describe(struct quorum_view quorum, const char *self, char *text, si
                        quorum.running, quorum.voters, spare, spare > 1 ? "s" : "");
 }
 
+static const char *undecided_advice(const struct vitals *vitals)
+{
+    return vitals_may_catch_up(vitals)
+               ? "Its disk was full until just now, so it may still be catching up. Look again in half a minute."
+               : "Check the disks of the voters, and the proxies and firewalls between them.";
+}
+
 /* Adds a finding if the cluster has no quorum or leader, or decides nothing. A new member that is still catching up is
  * excused, because it learns of the leader only when it has its checkpoint. */
 static void find_no_quorum(struct findings *findings, struct backend *backend,
@@ -126,13 +138,11 @@ static void find_no_quorum(struct findings *findings, struct backend *backend,
                      "%s knows no leader, although it reaches a quorum.", findings->self.text);
     else if (is_undecided && status->leader_id != 0 && status->catching_up == NULL &&
              !status->is_disk_full && !vitals_disk_was_full(vitals))
-        findings_add(
-            findings,
-            &(struct finding){"undecided",
-                              "Check the disks of the voters, and the proxies and "
-                              "firewalls between them.",
-                              SEVERITY_CRITICAL, backend->member_id, .since_ms = undecided_ms},
-            "Writes through %s are not decided, although it knows a leader.", findings->self.text);
+        findings_add(findings,
+                     &(struct finding){"undecided", undecided_advice(vitals), SEVERITY_CRITICAL,
+                                       backend->member_id, .since_ms = undecided_ms},
+                     "Writes through %s are not decided, although it knows a leader.",
+                     findings->self.text);
     else if (quorum.running < quorum.needed && !findings->insight->has_alarm &&
              !status->is_disk_full && !status->is_disk_low)
         findings_add(findings,
@@ -216,29 +226,43 @@ static void find_in_peer(struct findings *findings, const struct roster_member *
 
 /* ---- this member ---- */
 
+/* Returns true if the disk lacks even the room that a member keeps free for deletions. */
+static bool reserve_is_gone(const struct insight *insight)
+{
+    struct machine_figures machine = {0};
+
+    if (insight->port.read_machine != NULL)
+        insight->port.read_machine(insight->port.machine, &machine);
+    return machine.disk_bytes > 0 && machine.disk_free_bytes < RESERVE_BYTES_MIN;
+}
+
 static void find_no_room(struct findings *findings, uint64_t self_id,
                          const struct backend_status *status)
 {
+    const char *full_advice = FREE_SPACE
+        "Only if decree's own data fill the disk, you can instead delete keys at a member that still takes writes, "
+        "and run `decree compact --all`.";
+    const char *low_advice =
+        "Free space on that disk. If decree's own data fill it, you can instead "
+        "delete keys and run `decree compact --all`.";
+
+    if (!status->is_disk_full && !status->is_disk_low)
+        return;
+    if (reserve_is_gone(findings->insight))
+        full_advice = low_advice = FREE_SPACE
+            "The disk lacks even the room that a deletion needs, so deleting keys may not help.";
     if (status->is_disk_full)
+        findings_add(findings,
+                     &(struct finding){"disk_full", full_advice, SEVERITY_CRITICAL, self_id,
+                                       .since_ms = findings->insight->vitals.disk_waits_ms},
+                     "The disk of %s is full, so it cannot keep up with the cluster.",
+                     findings->self.text);
+    else
         findings_add(
             findings,
-            &(struct finding){
-                "disk_full",
-                "Free space on that disk or enlarge it, but delete nothing in the data "
-                "folder. The member then continues by itself. Only if decree's own data fill "
-                "the disk, you can instead delete keys at a member that still takes writes, "
-                "and run `decree compact --all`.",
-                SEVERITY_CRITICAL, self_id, .since_ms = findings->insight->vitals.disk_waits_ms},
-            "The disk of %s is full, so it cannot keep up with the cluster.", findings->self.text);
-    else if (status->is_disk_low)
-        findings_add(findings,
-                     &(struct finding){
-                         "disk_low",
-                         "Free space on that disk. If decree's own data fill it, you can instead "
-                         "delete keys and run `decree compact --all`.",
-                         SEVERITY_CRITICAL, .subject = self_id},
-                     "%s refuses writes that add data, because its disk is nearly full.",
-                     findings->self.text);
+            &(struct finding){"disk_low", low_advice, SEVERITY_CRITICAL, .subject = self_id},
+            "%s refuses writes that add data, because its disk is nearly full.",
+            findings->self.text);
 }
 
 static void find_in_disk(struct findings *findings, uint64_t self_id)

@@ -12,6 +12,8 @@
 #define SETTLE_MS 1000u
 /* A lack of disk space still counts for this long after it has ended. */
 #define ROOM_SETTLE_MS 5000u
+/* After a full disk, a member may need this long to write a checkpoint and to fetch what it has missed. */
+#define CATCH_UP_MS 30000u
 #define SYNCS_ENOUGH 5u
 /* This many long syncs within a minute make a disk count as slow. */
 #define LONG_SYNCS_MANY 3u
@@ -188,6 +190,11 @@ static bool is_unsettled(const struct vitals *vitals, uint64_t last_ms)
 bool vitals_disk_was_full(const struct vitals *vitals)
 {
     return is_unsettled(vitals, vitals->last_full_ms);
+}
+
+bool vitals_may_catch_up(const struct vitals *vitals)
+{
+    return vitals->last_full_ms != 0 && vitals->now_ms - vitals->last_full_ms < CATCH_UP_MS;
 }
 
 bool vitals_disk_lacked_room(const struct vitals *vitals)

@@ -113,8 +113,11 @@ uint64_t vitals_undecided_ms(const struct vitals *vitals);
  */
 bool vitals_election_is_overdue(const struct vitals *vitals);
 
-/* Returns true if the disk is full, or was so lately that the member may still be catching up. */
+/* Returns true if the disk is full, or was so within the last seconds. */
 bool vitals_disk_was_full(const struct vitals *vitals);
+
+/* Returns true if the disk was full so lately that the member may still be catching up. */
+bool vitals_may_catch_up(const struct vitals *vitals);
 
 /* Returns true if the disk is low or full, or was so lately that a measurement of its free space may be from that time. */
 bool vitals_disk_lacked_room(const struct vitals *vitals);
