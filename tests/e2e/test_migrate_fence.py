@@ -222,7 +222,8 @@ def test_calls_of_root_that_pass_the_lock_take_effect_in_decree(sides):
         if "admin" not in sides.etcd("user", "list", *admin, status=None).stdout:
             wait_until(lambda: sides.state(*admin)["stray_revisions"] == 2, 60, "decree reports what etcd has taken")
             assert "Go back to a new etcd" in sides.migrate("--back", *admin, status=1)
-            assert "ALARM:   etcd has made 2 revisions" in sides.migrate("--status", *admin)
+            status = sides.migrate("--status", *admin)
+            assert "ALARM:   etcd has made 2 revisions" in status and f"etcdctl --endpoints {delay.url} watch" in status
             assert "warning: the old etcd has made 2 revisions" in sides.migrate("--finish", *admin)
 
 

@@ -614,12 +614,10 @@ static int serve_without_decree(struct run *run)
                rescue.revision, rescue.was_fenced ? "true" : "false");
     else
         printf("etcd serves, at revision %" PRId64
-               ".\n%sPoint all clients at etcd. Never start decree on its old folders, "
+               ".\n%s If decree has served, all its writes since the cut-over are lost.\n"
+               "Point all clients at etcd. Never start decree on its old folders, "
                "because it would fence etcd again.\n",
-               rescue.revision,
-               rescue.was_fenced
-                   ? "It was fenced. If decree has served, its later writes are lost.\n"
-                   : "It had no fence. If decree has served, its later writes are lost.\n");
+               rescue.revision, rescue.was_fenced ? "It was fenced." : "It had no fence.");
     return output_finish();
 }
 

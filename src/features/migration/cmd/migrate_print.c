@@ -19,8 +19,8 @@ static const struct {
      "Point all clients at decree, which passes their calls on to etcd. Then run\n`decree migrate --cut-over`."},
     {"fenced", "Clients wait while decree takes the last changes from etcd.", NULL},
     {"serving", "decree serves.",
-     "etcd still answers reads with old data, so stop it, but keep its folders.\n`decree migrate --back` returns to it, and "
-     "`decree migrate --finish` forgets it."},
+     "If etcd still runs, it answers reads with old data, so stop it, but keep its folders.\n`decree migrate --back` begins the way back, and "
+     "`decree migrate --finish` forgets etcd."},
     {"returning", "decree serves, and brings etcd up to date.", NULL},
     {"closed", "Clients wait while etcd gets the last changes.", NULL},
     {"opening", "etcd has all data. Clients wait until it is unlocked.", NULL},
@@ -127,8 +127,27 @@ void migrate_describe_progress(const Decree__V1__MigrationReport *report, char *
         (void)snprintf(line, MIGRATE_LINE_BYTES, "%s", activity);
 }
 
-static void print_fence(const Decree__V1__MigrationProgress *progress)
+/* The command names etcd's address, because etcdctl would otherwise ask decree, whose revisions have the same numbers. */
+static void print_strays(const Decree__V1__MigrationReport *report)
 {
+    const Decree__V1__MigrationProgress *progress = progress_of(report);
+    char line[MIGRATE_LINE_BYTES];
+
+    printf("ALARM:   etcd has made %" PRId64
+           " revision%s that decree lacks, so the way back needs a new etcd. This lists them:\n",
+           progress->stray_revisions, progress->stray_revisions == 1 ? "" : "s");
+    (void)snprintf(
+        line, sizeof(line), "etcdctl --endpoints %.200s watch --prefix '' --rev %" PRId64,
+        report->n_etcd_urls > 0 ? report->etcd_urls[0] : "ETCD", progress->fenced_revision + 1);
+    migrate_print_line(stdout, "           ", line);
+    printf(
+        "         Add your options for TLS and users. In a locked etcd 3.4 or 3.5, the user is decree-migration.\n");
+}
+
+static void print_fence(const Decree__V1__MigrationReport *report)
+{
+    const Decree__V1__MigrationProgress *progress = progress_of(report);
+
     if (progress->etcd_is_open)
         printf("ALARM:   etcd takes writes too, and decree cannot fence it; stop etcd now\n");
     else if (progress->fence_lifts > 0)
@@ -136,10 +155,7 @@ static void print_fence(const Decree__V1__MigrationProgress *progress)
                " in all)\n",
                progress->fence_lifts);
     if (progress->stray_revisions > 0)
-        printf("ALARM:   etcd has made %" PRId64
-               " revisions that decree lacks; `etcdctl watch --prefix '' --rev %" PRId64
-               "` shows them, and the way back needs a new etcd\n",
-               progress->stray_revisions, progress->fenced_revision + 1);
+        print_strays(report);
     if (progress->etcd_is_replaced)
         printf("warning: a new etcd has these addresses, and decree does not fence it\n");
 }
@@ -178,7 +194,7 @@ void migrate_print_status(const Decree__V1__MigrationReport *report)
     if (progress->slowed_ms > 0)
         printf("slowed:  while etcd caught up, each write waited up to %" PRIu64 " ms\n",
                progress->slowed_ms);
-    print_fence(progress);
+    print_fence(report);
     if (report->failure[0] != '\0')
         migrate_print_line(stdout, "failure: ", report->failure);
     if (report->relay_trouble[0] != '\0')
