@@ -438,6 +438,7 @@ static void a_long_tail_arrives_in_order(void **state)
                                    : (struct command){.op = COMMAND_PUT, .u.put.key = TEXT(key)});
     }
     world.delays_one = true;
+    world.round_ms = 30; /* The replay then lasts long enough for an estimate. */
     run_until(false);
     assert_one_side_has_all();
     world_release();
