@@ -460,7 +460,7 @@ int disk_journal_append(struct disk_journal *journal, const struct decree_record
                         uint32_t count, struct store_error *ret_error)
 {
     while (count > 0) {
-        uint32_t written;
+        uint32_t written = 0;
         int result = disk_journal_write(journal, records, count, &written, ret_error);
 
         if (result != 0)
