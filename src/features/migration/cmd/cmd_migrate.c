@@ -613,11 +613,12 @@ static int serve_without_decree(struct run *run)
         printf("{\"serves\":\"etcd\",\"revision\":%" PRId64 ",\"was_fenced\":%s}\n",
                rescue.revision, rescue.was_fenced ? "true" : "false");
     else
-        printf("etcd serves, at revision %" PRId64
-               ".\n%s If decree has served, all its writes since the cut-over are lost.\n"
-               "Point all clients at etcd. Never start decree on its old folders, "
-               "because it would fence etcd again.\n",
-               rescue.revision, rescue.was_fenced ? "It was fenced." : "It had no fence.");
+        printf(
+            "etcd serves, at revision %" PRId64
+            ".\n%s If decree has served, its writes since the cut-over are lost,\nexcept those that --back has already sent to etcd.\n"
+            "Point all clients at etcd. Never start decree on its old folders, "
+            "because it would fence etcd again.\n",
+            rescue.revision, rescue.was_fenced ? "It was fenced." : "It had no fence.");
     return output_finish();
 }
 
