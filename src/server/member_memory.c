@@ -161,11 +161,16 @@ void member_memory_log(const struct member_memory *memory)
 bool member_memory_change_limit(struct member_memory *memory, const struct memory_limit *limit,
                                 size_t request_bytes_max)
 {
+    const struct memory_supply supply = memory_supply_of(limit, request_bytes_max);
     struct memory_budget budget = memory->budget;
 
-    if (!memory_budget_change(&budget, memory_supply_of(limit, request_bytes_max)))
+    if (!memory_budget_change(&budget, supply))
         return false;
     if (limit->bytes < memory->limit.bytes && spill_heap_memory_bytes(memory->stores) > budget.heap)
+        return false;
+    /* The member must not refuse writes only because its buffers have their old sizes. */
+    if (memory->state_bytes > budget.state &&
+        memory->state_bytes <= memory_budget_divide(supply).state)
         return false;
     memory->budget.state = budget.state;
     memory->budget.heap = budget.heap;

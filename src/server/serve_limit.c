@@ -7,6 +7,7 @@
  * closes all its parts and opens them again, as it does for a repair.
  */
 #include <inttypes.h>
+#include <string.h>
 
 #include "serve_parts.h"
 
@@ -33,6 +34,10 @@ void serve_follow_limit(struct member *member)
         return;
     limit = memory_limit_find("", first->option_bytes);
     if (limit.is_in_doubt || limit.bytes == member->memory.limit.bytes)
+        return;
+    /* A virtual machine's memory can change all the time, and that is no reason to start again. */
+    if (limit.source == MEMORY_MACHINE &&
+        strcmp(member->memory.limit.source, memory_source_name(MEMORY_MACHINE)) == 0)
         return;
     /* Resource limits also count the threads' stacks, which only a new process can make smaller. */
     if (limit.data_bytes != first->data_bytes || limit.address_bytes != first->address_bytes)
