@@ -47,7 +47,7 @@ spec:
         - name: decree
           {{- include "decree.container" . | nindent 10 }}
           resources: {{ toJson .Values.resources }}
-          # A member reads its limits when it starts.
+          # A member sizes its buffers and chooses its polling when it starts.
           resizePolicy:
             - {resourceName: memory, restartPolicy: RestartContainer}
             - {resourceName: cpu, restartPolicy: {{ if ((.Values.resources).limits).cpu }}RestartContainer{{ else }}NotRequired{{ end }}}
