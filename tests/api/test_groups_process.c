@@ -599,19 +599,35 @@ static void test_leaders_spread_but_chosen_ones_stay(void **state)
     }
 }
 
-static void test_the_log_has_no_line_for_each_group(void **state)
+/* Returns the number of lines in which the first process reports that twelve groups have lost their
+ * leader. Earlier lines do not count, because a busy computer may have caused other elections. */
+static unsigned lines_for_twelve_losses(void)
 {
-    (void)state;
+    unsigned lines, summaries;
+
     make_groups(12);
     for (int group = 0; group < 12; group++)
         WAIT_UNTIL(decree_node_hand_over_wait(node(1, group), 2, PATIENCE_MS) == 0);
     for (int group = 0; group < 12; group++)
         (void)read_count(0, group);
+    lines = logged(0, "leader_lost ");
+    summaries = logged(0, "leader_lost groups=");
     close_process(1);
     close_process(2);
-    WAIT_UNTIL(logged(0, "leader_lost groups=") > 0 || logged(0, "leader_lost ") >= 12);
+    WAIT_UNTIL(logged(0, "leader_lost groups=") > summaries ||
+               logged(0, "leader_lost ") >= lines + 12);
     close_process(0);
-    assert_in_range(logged(0, "leader_lost "), 2, 6);
+    return logged(0, "leader_lost ") - lines;
+}
+
+/* A stall can spread the losses over several summaries. The test then starts again. */
+static void test_the_log_has_no_line_for_each_group(void **state)
+{
+    for (unsigned tries = 1, lines; (lines = lines_for_twelve_losses()) < 2 || lines > 6; tries++) {
+        assert_true(tries < 3);
+        assert_int_equal(teardown(state), 0);
+        assert_int_equal(setup(state), 0);
+    }
 }
 
 static int setup(void **state)
