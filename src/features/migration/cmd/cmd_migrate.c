@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* cmd_migrate.c -- decree migrate: checks etcd, gives the cluster an order, and shows its progress until the goal is reached.
  *
- * The command keeps no state, and each order may be repeated. So running it again after any interruption only goes on waiting.
+ * The command keeps no state, and each order may be repeated. So running it again after any
+ * interruption only resumes the wait.
  */
 #include <inttypes.h>
 #include <signal.h>
@@ -23,9 +24,12 @@
 
 #define POLL_MS 50u
 #define LINE_MS 1000u
-#define TROUBLE_MS 8000u /* Within this time, a member has found out that etcd does not answer. */
-#define AWAY_MS 3000u    /* An etcd that only elects a leader is back within this time. */
-#define REPLAYED_REVISIONS_MAX 1000000 /* etcd takes about a quarter of an hour for so many. */
+/* A member of decree needs at most this long to find out that etcd does not answer. */
+#define TROUBLE_MS 8000u
+#define AWAY_MS 3000u /* An etcd that only elects a leader is back within this time. */
+/* Without --force, --back refuses an etcd that lacks more revisions than this. Sending so many
+ * takes about a quarter of an hour. */
+#define REPLAYED_REVISIONS_MAX 1000000
 /* The command ends after so long without an answer of decree. */
 #define LOST_MS 120000u
 
@@ -96,7 +100,8 @@ static int show(const struct run *run)
     return output_finish();
 }
 
-/* Shows the status, and then the reason. A status for people leaves its failure out if that is the reason. */
+/* Prints the status, then `text` as an error, and returns EXIT_FAILED. If `text` is the report's
+ * own failure, the plain status omits it, so that it shows only once. */
 static int refuse(const struct run *run, const char *text)
 {
     Decree__V1__MigrationReport report = *run->report;
@@ -213,7 +218,8 @@ static void print_progress(struct run *run)
 
     migrate_describe_progress(run->report, line);
     activity = strcspn(line, ":");
-    /* Do not repeat the last line, not even without the error after its ';'. During retries the two forms would alternate. */
+    /* Do not repeat the last line. A line that only lacks the error after the ';' counts as a
+     * repeat, because during retries the two forms would alternate. */
     if (strncmp(line, run->line, strlen(line)) == 0 &&
         (run->line[strlen(line)] == '\0' || run->line[strlen(line)] == ';'))
         return;
@@ -235,7 +241,7 @@ static int ask_patiently(struct run *run, const ProtobufCMessage *order)
 
         if (code == GRPC_FAILED_PRECONDITION && order != NULL &&
             strstr(client_error_text(run->client), "phase") != NULL)
-            return ask_patiently(run, NULL); /* the caller judges the phase */
+            return ask_patiently(run, NULL); /* the caller reports a wrong phase */
         if (code == GRPC_OK)
             return EXIT_OK;
         if ((code != GRPC_UNAVAILABLE && code != GRPC_DEADLINE_EXCEEDED) ||
@@ -294,7 +300,8 @@ static int await_end(struct run *run, const char *phases,
     return status;
 }
 
-/* Waits a moment, because the leader records the length of a pause only after its end. */
+/* Waits briefly until the report shows how long clients were paused. The leader records that only
+ * after the pause. */
 static void await_count_of_pause(struct run *run)
 {
     uint64_t began_ms = now_ms();
@@ -378,8 +385,8 @@ static bool names_known_etcd(struct run *run)
     return false;
 }
 
-/* Orders the cluster to follow etcd. A running migration may have fenced etcd, so only a new one, or --check, checks etcd
- * first. */
+/* Orders the cluster to follow etcd. etcd is checked first only for a new migration, or with
+ * --check, because a running migration may have fenced it. */
 static int begin_to_follow(struct run *run)
 {
     if (!is_in(run, "none passing") && !names_known_etcd(run))
@@ -452,8 +459,8 @@ static int order_back(struct run *run)
                                              : "the way back was called off");
 }
 
-/* Refuses to go back if the old etcd lacks too many revisions, or has changes that decree lacks. The way back would
- * overwrite these, and the operator may want to look at them first. */
+/* Refuses --back if the old etcd lacks too many revisions, or has changes that decree lacks. Going
+ * back would overwrite these changes, and the operator may want to look at them first. */
 static int check_old_etcd(const struct run *run)
 {
     const Decree__V1__MigrationProgress *progress = run->report->progress;
@@ -485,8 +492,8 @@ static int go_back(struct run *run)
     return status;
 }
 
-/* Carries out --cancel. It fails if the data have already passed to the other side, because the side that serves is then
- * not the one that the operator expects. */
+/* Carries out --cancel. It fails if the move between etcd and decree is already committed, because
+ * the side that serves is then not the one that the operator expects. */
 static int cancel(struct run *run)
 {
     bool was_outward = is_in(run, "returning closed opening recalling");
@@ -522,9 +529,10 @@ static int finish(struct run *run)
                          : "only a migration after which decree serves can be finished");
 }
 
-/* ---- the loss of a side ---- */
+/* ---- --without: etcd or decree is lost ---- */
 
-/* Returns EXIT_OK once etcd has been away for AWAY_MS without a break. */
+/* Returns EXIT_OK once decree has failed to reach etcd for AWAY_MS without a break. Fails if decree
+ * still reaches etcd after TROUBLE_MS. */
 static int check_etcd_is_lost(struct run *run)
 {
     uint64_t until_ms = now_ms() + TROUBLE_MS, reached_ms = now_ms();
@@ -649,7 +657,8 @@ static int carry_out(struct run *run)
         code = GRPC_UNIMPLEMENTED;
     if (code != GRPC_OK)
         return fail_call(run, code);
-    /* A new migration needs no check of the addresses here, because its own checks report those of another cluster. */
+    /* Check that all addresses belong to one etcd. A new migration skips this, because check_etcd()
+     * does it. */
     if (run->remote.url_count > 1 && (arguments->to != NULL || !is_in(run, "none passing")) &&
         !urls_name_one_cluster(&run->remote))
         return refuse(run, "the addresses of etcd belong to different clusters");

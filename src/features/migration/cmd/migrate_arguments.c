@@ -147,7 +147,8 @@ static error_t parse_option(int key, char *argument, struct argp_state *state)
     }
 }
 
-/* decree has etcd's users from the first copy on, so one login serves for both. */
+/* Without --user, etcd's login is used for decree too, because the migration copies etcd's
+ * users. */
 void migrate_arguments_parse(int argc, char **argv, struct migrate_arguments *arguments)
 {
     static const struct argp argp = {options, parse_option, NULL, doc, client_options_alone,

@@ -10,7 +10,7 @@
 struct migrate_arguments {
     struct client_settings client; /* how to reach decree */
     const char *from, *to;
-    const char *lost_side; /* "etcd", "decree" or NULL */
+    const char *lost_side; /* the value of --without: "etcd", "decree" or NULL */
     bool cuts_over, goes_back, cancels, finishes, shows_status, only_checks;
     bool follows, is_forced, ignores_clients;
     uint64_t quiet_ms, pause_ms;

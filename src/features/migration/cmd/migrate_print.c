@@ -37,8 +37,8 @@ static const Decree__V1__MigrationProgress *progress_of(const Decree__V1__Migrat
     return report->progress != NULL ? report->progress : &none;
 }
 
-/* Returns by how many revisions the side that follows is behind. The result is never negative, although etcd's revision is
- * recorded only twice a second. */
+/* Returns by how many revisions decree is behind etcd, or etcd behind decree on the way back. The
+ * result is never negative, although etcd's revision is recorded only twice a second. */
 static int64_t lag_of(const Decree__V1__MigrationReport *report)
 {
     int64_t lag = progress_of(report)->etcd_revision - report->revision;

@@ -13,11 +13,12 @@
 /* Prints the text after the prefix, with a question mark for each byte that a terminal might obey. */
 void migrate_print_line(FILE *stream, const char *prefix, const char *text);
 
-/* Describes the leader's work, with its lag or its trouble. line holds MIGRATE_LINE_BYTES. */
+/* Writes one line about what the leader is doing for the migration, with the lag or the last error.
+ * `line` has room for MIGRATE_LINE_BYTES. */
 void migrate_describe_progress(const Decree__V1__MigrationReport *report, char *line);
 
-/* Returns true if the answering member reaches no etcd that serves. The mover has many kinds of trouble while etcd serves its
- * clients, so only the relay's probes count. */
+/* Returns true if the member that sent the report cannot pass calls on to any etcd. Errors of the
+ * copying are ignored, because many of them occur while etcd serves its clients. */
 bool migrate_etcd_is_away(const Decree__V1__MigrationReport *report);
 
 /* Prints which side serves, and what the operator does next. */

@@ -63,7 +63,8 @@ static bool set_alarm(struct remote *remote, uint64_t id, Etcdserverpb__AlarmTyp
     return remote_tell(remote, &request.base);
 }
 
-/* The CORRUPT alarms go first. A fence that is raised meanwhile then begins that kind anew, and etcd obeys it. */
+/* The CORRUPT alarms are disarmed first. If a new fence is raised meanwhile, CORRUPT is then the
+ * kind of alarm that began last, and etcd obeys it. */
 bool alarm_fences_lift(struct remote *remote, const struct alarm_fences *fences,
                        uint64_t attempt_max)
 {

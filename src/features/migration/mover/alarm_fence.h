@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: MIT */
-/* alarm_fence.h -- fences etcd with an alarm. etcd refuses all changes of keys and leases while any CORRUPT alarm is raised.
+/* alarm_fence.h -- fences etcd with an alarm. That makes it read-only, because etcd refuses all changes of keys and leases while
+ * any CORRUPT alarm is raised.
  *
- * The member id of a fence has 12 bits 0xdec, 28 bits of its owner's identity, and 24 bits of the attempt. Each attempt raises
- * its own alarm, so a late call that lifts an earlier one does no harm.
+ * An alarm names a member id. For a fence, that id has 12 bits 0xdec, 28 bits of its owner's identity, and 24 bits of the
+ * attempt. Each attempt raises its own alarm, so a late call that lifts an earlier one does no harm.
  *
  * etcd 3.4 and 3.5 obey only the kind of alarm that began or ended last, and check no rights meanwhile. So an etcd of these
  * versions that has users gets a lock instead (etcd_lock.h). Without users, it gets a NOSPACE alarm with the same id just before
- * the CORRUPT one. Other alarms then neither begin nor end a kind.
+ * the CORRUPT one. Both kinds are then raised already, so other alarms cannot change which kind etcd obeys.
  *
- * Functions that return false leave the reason in the remote.
+ * Functions that return false leave the reason in remote->text.
  */
 #ifndef DECREE_ETCD_ALARM_FENCE_H
 #define DECREE_ETCD_ALARM_FENCE_H
@@ -25,9 +26,10 @@ struct alarm_fences {
     } own[ALARM_FENCES_MAX];
     size_t own_count;
     bool has_foreign_fence; /* Another cluster of decree has fenced etcd. */
-    bool has_other_alarm;   /* This includes foreign fences. */
-    bool is_full;           /* etcd has a NOSPACE alarm that is no fence. */
-    uint64_t full_member;   /* That alarm names this member. */
+    /* etcd has an alarm that is not this cluster's fence. Another cluster's fence counts too. */
+    bool has_other_alarm;
+    bool is_full;         /* etcd has a NOSPACE alarm that is no fence. */
+    uint64_t full_member; /* the member id in that NOSPACE alarm */
 };
 
 bool alarm_fences_find(struct remote *remote, const struct fence_owner *owner,
@@ -37,7 +39,7 @@ bool alarm_fences_find(struct remote *remote, const struct fence_owner *owner,
 bool alarm_fences_have(const struct alarm_fences *fences, const struct fence_owner *owner,
                        uint64_t attempt);
 
-/* Lifts the owner's fences up to this attempt. */
+/* Disarms the alarms in fences->own that were raised in attempts up to attempt_max. */
 bool alarm_fences_lift(struct remote *remote, const struct alarm_fences *fences,
                        uint64_t attempt_max);
 

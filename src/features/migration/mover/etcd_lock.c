@@ -51,8 +51,9 @@ static void changes_add(struct changes *changes, enum auth_action action, struct
             .action = action, .user = user, .role = role};
 }
 
-/* Brings the remote's deadline nearer after a batch of changes, because undoing the batch takes as long again. If the next
- * batch, which needs next_ms, could not be made and undone in time, the deadline is now. */
+/* Moves the remote's deadline earlier after a batch of changes, because undoing the batch takes as
+ * long again. If the next batch, which needs next_ms, could not be made and undone in time, the
+ * deadline is now. */
 static void set_time_aside(struct remote *remote, uint64_t took_ms, uint64_t next_ms)
 {
     uint64_t now_ms = remote_now_ms(remote);
@@ -62,8 +63,9 @@ static void set_time_aside(struct remote *remote, uint64_t took_ms, uint64_t nex
                               : now_ms;
 }
 
-/* Sends the changes of users and roles to etcd in batches, and frees them. A batch cannot be stopped, so under a deadline
- * the first one is small, and each tells how long the next will take. */
+/* Sends the changes of users and roles to etcd in batches, and frees them. A batch cannot be
+ * stopped. So under a deadline the first batch is small, and the duration of each is used to
+ * estimate the next. */
 static bool changes_send(struct remote *remote, struct changes *changes)
 {
     bool is_done = !changes->failed || remote_fail(remote, "out of memory");
@@ -227,7 +229,7 @@ bool etcd_lock_record(struct etcd_lock *lock, const struct kv *users)
     return is_done;
 }
 
-/* ---- the own user, and root ---- */
+/* ---- the migration's own user, and root ---- */
 
 /* The user may still exist from an earlier lock, with another password. */
 bool etcd_lock_add_own_user(struct etcd_lock *lock, const struct kv *present)

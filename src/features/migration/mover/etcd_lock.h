@@ -3,16 +3,17 @@
  *
  * etcd does not let the user root lose its role. If the operator has given root's password, the lock changes that too.
  *
- * Before it takes anything, the lock writes down in etcd how to give it back. So it can be opened without decree, with the
- * access that the migration had. This record is the key of a permission of the role "decree-migration-" and 7 hexadecimal
- * digits of the owner's identity. Nobody has that role. Of several records, the one with the highest serial counts.
+ * Before it takes any rights, the lock stores a record of them in etcd. So it can be opened without decree, with the access that
+ * the migration had. This record is the key of a permission of the role "decree-migration-" and 7 hexadecimal digits of the
+ * owner's identity. Nobody has that role. Of several records, the one with the highest serial counts.
  *
  * Commit 2bde2604 is the first that writes it.
  *
  *     RECORD   byte 1, varint serial, byte flags, and for each role of each user: BYTES user, BYTES role
  *     flags    1 authentication is to be on, 2 the user root is to exist, 4 the lock changes root's password
  *
- * All changes pass remote_act(), and each function can be repeated. One that returns false leaves the reason in the remote.
+ * All changes are sent with remote_act(), and each function can be repeated. One that returns false leaves the reason in
+ * remote->text.
  */
 #ifndef DECREE_ETCD_ETCD_LOCK_H
 #define DECREE_ETCD_ETCD_LOCK_H
@@ -26,31 +27,36 @@
 struct etcd_lock {
     struct remote *remote;
     char role[32];
-    bool exists;     /* The owner's role exists. */
-    bool is_foreign; /* The role of another cluster of decree exists. */
-    uint64_t serial; /* 0: there is no record, and so nothing was taken. */
+    bool exists;     /* etcd has the role that holds this cluster's record. */
+    bool is_foreign; /* etcd has such a role of another cluster of decree. */
+    uint64_t serial; /* the record's number; 0: no record, so no rights were taken */
     uint8_t flags;
     struct byte_buffer grants;
 };
 
-/* Reads the record. etcd_lock_release() has to follow, also after a failure. */
+/* Reads from etcd the lock's record, which lists the rights that it has taken. Call
+ * etcd_lock_release() afterwards, also after a failure. */
 bool etcd_lock_find(struct remote *remote, const struct fence_owner *owner,
                     struct etcd_lock *ret_lock);
 void etcd_lock_release(struct etcd_lock *lock);
 
-/* Writes down that these users are to have their roles, unless the record says so already. */
+/* Records in etcd which roles `users` have, so that unlocking can grant them again. Does nothing if
+ * the record is up to date. */
 bool etcd_lock_record(struct etcd_lock *lock, const struct kv *users);
 
-/* Gives etcd the mover's own user with the role root, and logs in as that user. `present` has etcd's users. */
+/* Adds REMOTE_OWN_USER to etcd with the role root, and logs in as that user. `present` has etcd's
+ * users. */
 bool etcd_lock_add_own_user(struct etcd_lock *lock, const struct kv *present);
 
 bool etcd_lock_changes_root(const struct etcd_lock *lock);
 
-/* Gives root a password that no client has, or the operator's again. It does nothing unless the lock changes root. */
+/* If is_shut is set, gives the user root a password that no client has. Otherwise it restores the
+ * operator's password. Does nothing unless etcd_lock_changes_root() is true. */
 bool etcd_lock_set_root(struct etcd_lock *lock, bool is_shut);
 
 /* Locks etcd: writes the record, adds the migration's own user, takes the roles of the other users, and changes root's
- * password. If the remote has a deadline, the time for giving the roles back is taken from it. */
+ * password. If the remote has a deadline, that is moved earlier by the time needed to give the
+ * roles back. */
 bool etcd_lock_close(struct etcd_lock *lock, const struct kv *present);
 bool etcd_lock_is_closed(const struct etcd_lock *lock, const struct kv *present);
 

@@ -35,7 +35,7 @@ static bool open_locks(struct remote *remote, bool *ret_had_lock)
 }
 
 /* This first waits, because the last calls of decree's members may still be on their way. The migration's own user is
- * deleted last, because no other user may have the rights for the steps before. */
+ * deleted last, because it may be the only one with the rights for the earlier steps. */
 bool etcd_rescue_run(struct remote *remote, struct etcd_rescue *ret_rescue)
 {
     uint64_t until_ms = remote_now_ms(remote) + REMOTE_DOUBT_MS;

@@ -9,11 +9,13 @@ struct etcd_rescue {
     int64_t revision;
     bool was_fenced;
     bool has_other_alarm; /* etcd refuses writes for a reason of its own. */
-    /* etcd had the migration's own user, but no record of a lock. So a lock of the release 0.3.0 may have taken roles. */
+    /* etcd had REMOTE_OWN_USER, but no record of a lock. The release 0.3.0 wrote no such record, so
+     * it may have taken roles from users that cannot be given back. */
     bool lacks_record;
 };
 
-/* Lifts the fences of every cluster of decree. It can be repeated. After a failure, the remote has the reason. */
+/* Removes the alarms and locks with which any cluster of decree has fenced etcd. It can be
+ * repeated. After a failure, remote->text has the reason. */
 bool etcd_rescue_run(struct remote *remote, struct etcd_rescue *ret_rescue);
 
 #endif

@@ -14,7 +14,7 @@
     "etcd has the fence of another cluster of decree, which may serve these data; if that cluster is gone for good, open " \
     "etcd with `decree migrate --without decree`"
 
-/* While etcd is being upgraded, its oldest member counts. */
+/* While etcd is being upgraded, the version of its oldest member decides. */
 bool fence_finds_old_etcd(struct mover *mover, bool *ret_is_old)
 {
     struct remote *remote = &mover->remote;
@@ -55,8 +55,9 @@ bool fence_refuse_foreign(struct mover *mover, enum mover_verdict verdict)
 
 /* ---- raising ---- */
 
-/* An old etcd also gets a NOSPACE alarm, unless a member runs the release 0.3.0. Such a member would neither lift that
- * alarm, nor hide it from its clients. */
+/* Raises the CORRUPT alarm that fences etcd. An etcd before 3.6 also gets a NOSPACE alarm (see
+ * alarm_fence.h), unless a member of decree runs the release 0.3.0. Such a member would neither
+ * lift that alarm, nor hide it from its clients. */
 bool fence_raise_alarm(struct mover *mover, bool is_old_etcd)
 {
     return mover_may_act(mover) && (alarm_fence_raise(&mover->remote, &mover->owner, mover->attempt,
@@ -103,8 +104,9 @@ bool fence_raise(struct mover *mover)
 
 /* ---- lifting ---- */
 
-/* This lifts the alarms of later attempts too. The mover confirms its attempt after it has read the list, so such a fence can only
- * stem from a part of the log that `decree recover` has lost. */
+/* Disarms all of this cluster's alarms in etcd, even those of later attempts. That is safe because
+ * the mover confirms its attempt after it has listed the alarms. A later attempt can then only stem
+ * from a part of the log that `decree recover` has lost. */
 bool fence_lift_alarms(struct mover *mover)
 {
     struct alarm_fences fences;
@@ -118,7 +120,8 @@ bool fence_lift_alarms(struct mover *mover)
            (alarm_fences_lift(&mover->remote, &fences, UINT64_MAX) || mover_fail_remote(mover));
 }
 
-/* A late call of another mover may still take a role from a user. So the lock's record stays until no such call can arrive. */
+/* A delayed call of an earlier mover may still take a role from a user. So the record of the users'
+ * roles stays in etcd until no such call can arrive. */
 bool fence_open_lock(struct mover *mover, bool *ret_is_gone)
 {
     struct remote *remote = &mover->remote;
@@ -143,8 +146,9 @@ bool fence_open_lock(struct mover *mover, bool *ret_is_gone)
 
 /* ---- guarding ---- */
 
-/* Checks whether the lock still keeps clients out. No call shows whether root has a usable password again, so that
- * password is replaced after each change of the users. */
+/* Checks whether the lock still keeps clients out of etcd. No call shows whether somebody has given
+ * root a usable password again. So after each change of etcd's users, this replaces root's
+ * password. */
 static bool check_lock(struct mover *mover, struct etcd_lock *lock, bool *ret_holds)
 {
     struct remote *remote = &mover->remote;
@@ -212,8 +216,9 @@ static void log_breach(void *argument, const struct member_view *view)
         "etcd has lost its fence or has changed, although decree serves; stop etcd, and see `decree migrate --status`");
 }
 
-/* Decides whether a failed test of the fence is an error. An etcd that does not answer is fine, because the operator is to
- * stop it. An etcd that refuses the mover's login may be open to others. */
+/* Returns false if a failed test of the fence is an error. An etcd that does not answer is fine,
+ * because the operator is meant to stop it. An etcd that refuses the mover's login may be open to
+ * others. */
 static bool judge_failed_test(struct mover *mover)
 {
     enum grpc_status status = mover->remote.status;

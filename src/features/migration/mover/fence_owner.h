@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* fence_owner.h -- tells the fences of this cluster of decree from those of another that has followed the same etcd. */
+/* fence_owner.h -- identifies which cluster of decree has fenced an etcd. Several clusters may have
+ * followed the same etcd. */
 #ifndef DECREE_ETCD_FENCE_OWNER_H
 #define DECREE_ETCD_FENCE_OWNER_H
 
@@ -10,10 +11,12 @@
 
 struct fence_owner {
     uint64_t identity; /* New fences are marked with this identity. */
-    /* Fences with these identities belong to the cluster too; 0 is none. A migration of the release 0.3.0 has not recorded
-     * its identity, and `decree recover` changes the cluster's. */
+    /* Fences with these identities belong to this cluster too; 0 marks an unused entry. They are
+     * needed because `decree recover` changes the cluster's identity, and a migration of the
+     * release 0.3.0 has not recorded the one that it used. */
     uint64_t others[2];
-    bool is_anybody; /* The operator has given decree up, so every fence counts. */
+    /* If set, the fences of every cluster count as this owner's. */
+    bool is_anybody;
 };
 
 static inline bool fence_owner_has(const struct fence_owner *owner, uint64_t identity)

@@ -2,8 +2,8 @@
 /* first_copy.c -- copies a snapshot of etcd into the store, in batches of changes. move_in.c uses the same batches for
  * etcd's later changes. See mover_inside.h.
  *
- * The snapshot waits in a file, and is walked twice: for users, leases and the compacted revision, and then for the changes.
- * No call of etcd returns the hash of a password, so each change of users takes a snapshot too.
+ * The snapshot waits in a file, and is read twice: for users, leases and the compacted revision, and then for the changes.
+ * No call of etcd returns the hash of a password, so a snapshot is also needed whenever etcd's users change.
  */
 #include <decree/error.h>
 #include <inttypes.h>
@@ -40,8 +40,9 @@ static void drop_known_leases(void *argument, const struct member_view *view)
     rows->count = count;
 }
 
-/* Copies the TTLs of the leases that the batch names, because a watch does not show them. The store must get a TTL before
- * the lease's first key. Otherwise the loss of etcd could leave a lock that never expires. */
+/* Copies the TTLs of the leases that the changes in the batch refer to, because a watch does not
+ * show TTLs. The store must get a TTL before the lease's first key. Otherwise the loss of etcd
+ * could leave a client's lock that never expires. */
 static bool copy_named_leases(struct mover *mover)
 {
     struct lease_rows *rows = &mover->named_leases;
@@ -126,7 +127,7 @@ bool first_copy_leases(struct mover *mover, const struct lease_rows *rows)
 struct copy {
     struct mover *mover;
     struct bolt_file file;
-    /* This store gets everything from the snapshot except the changes of keys. */
+    /* This temporary store gets everything from etcd's snapshot except the changes of keys. */
     struct kv *rest;
     int64_t last_main;
 };
@@ -270,8 +271,9 @@ void first_copy_drop_download(struct mover *mover)
     mover->progress.done_bytes = mover->progress.total_bytes = 0;
 }
 
-/* The users' version (remote_users_mark()) is read before the snapshot. If they change in between, that only costs one
- * more snapshot. */
+/* Downloads a snapshot of etcd, and copies from it. The version of etcd's users
+ * (remote_users_mark()) is read first. If they change before the snapshot, that only costs one more
+ * snapshot. */
 bool first_copy_run(struct mover *mover, bool takes_keys)
 {
     struct copy copy = {.mover = mover};

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* metrics_page.c -- see metrics_page.h.
  *
- * etcd counts each call twice: by its method, and by the version that its client names. decree names its own version only in
- * calls for data. So the foreign calls for data are those of all other versions, less the calls of all other methods.
+ * etcd counts each call in two metrics: by its method, and by the version that its client names. decree names a version of
+ * its own, but only in calls for data (keys, watches, leases and locks). So foreign_calls is the number of calls with any
+ * other version, minus the number of calls that are not for data.
  */
 #include "metrics_page.h"
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* metrics_page.h -- reads what a migration has to know from the page /metrics of a member of etcd. The bytes may be anything. */
+/* metrics_page.h -- reads what a migration has to know from the page /metrics of a member of etcd.
+ * The page is untrusted input. */
 #ifndef DECREE_ETCD_METRICS_PAGE_H
 #define DECREE_ETCD_METRICS_PAGE_H
 
@@ -8,7 +9,7 @@
 #define METRICS_PEERS_MAX 16u
 
 struct metrics_page {
-    uint64_t member_id;                /* 0: this is no page of etcd */
+    uint64_t member_id;                /* 0 if the page is not from etcd */
     uint64_t peers[METRICS_PEERS_MAX]; /* the members that this one is connected to */
     size_t peer_count;
     uint64_t started;       /* when the process started, in seconds since 1970 */
@@ -16,7 +17,8 @@ struct metrics_page {
     unsigned cluster_minor; /* The oldest member has the version 3.N; 0: unknown. */
     /* The page has the counters from which foreign_calls and open_renewals are computed. */
     bool counts_clients;
-    /* Since its start, the member has had so many calls for keys, watches, leases and locks that were not decree's. */
+    /* The number of calls for keys, watches, leases and locks that clients other than decree have
+     * made since the member's start. */
     int64_t foreign_calls;
     int64_t open_renewals; /* So many of the open streams renew leases. */
     /* So many streams of watches, renewals and observers are open, including decree's. */

@@ -13,11 +13,13 @@ struct checked_member {
 };
 
 struct migration_check {
-    /* The caller has set the remote's source. After the check, its cluster_id is etcd's. */
+    /* This is the client of etcd, whose source the caller has set. After the check, its cluster_id
+     * is etcd's. */
     struct remote *remote;
     const struct checked_member *members; /* at least one member of decree */
     size_t member_count;
-    /* This is false if the store holds an old copy of etcd's data. */
+    /* If set, keys or leases in decree are an obstacle. It is false if decree holds an old copy of
+     * etcd's data. */
     bool must_be_empty;
     void *context;
     void (*found)(void *context, enum finding_kind kind,
@@ -25,7 +27,8 @@ struct migration_check {
     size_t obstacles;                /* the number of obstacles that were found */
 };
 
-/* Returns false if etcd cannot be asked; the remote then has the reason. */
+/* Runs all checks, and calls found() for each finding. Returns false if etcd cannot be asked;
+ * remote->text then has the reason. */
 bool migration_check_run(struct migration_check *check);
 
 #endif

@@ -2,7 +2,7 @@
 /* move_back.c -- brings an etcd with an earlier state of the store up to date, and hands over to it; see mover_inside.h.
  *
  *     check etcd -> lock it -> lift the fence -> rounds of changes, leases and compactions -> compare the hashes
- *                -> close decree -> the last round -> commit -> unlock etcd
+ *                -> pause decree -> the last round -> commit -> unlock etcd
  */
 #include <inttypes.h>
 
@@ -18,10 +18,11 @@
 #define MISMATCHES_MAX 3u
 #define SHORT_LEASE_SECONDS 15
 #define LONG_LEASES_IN_PAUSE_MAX 256u
-/* Within this time, the revocations that a former leader of etcd has begun fail at the fence. */
+/* After etcd has changed its leader, the mover waits this long. By then, the revocations of leases
+ * that the former leader has begun have failed, because etcd is fenced. */
 #define REVOKED_MS 200u
 
-/* ---- is it an earlier state of this store? ---- */
+/* ---- checking that etcd holds an earlier state of this store ---- */
 
 struct sample {
     const Mvccpb__KeyValue *pair;
@@ -162,8 +163,9 @@ static bool check_leases(struct mover *mover)
     return is_fine;
 }
 
-/* Records in the log that the way back is about to change etcd, and whether etcd's authentication is on. An etcd without a
- * fence was restored from a snapshot. In 3.4, its auth revision then shows which passwords it has. */
+/* Records in the log that the way back is about to change etcd, and whether etcd's authentication
+ * is on. An etcd without a fence was restored from a snapshot of decree. If it has version 3.4, its
+ * auth revision shows which of decree's passwords it has. */
 static bool touch(struct mover *mover, bool is_fenced)
 {
     uint64_t mark, passwords_revision = mover->state.passwords_revision;
@@ -240,8 +242,8 @@ static bool call_for_missing(struct mover *mover, enum lease_action action,
     return is_done;
 }
 
-/* Brings etcd up to the store's present revision and leases. At that revision, a lease that decree lacks has no keys in
- * etcd either. */
+/* Brings etcd up to the store's present revision and leases. Revoking the leases that decree lacks
+ * deletes nothing, because at that revision they have no keys in etcd either. */
 static bool run_round(struct mover *mover)
 {
     struct lease_rows here = {0};
@@ -262,15 +264,17 @@ static bool run_round(struct mover *mover)
     return is_done;
 }
 
-/* No changes go to etcd during a comparison, so the estimate of when it catches up no longer holds. */
+/* Publishes that the hashes are being compared. No changes go to etcd meanwhile, so the estimate of
+ * when it catches up is cleared. */
 static bool note_comparing(struct mover *mover)
 {
     mover->progress.left_ms = 0;
     return mover_note(mover, COMPARING);
 }
 
-/* Compares the hashes. etcd's comes from a snapshot, although it has no writers now. While etcd hashes by itself, it may
- * answer no renewal, and so it would end the leases that are shorter than that. */
+/* Compares the hashes of decree's store and etcd's. etcd's hash is computed from a snapshot,
+ * although etcd has no writers now. An etcd that computes a hash itself may answer no renewals
+ * meanwhile, so short leases would expire. */
 static bool prove(struct mover *mover)
 {
     struct store_hash here, there;
@@ -312,10 +316,10 @@ static bool list_leases_by_length(struct mover *mover, struct lease_rows *short_
     return true;
 }
 
-/* Renews etcd's leases during the pause. Clients count from their last renewal in decree, so etcd has to count from a
- * later time. mover_tend() has left each lease three quarters of its TTL, so long leases can wait until after the pause if
- * there are many. The migration's own user stays in etcd until then, because the operator's user may have lost its rights
- * in decree. */
+/* Renews etcd's leases while clients are paused. A client counts a TTL from its last renewal in
+ * decree, so etcd must count from a later time. If there are many long leases, they are renewed
+ * after the pause: mover_tend() has left each lease three quarters of its TTL. The migration's own
+ * user stays in etcd until then, because the operator's user may have lost its rights in decree. */
 static bool renew_in_pause(struct mover *mover)
 {
     struct lease_rows short_ones = {0}, long_ones = {0};
@@ -352,8 +356,8 @@ static bool leave_etcd(struct mover *mover)
            mover_fail_remote(mover);
 }
 
-/* Renews the leases that the pause has left out, the shortest first. If the migration's own user is gone from etcd, an
- * earlier mover has done this already. */
+/* Renews the long leases that renew_in_pause() has postponed, the shortest first. If the
+ * migration's own user is gone from etcd, an earlier mover has done this already. */
 bool move_back_renew_the_rest(struct mover *mover)
 {
     struct lease_rows short_ones = {0}, long_ones = {0};
@@ -372,8 +376,8 @@ bool move_back_renew_the_rest(struct mover *mover)
            mover_note(mover, "");
 }
 
-/* etcd does not know decree's tokens, so clients with passwords wait until they have logged in again. The mover logs in
- * at the same moment, and so waits about as long as they do. */
+/* Waits about as long as clients need to log in at etcd, by logging in at the same time as they do.
+ * Clients with passwords have to log in again, because etcd does not know decree's tokens. */
 static void await_logins(struct mover *mover)
 {
     if (mover->is_auth_enabled && mover_note(mover, MOVER_AWAITS_LOGINS))
@@ -388,7 +392,7 @@ static bool open_etcd(struct mover *mover, uint64_t paused_since_ms)
         await_logins(mover);
         mover_count_pause(mover, paused_since_ms);
     } else {
-        mover->progress.paused_ms = 0; /* Nobody has timed the whole pause. */
+        mover->progress.paused_ms = 0; /* An earlier mover began the pause. */
     }
     mover->work = (struct mover_work){0};
     return mover_note(mover, "");
@@ -410,8 +414,9 @@ static bool send_the_rest(struct mover *mover)
     return mover_is_current(mover);
 }
 
-/* Fails this try, because unlocking etcd would take too long. Unlocking comes after the commit and cannot be undone, so
- * the pause must have room for it. The next try estimates it again. */
+/* Fails this try of the hand-over, because unlocking etcd would take longer than clients may be
+ * paused. Unlocking comes after the commit, when the hand-over cannot be taken back. The next try
+ * estimates the time again. */
 static bool refuse_long_opening(struct mover *mover)
 {
     struct mover_work *work = &mover->work;
@@ -452,8 +457,9 @@ static bool hand_over(struct mover *mover)
     return mover_fail(mover, verdict, "the hand-over was taken back: %s", trouble);
 }
 
-/* Does one round of the way back, and hands over to etcd if the round was short. The round in the pause takes about as
- * long as the one before it. The limit rises with each round, so that a hand-over is tried in the end. */
+/* Sends etcd one round of changes, and hands over to etcd if the round was short. The last round,
+ * for which clients are paused, takes about as long as the one before it. The limit for "short"
+ * rises with each round, so that a hand-over is tried in the end. */
 static bool go_back(struct mover *mover)
 {
     struct mover_work *work = &mover->work;
@@ -481,8 +487,8 @@ static bool go_back(struct mover *mover)
            hand_over(mover);
 }
 
-/* Begins a new attempt, so that no other mover gets permission to change etcd any more. Its earlier calls may still be on
- * their way. */
+/* Begins a new attempt, so that no earlier mover gets permission to change etcd any more. Calls
+ * that such a mover has already sent may still arrive. */
 static bool begin_own_attempt(struct mover *mover)
 {
     if (!mover_enter(mover, (enum migration_phase)mover->state.phase, mover->revision))
@@ -509,7 +515,8 @@ static bool fence_again(struct mover *mover)
            return_users_set(mover, USERS_AS_BEFORE);
 }
 
-/* If the phase is CLOSED here, an earlier mover has begun a hand-over. This one knows nothing of that try, so it takes it back. */
+/* Does the next piece of work on the way back to etcd. If the phase is CLOSED here, an earlier
+ * mover has begun a hand-over. This mover does not know how far that came, so it takes it back. */
 bool move_back_step(struct mover *mover)
 {
     uint64_t now_ms = mover_now_ms(mover);

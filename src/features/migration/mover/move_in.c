@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* move_in.c -- follows etcd, proves that the stores are equal, and cuts over; see mover_inside.h.
  *
- * A watch of all keys brings the changes. It begins before the snapshot, and the link keeps its messages, so no compaction
- * during the first copy can pass it. A watch does not show compactions, leases and users, so do_chores() polls for those.
+ * A watch of all keys brings the changes. It begins before the snapshot, and the link keeps its messages, so etcd cannot
+ * compact changes that decree still needs while the snapshot is copied. A watch does not show compactions, leases and
+ * users, so do_chores() polls for those.
  */
 #include <inttypes.h>
 
@@ -16,7 +17,7 @@
 #define SILENCE_MS 5000u
 #define RETRY_MS 1000u
 #define GAP_ROUNDS_MAX 16u
-/* The mover gives up after so many copies without equal hashes. */
+/* The migration is given up if so many copies of etcd in a row end without equal hashes. */
 #define COPIES_MAX 3u
 #define MISMATCHES_MAX 3u
 #define LEASES_ASKED_AGAIN_MAX 256u
@@ -164,7 +165,7 @@ static bool catch_up(struct mover *mover, int64_t revision)
     return true;
 }
 
-/* ---- chores ---- */
+/* ---- polling for compactions, leases and users ---- */
 
 static bool compact_to(struct mover *mover, int64_t revision)
 {
@@ -172,8 +173,9 @@ static bool compact_to(struct mover *mover, int64_t revision)
            mover_propose(mover, MIGRATION_COMPACT, (uint64_t)revision, 0, 0, (struct kv_bytes){0});
 }
 
-/* If a lease has ended in etcd, this first copies etcd's changes, which delete its keys. The store would otherwise keep
- * the lease, without a TTL, for as long as it has keys. */
+/* Catches up with etcd's changes if a lease of the store has ended there, because these changes
+ * delete the lease's keys. The store would otherwise keep the lease, without a TTL, for as long as
+ * it has keys. */
 static bool catch_up_with_ended_leases(struct mover *mover, const struct lease_rows *here)
 {
     int64_t revision;
@@ -185,8 +187,9 @@ static bool catch_up_with_ended_leases(struct mover *mover, const struct lease_r
     return true;
 }
 
-/* Copies etcd's new and ended leases. A client can also revoke a lease and grant its id again with another TTL. So the
- * last call (is_last) asks for the TTLs of all leases, unless that would lengthen the pause. */
+/* Copies etcd's new and ended leases. A client can also revoke a lease and grant its id again with
+ * another TTL. So the call during the cut-over (is_last) asks for the TTLs of all leases, unless
+ * they are so many that clients would be paused for longer. */
 static bool follow_leases(struct mover *mover, bool is_last)
 {
     struct lease_rows here = {0}, changed = {0}, *there = &mover->leases;
@@ -225,8 +228,8 @@ static bool compare_users(struct mover *mover, uint64_t own_changes, bool *ret_a
     return true;
 }
 
-/* Copies etcd's users if they differ from the store's. A lock from an earlier try may cause the difference, so that is
- * opened first. */
+/* Copies etcd's users if they differ from the store's. A failed cut-over may have left etcd locked,
+ * which changes its users. So etcd is unlocked first. */
 static bool follow_users(struct mover *mover)
 {
     bool are_equal = false, is_unlocked = false;
@@ -236,8 +239,9 @@ static bool follow_users(struct mover *mover)
                           (!is_unlocked || first_copy_run(mover, false))));
 }
 
-/* Keeps the copy of etcd's users up to date, because decree's own calls are still checked against it. While authentication
- * is off, that is not worth a snapshot. */
+/* Keeps the copy of etcd's users up to date while etcd serves, because calls that decree answers
+ * itself are checked against it. Copying takes a snapshot of etcd, so it is skipped while
+ * authentication is off. */
 bool move_in_keep_users(struct mover *mover)
 {
     bool is_enabled = false;
@@ -270,8 +274,8 @@ static bool do_chores(struct mover *mover, bool is_last)
            (is_last || follow_users(mover));
 }
 
-/* Compares the hashes of both stores. They differ for a moment if etcd compacts a store without keys, so one mismatch
- * means nothing. */
+/* Compares the hashes of etcd's store and decree's. They differ briefly if etcd compacts a store
+ * without keys, so a single mismatch only leads to a retry. */
 static bool prove(struct mover *mover)
 {
     uint64_t order = mover->state.order;
@@ -300,7 +304,8 @@ struct cut {
     bool is_old_etcd, locks;
     /* This is remote.users_changed as it was before the fence was raised. */
     uint64_t users_changed;
-    /* The pause keeps this time free for opening the lock again. etcd_lock_close() adds the time for the roles. */
+    /* So much of the allowed pause is reserved for unlocking etcd after a failure.
+     * etcd_lock_close() also reserves the time for giving the roles back. */
     uint64_t reserve_ms;
 };
 
@@ -320,7 +325,8 @@ static bool check_alarms(struct mover *mover, bool needs_own)
            mover_fail(mover, MOVER_TRIES_AGAIN, "somebody has disarmed the alarm that fences etcd");
 }
 
-/* Fails this try if etcd's users have changed, because users are never copied from a fenced etcd. */
+/* Fails this try of the cut-over if etcd's users have changed, because users are never copied from
+ * a fenced etcd. */
 static bool check_users(struct mover *mover, const struct cut *cut)
 {
     bool are_equal = false;
@@ -359,16 +365,16 @@ static bool check_revision(struct mover *mover)
                       "writes to it, or a lease has ended");
 }
 
-/* Records etcd's last revision in the log before the commit, so that it survives the leader. fence_guard() counts stray
- * writes from there. */
+/* Records etcd's last revision in decree's log before the cut-over commits, so that a later leader
+ * knows it. fence_guard() reports etcd's revisions after it as stray writes. */
 static bool note_fence(struct mover *mover)
 {
     mover->progress.fenced_revision = mover->progress.etcd_revision;
     return mover_note(mover, "taking over");
 }
 
-/* Fences etcd, and copies its last changes. The checks at the end show that the fence has held all the time, and that no
- * other cluster of decree takes over too. */
+/* Fences etcd, and copies its last changes. The checks at the end show that the fence has held all
+ * the time, and that no other cluster of decree takes over as well. */
 static bool take_the_rest(struct mover *mover, const struct cut *cut, uint64_t began_ms)
 {
     return raise_fence(mover, cut) && do_chores(mover, true) &&
@@ -382,8 +388,9 @@ static bool take_the_rest(struct mover *mover, const struct cut *cut, uint64_t b
             mover_fail(mover, MOVER_TRIES_AGAIN, "the watch of etcd broke during the pause"));
 }
 
-/* Takes back a cut-over that has failed. A lock is opened before calls pass again, because clients would take its refusals
- * for true ones. An alarm can be lifted afterwards, because the relay recognizes its refusals and repeats those calls. */
+/* Takes back a cut-over that has failed. If etcd is locked, it is unlocked before calls are passed
+ * on again, because clients would believe its "permission denied". An alarm can be lifted
+ * afterwards, because the relay recognizes calls that it has blocked, and repeats them. */
 static bool withdraw(struct mover *mover)
 {
     bool is_unlocked;
@@ -400,7 +407,8 @@ static bool withdraw(struct mover *mover)
     return mover->work.has_lifted;
 }
 
-/* Copies the changes that etcd has made during a long step, so that they do not lengthen the pause. */
+/* Catches up with etcd until a round of copying is short, so that little is left to copy while
+ * clients are paused. */
 static bool close_the_gap(struct mover *mover)
 {
     for (unsigned rounds = 1;; rounds++) {
@@ -416,9 +424,10 @@ static bool close_the_gap(struct mover *mover)
 /* A login takes about this long at etcd's default cost of bcrypt. A migration that has only a certificate cannot measure it. */
 #define USUAL_LOGIN_MS 70u
 
-/* Fails unless the pause has room to close the lock and to open it again. Closing makes etcd hash three passwords, and
- * takes all roles. Opening reads the users, gives the roles back, and hashes up to two passwords. A change of a role is
- * assumed to cost as much as reading a user. */
+/* Fails unless --max-pause allows enough time to lock etcd and to unlock it again. Locking makes
+ * etcd hash three passwords, and takes all roles. Unlocking reads the users, gives the roles back,
+ * and hashes up to two passwords. A change of a role is assumed to cost as much as reading a
+ * user. */
 static bool check_time_for_lock(struct mover *mover, struct cut *cut)
 {
     uint64_t login_ms = mover->remote.source->user[0] == '\0'
@@ -444,7 +453,8 @@ static bool check_time_for_lock(struct mover *mover, struct cut *cut)
 }
 
 /* Checks that etcd can be locked, and renews its leases, because they still expire in a locked etcd. If one expired before
- * the members begin to renew them, the way back would be lost. */
+ * the members begin to renew them, etcd would make a revision that decree lacks, and decree could
+ * not go back to it. */
 static bool prepare_lock(struct mover *mover, struct cut *cut)
 {
     if (!mover_has_new_peers(mover))
@@ -518,7 +528,8 @@ static bool cut_over(struct mover *mover)
 
 /* ---- steps ---- */
 
-/* Begins a new attempt, so that no other mover gets permission to open a lock that this one closes. */
+/* Begins a new attempt, so that no earlier mover gets permission to unlock etcd after this one has
+ * locked it. */
 static bool begin_own_attempt(struct mover *mover)
 {
     if (!mover_enter(mover, MIGRATION_FOLLOWING, 0))
@@ -623,7 +634,8 @@ static bool copy(struct mover *mover)
     return true;
 }
 
-/* If the phase is FENCED here, an earlier mover has begun a cut-over. This one knows nothing of that try, so it takes it back. */
+/* Does the next piece of work on the move from etcd to decree. If the phase is FENCED here, a
+ * cut-over was left unfinished, for example by an earlier mover. It is taken back. */
 bool move_in_step(struct mover *mover)
 {
     char trouble[MOVER_TEXT_BYTES];

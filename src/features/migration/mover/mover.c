@@ -16,8 +16,9 @@
 /* After so long without a leader, a member may have missed the end of the migration, and stops renewing leases. */
 #define LEADERLESS_MS 60000u
 
-/* Returns true if the mover may change etcd now. The attempt must be confirmed after etcd has read the headers of the
- * calls, so an earlier confirmation does not count. */
+/* This is the callback remote.may_act. It returns true if the mover may change etcd now. It
+ * confirms the attempt anew, because only a confirmation after etcd has read the calls' headers
+ * counts; see remote_act(). */
 static bool may_act_now(void *actor)
 {
     struct mover *mover = actor;
@@ -90,7 +91,8 @@ static bool lifts_fences(enum migration_phase phase)
 
 static bool work_in_phase(struct mover *mover)
 {
-    /* Only earlier phases lock etcd. So etcd drops the last call that locks it within REMOTE_DOUBT_MS from now. */
+    /* This phase never locks etcd. So after REMOTE_DOUBT_MS, no delayed call from an earlier phase
+     * can lock it any more. */
     if (mover->work.alone_ms == 0 && lifts_fences((enum migration_phase)mover->state.phase))
         mover->work.alone_ms = mover_now_ms(mover) + REMOTE_DOUBT_MS;
     if (mover->state.owes_renewals != 0 && migration_relays(&mover->state))
@@ -132,7 +134,8 @@ static void log_trouble(void *argument, const struct member_view *view)
              mover->attempt, mover->verdict >= MOVER_DROPS_WISH, mover->trouble);
 }
 
-/* Calls the cut-over off. The command ends with that, so the pause of the last try is published first. */
+/* Calls the cut-over off, and continues to follow etcd. `decree migrate` ends when it sees that, so
+ * the length of the last pause is published first. */
 static void drop_wish(struct mover *mover)
 {
     char reason[MOVER_TEXT_BYTES];
@@ -193,7 +196,7 @@ bool mover_step(struct mover *mover)
     return !mover->is_stopping;
 }
 
-/* ---- tending ---- */
+/* ---- keeping etcd's leases alive, and lifting obsolete fences ---- */
 
 static bool list_leases(struct mover *mover)
 {
@@ -214,7 +217,8 @@ static bool list_leases(struct mover *mover)
     return is_done;
 }
 
-/* Each lease is renewed after a quarter of its time. */
+/* Renews those of etcd's leases for which a quarter of the TTL has passed since the last
+ * renewal. */
 static void renew_due_leases(struct mover *mover)
 {
     uint64_t now_ms = mover_now_ms(mover);

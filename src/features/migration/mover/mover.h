@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* mover.h -- makes all decisions of a live migration, and carries them out through its ports.
+/* mover.h -- the mover, which carries out a live migration from etcd to decree, or back. It reaches etcd and its own member only
+ * through mover_ports.h.
  *
  * Each member has three movers. The first calls mover_step() again and again; it acts only on the leader, and takes the migration
- * from phase to phase (migration.h). The second calls mover_tend(): it keeps etcd's leases alive and lifts fences that are void.
- * That work needs no leader, and must go on while the first is busy. The third calls mover_tell_users(), which reads
- * etcd's users whenever the member's relay asks for them.
+ * from phase to phase (migration.h). The second calls mover_tend(): it keeps etcd's leases alive and lifts obsolete fences. That
+ * work needs no leader, and must go on while the first is busy. The third calls mover_tell_users(), which reads etcd's users
+ * whenever the member's relay asks for them.
  *
  * A mover remembers nothing that matters. So it may be killed between any two calls of its ports, or run on after another has
  * replaced it. docs/internals/migration.md says why that is safe.
@@ -15,22 +16,25 @@
 #include "logger.h"
 #include "mover_ports.h"
 
-/* A failure ends with these words if the way back needs a new etcd. The command then prints the steps. */
+/* An error text ends with these words if decree can only go back to a new etcd. `decree migrate`
+ * then prints how to restore one. */
 #define MOVER_RESTORE "; go back to an etcd that is restored from a new snapshot of decree"
 
-/* The mover reports this activity just after the way back, for at most MOVER_LOGINS_MS. The pause is not counted until then. */
+/* The mover reports this activity just after etcd serves again, for at most MOVER_LOGINS_MS. The
+ * length of the clients' pause is published only afterwards. */
 #define MOVER_AWAITS_LOGINS "waiting for clients to log in at etcd"
 #define MOVER_LOGINS_MS 10000u
 
 struct mover;
 
-/* The ports are copied. logger is borrowed, and may be NULL; it is used only within member_port.look(). Returns NULL when
- * out of memory. */
+/* Makes a mover. `link` and `member` are copied. logger is borrowed, and may be NULL; it is used
+ * only within member_port.look(). Returns NULL when out of memory. */
 struct mover *mover_new(const struct link_port *link, const struct member_port *member,
                         const struct logger *logger);
 void mover_free(struct mover *mover);
 
-/* Each of these does some of its work (see the head of this file), or sleeps. They return false if the member stops. */
+/* Each of these functions does one piece of work, or sleeps; the head of this file says which work.
+ * They return false if the member stops. */
 bool mover_step(struct mover *mover);
 bool mover_tend(struct mover *mover);
 bool mover_tell_users(struct mover *mover);

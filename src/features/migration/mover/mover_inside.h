@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* mover_inside.h -- the inside of struct mover, and the functions that work on it, from the top down.
+/* mover_inside.h -- struct mover, and the functions that the mover's files share. These are the files, from the top down:
  *
  *     mover.c           tell_users.c           what to do in each phase; renewals; etcd's users for the relay
  *       move_in.c         move_back.c          following and the cut-over; returning
@@ -29,7 +29,8 @@
 #define MOVER_TRIES_MAX 5u
 #define MOVER_HASH_MS 3600000u
 
-/* A lease that has ended in etcd gets this TTL, if a change that is still to be copied names it. */
+/* A lease that has already ended in etcd gets this TTL in decree, if a change that is still to be
+ * copied refers to it. */
 #define MOVER_ENDED_LEASE_SECONDS 1
 
 enum mover_verdict {
@@ -65,28 +66,34 @@ struct other_clients {
     uint64_t began_ms, quiet_since_ms, looked_ms, seen_all_ms;
 };
 
-/* The mover's state for one attempt. It is reset to zero when the mover meets an attempt that it has not begun itself. */
+/* The mover's working state. It is reset to zero when somebody else, such as the operator, begins a
+ * new attempt (migration.h). */
 struct mover_work {
     bool is_proven;
     unsigned mismatches, tries;
     uint64_t next_try_ms;
     bool has_own_attempt;
-    uint64_t alone_ms; /* From then on, no change by another mover can reach etcd; 0: unknown. */
+    /* After this time, no delayed call of an earlier mover can change etcd. It is 0 if unknown. */
+    uint64_t alone_ms;
 
-    /* The next two fields are used while decree serves. */
-    uint64_t guarded_ms; /* when the fence was last checked */
-    /* This was the result of remote_users_mark() when the lock was last found closed. */
+    /* While decree serves, the mover checks etcd's fence regularly. It last did so at this time. */
+    uint64_t guarded_ms;
+    /* This was the version of etcd's users (remote_users_mark()) when etcd was last found
+     * locked. */
     uint64_t guarded_mark;
 
-    /* The next two fields describe the users that were last passed to the relay. */
-    uint64_t told_mark; /* from remote_users_mark(); 0: none yet */
+    /* told_mark and told_enabled describe etcd's users as mover_tell_users() last gave them to the
+     * relay. */
+    uint64_t told_mark; /* their version, from remote_users_mark(); 0: none yet */
     bool told_enabled;
 
     /* The following fields are for the move from etcd to decree. */
-    bool has_lifted; /* The alarms that `decree recover` may have left are lifted. */
-    /* This is when the pause of a failed cut-over began, while that is being taken back. Otherwise it is 0. */
+    bool has_lifted; /* Alarms that earlier attempts may have left in etcd are lifted. */
+    /* While a failed cut-over is being taken back, this is when it paused the clients. Otherwise it
+     * is 0. */
     uint64_t paused_since_ms;
-    /* `progress` has taken wish_order and wish_identity from the note in the store. */
+    /* The mover has read wish_order and wish_identity from the store into mover.progress; see
+     * keep_wish(). */
     bool knows_wish;
     bool is_watching;
     uint64_t watched_member;
@@ -94,7 +101,8 @@ struct mover_work {
     int64_t watch_main, watch_sub;
     unsigned copies, refusals;
     uint64_t next_chores_ms, chores_ms;
-    /* `tries` and `clients` belong to the order with this number. */
+    /* `tries` and `clients` are reset for each new order of the operator. This is the number of the
+     * last one. */
     uint64_t order;
     struct other_clients clients;
 
@@ -102,17 +110,20 @@ struct mover_work {
     bool is_prepared, knows_position;
     int64_t position, etcd_compacted;
     size_t rounds;
-    /* decree's users had this revision when etcd was locked. 0 means that etcd has to be locked again. */
+    /* This was decree's auth revision when etcd was locked. 0 means that etcd has to be locked
+     * again. */
     uint64_t locked_revision;
-    /* The lock has revoked so many roles in so much time. Unlocking is estimated from that, as opening_ms. */
+    /* Locking etcd has revoked `revocations` roles in revocations_ms. opening_ms is the time that
+     * unlocking is estimated to take. */
     uint64_t revocations, revocations_ms, opening_ms;
-    /* After the hand-over, the mover waits at most so long for its login. Renewals that are owed wait for that too, so it is at
-     * most a quarter of their shortest TTL. */
+    /* After the hand-over, await_logins() waits at most this long. Postponed renewals of leases
+     * come after that, so this is at most a quarter of their shortest TTL. */
     uint64_t login_wait_ms;
     struct pace pace;
-    /* A trouble does not end the limit on writers before this time. They would undo the work of minutes in a few seconds. */
+    /* Until this time, decree's writers stay slowed even if the mover meets an error. At full speed
+     * they would undo minutes of etcd's catching up in a few seconds. */
     uint64_t limited_until_ms;
-    /* A window of txns may have this many revisions more than CHAIN_REVISIONS; see replay.c. */
+    /* replay.c may send this many revisions more than CHAIN_REVISIONS at once. */
     size_t extra_revisions;
     unsigned resting_windows;
     /* etcd has refused this revision as too large, so it is sent without compares. */
@@ -132,19 +143,20 @@ struct mover {
     uint64_t record_bytes, auth_revision;
     bool is_auth_enabled;
     struct fence_owner owner;
-    /* The remote's source was unpacked from these bytes. */
+    /* This is the encoded MigrationSource from which remote.source was unpacked. */
     struct byte_buffer source;
 
-    /* The mover's steps name this attempt. */
+    /* The mover works for this attempt (migration.h), and its commands are void in any other. */
     uint64_t attempt;
     uint64_t confirmed_ms;
     struct mover_work work;
-    /* This collects the data of the next step. */
+    /* This collects the changes, leases or users for the next command that the mover proposes. */
     struct byte_buffer batch;
     /* These are the leases that etcd had when it was last asked. */
     struct lease_rows leases;
-    struct lease_rows named_leases; /* The watch's changes in the batch name these leases. */
-    /* At these times, mover_tend() has last listed the leases, seen a leader, and seen a new attempt. */
+    struct lease_rows named_leases; /* the leases that the changes in `batch` refer to */
+    /* These are the times when mover_tend() last listed etcd's leases, last saw a leader, and first
+     * saw the present attempt. */
     uint64_t listed_ms, led_ms, phase_ms;
 
     enum mover_verdict verdict;
@@ -175,7 +187,8 @@ static inline void mover_rest(struct mover *mover, uint64_t ms)
 
 bool mover_visit(struct mover *mover, member_look *look, void *argument);
 
-/* Both read the member's state again. mover_is_current() also fails if the attempt is over, or if a pause has used up its time. */
+/* Both copy the member's state into the mover. mover_is_current() then fails if a new attempt has
+ * begun, if another member leads, or if clients have been paused until remote.deadline_ms. */
 bool mover_look(struct mover *mover);
 bool mover_is_current(struct mover *mover);
 
@@ -191,11 +204,13 @@ bool mover_enter(struct mover *mover, enum migration_phase phase, int64_t revisi
  * at most twice a second. */
 bool mover_note(struct mover *mover, const char *activity);
 
-/* Appends to the batch. Returns NULL when out of memory; otherwise mover_wrote() has to follow. */
+/* Prepares `writer` to append up to bytes_max bytes to mover->batch. Returns NULL when out of
+ * memory; otherwise call mover_wrote() afterwards. */
 struct writer *mover_write(struct mover *mover, struct writer *writer, size_t bytes_max);
 void mover_wrote(struct mover *mover, const struct writer *writer);
 
-/* Returns true if no member runs the release 0.3.0, which knows neither locks before a cut-over nor the later commands. */
+/* Returns true if no member runs the release 0.3.0. That release cannot lock etcd for a cut-over,
+ * and lacks the commands ABANDON and STREAMS. */
 static inline bool mover_has_new_peers(const struct mover *mover)
 {
     return mover->view.all_are_after_0_3 ||
@@ -210,7 +225,8 @@ struct store_hash {
 /* These compute the hash of the member's store, and of etcd's. A revision of 0 means the newest. */
 bool mover_hash_here(struct mover *mover, int64_t revision, struct store_hash *ret_hash);
 bool mover_hash_etcd(struct mover *mover, struct store_hash *ret_hash);
-/* Notes a pause that ends now. The longest of all tries is reported. */
+/* Records how long clients were paused, from began_ms until now. The longest pause of all tries is
+ * reported. */
 void mover_count_pause(struct mover *mover, uint64_t began_ms);
 bool mover_note_proof(struct mover *mover, struct store_hash hash, uint64_t order);
 
@@ -253,12 +269,13 @@ bool fence_close_lock(struct mover *mover, const struct kv *present);
 bool fence_raise(struct mover *mover);
 
 bool fence_lift_alarms(struct mover *mover);
-/* Gives etcd's users their rights back. Unless *ret_is_gone says that the lock is removed too, call it again later. */
+/* Gives etcd's users their rights back. *ret_is_gone is false while the lock's record or the
+ * migration's own user must still stay in etcd; then call this again later. */
 bool fence_open_lock(struct mover *mover, bool *ret_is_gone);
 
 bool fence_guard(struct mover *mover);
 
-/* ---- the others ---- */
+/* ---- the mover's other files ---- */
 
 bool first_copy_flush(struct mover *mover, bool is_partial);
 bool first_copy_add(struct mover *mover, const struct kv_change *change, int64_t last_main);
@@ -273,8 +290,8 @@ void first_copy_drop_download(struct mover *mover);
 /* Computes the same hash as mover_hash_etcd(), but from a snapshot, so that etcd goes on answering. */
 bool snapshot_hash(struct mover *mover, struct store_hash *ret_hash);
 
-/* Checks that no client has a stream open directly at etcd. For that it makes the members hold back the streams that they
- * pass on, and leaves them held back. */
+/* Checks that no client has a stream open directly at etcd. To see that, it makes decree's members
+ * close the streams that they pass on to etcd. New streams still wait when it returns. */
 bool other_clients_have_no_streams(struct mover *mover);
 bool other_clients_are_gone(struct mover *mover, bool *ret_are_gone);
 bool other_clients_stay_away(struct mover *mover, uint64_t paused_at_ms);
@@ -286,7 +303,8 @@ bool move_back_step(struct mover *mover);
 /* Renews etcd's leases after the way back, while state.owes_renewals is set. */
 bool move_back_renew_the_rest(struct mover *mover);
 
-/* Limits very fast writers before anything was sent to etcd. */
+/* Slows decree's writers at the start of the way back if they are very fast, before etcd's own
+ * speed is known. */
 bool replay_limit_ahead(struct mover *mover);
 bool replay_up_to(struct mover *mover, int64_t revision);
 
@@ -295,8 +313,9 @@ enum users_goal { USERS_LOCKED = 1, USERS_OPEN, USERS_AS_BEFORE };
 bool return_users_can_travel(struct mover *mover, uint64_t passwords_revision);
 bool return_users_set(struct mover *mover, enum users_goal goal);
 
-/* Returns true if the migration's own user was deleted from etcd. A refused login shows that, except at new addresses,
- * which may be another etcd's: a refusal does not name its cluster. */
+/* Returns true if the migration's own user was deleted from etcd, which a refused login shows. If
+ * the operator has just given new addresses, a refusal proves nothing, because it may come from
+ * another etcd. */
 static inline bool mover_own_user_is_gone(const struct mover *mover)
 {
     return mover->remote.lacks_own_user && mover->state.is_on_trial == 0;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* mover_leases.c -- lists of leases of both sides, and calls to etcd for many leases; see mover_inside.h. */
+/* mover_leases.c -- lists the leases of etcd and of decree, and makes calls to etcd for many leases
+ * at once; see mover_inside.h. */
 #include <inttypes.h>
 
 #include "array.h"

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* mover_ports.h -- all that a mover needs of the world: a link to etcd, and its own member.
+/* mover_ports.h -- the two interfaces through which a mover (mover.h) reaches etcd and its own
+ * member of decree.
  *
- * Each function returns when its work is done. The server gives a mover a thread for that, and a test gives it a model.
+ * Each function blocks until its work is done. So the server runs a mover on its own thread. Tests
+ * implement the interfaces with a model.
  */
 #ifndef DECREE_ETCD_MOVER_PORTS_H
 #define DECREE_ETCD_MOVER_PORTS_H
@@ -16,7 +18,8 @@
 #define LINK_PATH_BYTES 64u
 #define LINK_TEXT_BYTES 384u /* the size of each `reason` buffer below */
 
-/* A call has one message each way. The link appends to answer, and the caller releases both. */
+/* One unary gRPC call to etcd. The link appends the response to `answer`. The caller releases both
+ * buffers. */
 struct link_call {
     char path[LINK_PATH_BYTES];
     struct byte_buffer request, answer;
@@ -25,18 +28,18 @@ struct link_call {
 };
 
 struct link_terms {
-    const char *token; /* empty: none */
+    const char *token; /* the login token, or empty */
     uint64_t timeout_ms;
-    /* If this is set, the calls begin without their messages. The function is called once etcd has begun to count their time, and the
-     * messages
-     * leave only if it returns true. Otherwise the calls end as ABORTED. */
+    /* If this is set, only the calls' headers are sent at first. The function is called once etcd
+     * has read them, and so has started their timeouts. The requests are sent only if it returns
+     * true. Otherwise the calls end as ABORTED. */
     bool (*may_send)(void *argument);
     void *argument;
 };
 
 enum link_news { LINK_MESSAGE = 1, LINK_SILENCE, LINK_END };
 
-/* Returns false to end the download. */
+/* Reports how much of a snapshot was downloaded. Returns false to end the download. */
 typedef bool link_progress(void *argument, uint64_t bytes, uint64_t total_bytes);
 
 struct link_port {
@@ -45,26 +48,29 @@ struct link_port {
     /* Sleeps for this time, or until the state of the migration changes. */
     void (*rest)(void *context, uint64_t ms);
 
-    /* Replaces the connection, which ends its watch. */
+    /* Connects to the member of etcd at `url`. This closes the previous connection, and its
+     * watch. */
     bool (*connect)(void *context, const Decree__V1__MigrationSource *source, const char *url,
                     uint64_t timeout_ms, char *reason);
     /* Makes all the calls concurrently, and waits for their results. */
     void (*exchange)(void *context, struct link_call *const *calls, size_t count,
                      const struct link_terms *terms);
 
-    /* The link reads the watch whenever any of its functions waits, and keeps all messages until they are asked for. A message
-     * is borrowed until the next call. */
+    /* These open, read and close one watch of etcd. The link receives its messages whenever any of
+     * its functions waits, and queues them for watch_next(). A returned message is borrowed until
+     * the next call. */
     void (*watch_open)(void *context, struct kv_bytes request, const char *token);
     enum link_news (*watch_next)(void *context, uint64_t wait_ms, struct kv_bytes *ret_message,
                                  char *reason);
     void (*watch_close)(void *context); /* harmless if no watch is open */
 
-    /* Downloads a snapshot. The file is valid until snapshot_close(), which follows a failure too. */
+    /* Downloads a snapshot of etcd. The file is valid until snapshot_close(), which must be called
+     * after a failure too. */
     bool (*snapshot)(void *context, const char *token, link_progress *progress, void *argument,
                      struct bolt_file *ret_file, char *reason);
     void (*snapshot_close)(void *context);
 
-    /* Appends the page /metrics of any member. */
+    /* Fetches /metrics from the member of etcd at `url`, and appends it to `page`. */
     bool (*metrics)(void *context, const Decree__V1__MigrationSource *source, const char *url,
                     uint64_t timeout_ms, struct byte_buffer *page, char *reason);
 };
@@ -73,8 +79,9 @@ struct member_view {
     const struct kv *kv;
     struct relay_users *users; /* etcd's users, for mover_tell_users() */
     uint64_t cluster_id;
-    uint64_t identity;        /* unlike the id, it differs between clusters with one token */
-    uint64_t former_identity; /* The cluster had it before `decree recover`; 0: none. */
+    /* Unlike cluster_id, this differs between clusters that were founded with the same token. */
+    uint64_t identity;
+    uint64_t former_identity; /* the identity before `decree recover`, or 0 */
     bool all_are_after_0_3;
     bool leads, has_leader;
     int64_t quota_bytes; /* negative: none */
@@ -87,12 +94,13 @@ typedef void member_look(void *argument, const struct member_view *view);
 
 struct member_port {
     void *context;
-    /* Calls the function between two turns of the member, which it must not hold up. Returns false, after it has done so, if the
-     * member stops. */
+    /* Calls `look` with the member's state, between two turns of the member. `look` must be quick.
+     * Returns false if the member stops, but calls `look` even then. */
     bool (*look)(void *context, member_look *look, void *argument);
-    /* Waits until the store shows all that was decided before. Errors: LOST. */
+    /* Waits until the member's store has applied all that was decided before this call. Errors:
+     * LOST. */
     int (*confirm)(void *context);
-    /* Waits until the command is applied. Errors: LOST, TOO_LARGE, NOMEM. */
+    /* Proposes the command, and waits until it is applied. Errors: LOST, TOO_LARGE, NOMEM. */
     int (*propose)(void *context, const struct command *command, enum kv_error *ret_error);
 };
 

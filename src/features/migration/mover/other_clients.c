@@ -14,7 +14,8 @@
 #define BLIND_MS 15000u
 #define STREAMS_MS 20u
 #define READS_MAX 3u
-/* Streams are held for at most this time, however long --max-pause is, because renewals wait meanwhile. */
+/* Before a cut-over, clients' streams are held back for at most this time, however long --max-pause
+ * is, because renewals of leases wait meanwhile. */
 #define HELD_MS_MAX 1000u
 #define FIND "; `ss -tnp` on that host shows their addresses"
 #define ADVICE "; point all clients at decree first, or accept the risk with --ignore-clients"
@@ -49,8 +50,8 @@ static bool read_page(struct mover *mover, size_t url, struct metrics_page *ret_
     return false;
 }
 
-/* Returns the number of new calls by other clients. A page can also show too few, so they are counted from the highest
- * count so far. */
+/* Returns the number of new calls by other clients. The count on a metrics page can be too low for
+ * a moment, so it is compared with the highest count so far. */
 static int64_t count_calls(struct watched_member *member, const struct metrics_page *page)
 {
     int64_t calls;
@@ -176,7 +177,8 @@ static bool await_all(struct mover *mover, uint64_t until_ms)
     return true;
 }
 
-/* A member of the release 0.3.0 closes its streams only in the pause. */
+/* The check is skipped if a member may run the release 0.3.0, which closes its streams to etcd only
+ * once clients are paused. */
 bool other_clients_have_no_streams(struct mover *mover)
 {
     return mover->state.ignores_clients != 0 || !mover_has_new_peers(mover) ||

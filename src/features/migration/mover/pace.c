@@ -4,8 +4,11 @@
 
 /* If etcd lags by fewer revisions than this, it often waits for the writers. Its rate then does not show what it could take. */
 #define SMALL_LAG 128
-#define BREAK_MS 5000u  /* After so long without an update, the mover has done something else. */
-#define TRIAL_MS 15000u /* Within this time, a limit has to make the lag smaller. */
+/* After a longer time between two updates, no rates are measured, because the mover has done other
+ * work meanwhile. */
+#define BREAK_MS 5000u
+/* In each period of this length etcd's lag must shrink, or the period counts as a failed trial. */
+#define TRIAL_MS 15000u
 #define FAILED_TRIALS_MAX 2u
 #define GAP_US_MIN 20u
 #define GAP_US_MAX 200000u
@@ -23,7 +26,8 @@ static uint64_t next_gap_us(const struct pace *pace)
     return gap_us < GAP_US_MIN ? 0 : gap_us > GAP_US_MAX ? GAP_US_MAX : gap_us;
 }
 
-/* A limit needs some updates to take effect, so the estimate counts on it unless the gap has reached its bound. */
+/* Estimates how long etcd needs to catch up; 0 means unknown. A limit on writers takes some updates
+ * to work, so this assumes the limited rate already, unless the gap is at its maximum. */
 static uint64_t estimate_ms(const struct pace *pace, uint64_t lag)
 {
     bool limit_works = pace->gap_us > 0 && pace->gap_us < GAP_US_MAX;

@@ -89,7 +89,7 @@ static bool fail_at(struct remote *remote, size_t index, enum grpc_status status
     return false;
 }
 
-/* ---- calls on the connection as it is ---- */
+/* ---- sending calls on the present connection ---- */
 
 static const ProtobufCMessageDescriptor *find_method(const ProtobufCMessage *request, char *path)
 {
@@ -144,8 +144,9 @@ static void unpack_call(struct remote_call *call)
     byte_buffer_release(&call->wire.answer);
 }
 
-/* Returns true if etcd has refused the call for its login, so that it has changed nothing. Only the text counts, because
- * the codes differ between methods and versions. */
+/* Returns true if etcd has refused the call because of a missing, old or insufficient login. Such a
+ * call has changed nothing. Only the error text is checked, because the codes differ between
+ * methods and versions. */
 static bool lacks_login(const struct remote_call *call)
 {
     static const char *const texts[] = {"user name is empty", "invalid auth token",
@@ -155,7 +156,7 @@ static bool lacks_login(const struct remote_call *call)
     for (size_t i = 0; call->response == NULL && i < sizeof(texts) / sizeof(texts[0]); i++)
         if (strstr(call->wire.text, texts[i]) != NULL)
             return true;
-    /* etcd says this of a certificate whose name is no user. */
+    /* etcd gives this error if the name in the client's certificate is not a user. */
     return call->response == NULL && strstr(call->wire.text, "user name not found") != NULL;
 }
 
@@ -222,8 +223,8 @@ const char *remote_own_password(const struct remote *remote)
     return remote->has_private_data && remote->secret[0] != '\0' ? remote->secret : REMOTE_OWN_USER;
 }
 
-/* Logs in as REMOTE_OWN_USER. It also tries earlier passwords, because the lock may be older than the present one. The
- * release 0.3.0 always used remote->secret. */
+/* Logs in as REMOTE_OWN_USER. It also tries earlier passwords, because the user may have been
+ * created before remote_own_password() changed. The release 0.3.0 always used remote->secret. */
 static struct remote_call authenticate_own_user(struct remote *remote)
 {
     const char *present = remote_own_password(remote);
@@ -254,7 +255,9 @@ static bool log_in(struct remote *remote)
                ? authenticate_own_user(remote)
                : authenticate(remote, remote->source->user, remote->source->password);
     if (call.response == NULL) {
-        remote->has_former_password = true; /* Nothing has shown that the present password works. */
+        /* No login has confirmed the present password, so assume that etcd has a former one.
+         * etcd_lock_add_own_user() then sets it again. */
+        remote->has_former_password = true;
         return is_switched_off(&call) || note_failure(remote, &call);
     }
     (void)snprintf(remote->token, sizeof(remote->token), "%s",
@@ -303,7 +306,8 @@ static bool may_send_changes(void *argument)
     return true;
 }
 
-/* Notes until when a change without an answer may still reach etcd. One that was never sent cannot. */
+/* If a change was sent but got no answer, sets doubt_until_ms to the time until which it may still
+ * take effect in etcd. */
 static void note_doubt(struct remote *remote, const struct remote_call *calls, size_t count)
 {
     bool may_be_late = remote->timeout_ms > CALL_MS || remote->sends_password;
@@ -320,8 +324,9 @@ static bool exchange_here(struct remote *remote, struct remote_call *calls, size
 {
     for (unsigned logins = 0;; logins++) {
         uint64_t timeout_ms = remote->timeout_ms > 0 ? remote->timeout_ms : CALL_MS;
-        /* Changes get their full timeout, and only may_act() looks at the deadline. A change that is cut short would block
-         * all others for REMOTE_DOUBT_MS. */
+        /* A change gets its full timeout even near the deadline, which only may_act() checks. A
+         * change that timed out would block all others for REMOTE_DOUBT_MS, because it might still
+         * take effect. */
         const struct link_terms terms = {remote->token,
                                          acts ? timeout_ms : remote_left_ms(remote, timeout_ms),
                                          acts ? may_send_changes : NULL, remote};
@@ -395,7 +400,8 @@ bool remote_connect_to(struct remote *remote, size_t index)
     return remote->is_connected;
 }
 
-/* If a member has refused the connection, that is the reported reason. It says more than that the others cannot be reached. */
+/* If all members fail, an error that one of them has answered is reported in preference to
+ * "unavailable", because it says more. */
 bool remote_connect(struct remote *remote)
 {
     char refusal[REMOTE_TEXT_BYTES] = "";

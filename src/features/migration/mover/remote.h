@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* remote.h -- the migration's client of etcd. It picks a member of etcd, logs in, and encodes and decodes the messages.
  *
- * All calls go to one member until one of them fails there. That failure is always reported, so a series of calls that succeed
- * shows one member. Functions that return false leave the reason in `text`.
+ * All calls go to the same member until a call fails. That failure is always reported, so successive calls that succeed were
+ * all answered by one member. Functions that return false leave the reason in `text`.
  */
 #ifndef DECREE_ETCD_REMOTE_H
 #define DECREE_ETCD_REMOTE_H
@@ -16,32 +16,37 @@
 #define REMOTE_TEXT_BYTES 800u
 #define REMOTE_TOKEN_BYTES 8192u
 #define REMOTE_SECRET_BYTES 33u
-/* The migration creates this user for itself. It keeps its rights while etcd is locked. */
+/* The migration creates this user in etcd for itself. The user keeps its rights while etcd is
+ * locked. */
 #define REMOTE_OWN_USER "decree-migration"
 /* The name of the role that holds a lock's record begins with this; see etcd_lock.h. */
 #define REMOTE_LOCK_ROLE REMOTE_OWN_USER "-"
 #define REMOTE_BATCH 64u
-/* After this time, etcd has dropped each call of remote_act() whose headers it had read. */
+/* A change that remote_act() has sent cannot take effect in etcd later than this, counted from when
+ * etcd read the call's headers. */
 #define REMOTE_DOUBT_MS 3500u
 
 struct remote {
     struct link_port link;
     Decree__V1__MigrationSource *source; /* etcd's addresses and credentials, or NULL */
     uint64_t wanted_id;                  /* the cluster id that etcd must have; 0: any */
-    char secret[REMOTE_SECRET_BYTES]; /* Only decree knows this password; empty: there is none. */
+    /* This is a random password that only decree knows, or empty. */
+    char secret[REMOTE_SECRET_BYTES];
     bool has_private_data; /* decree's authentication is on; see remote_own_password(). */
     /* All calls end by this time. If it is 0, each call has only timeout_ms. */
     uint64_t deadline_ms;
     /* A call may take so long; 0 means the default. */
     uint64_t timeout_ms;
-    /* The present call sets a password. etcd hashes that first, so it may propose the change late. */
+    /* The present call sets a password. etcd hashes it first, so the change may take effect later
+     * than others would. */
     bool sends_password;
     /* remote_act() sends its changes only if this returns true. */
     bool (*may_act)(void *actor);
     void *actor;
-    /* Until then, a change that has got no answer may still reach etcd. */
+    /* Until this time, a change that has got no answer may still take effect in etcd. */
     uint64_t doubt_until_ms;
-    /* may_act() has let the changes of the last exchange leave at this time; 0: none has left. */
+    /* This is when the last exchange sent its changes, after may_act() had agreed. It is 0 if none
+     * were sent. */
     uint64_t sent_ms;
 
     /* The source's URLs come first, and then those that etcd's members advertise. */
@@ -55,11 +60,13 @@ struct remote {
     char token[REMOTE_TOKEN_BYTES];
     bool is_own_user;
     bool lacks_own_user; /* etcd has refused the last login as REMOTE_OWN_USER */
-    /* REMOTE_OWN_USER has logged in with another password than remote_own_password(). */
+    /* REMOTE_OWN_USER may have another password in etcd than remote_own_password(): the last login
+     * needed an earlier password, or gave no token. */
     bool has_former_password;
-    /* This password is derived from the source's private key, and is empty without one. */
+    /* This password for REMOTE_OWN_USER is derived from the private key in `source`. It is empty
+     * without a key. */
     char key_secret[REMOTE_SECRET_BYTES];
-    /* etcd has taken so many changes of users and roles from this remote. */
+    /* This counts the changes of users and roles that this client has made in etcd. */
     uint64_t users_changed;
 
     enum grpc_status status; /* the status of the last failure */
@@ -89,8 +96,9 @@ bool remote_connect(struct remote *remote);
 /* Connects to the URL with this index, and tries no other. */
 bool remote_connect_to(struct remote *remote, size_t index);
 
-/* Returns the password of REMOTE_OWN_USER, which the operator can find without decree. It is the source's password, or
- * else a secret derived from the source's private key. If decree's authentication is off, it is the user's name. */
+/* Returns the password of REMOTE_OWN_USER. It is the source's password if there is one, so that the
+ * operator knows it without decree. Otherwise, with authentication on in decree, it is key_secret,
+ * or else `secret`. In all other cases it is the user's name. */
 const char *remote_own_password(const struct remote *remote);
 void remote_derive_secret(struct kv_bytes bytes, char secret[REMOTE_SECRET_BYTES]);
 bool remote_become_own_user(struct remote *remote);
@@ -99,7 +107,7 @@ bool remote_become_own_user(struct remote *remote);
  * connection and the token stay as they are. */
 uint64_t remote_time_login(struct remote *remote, uint64_t most_ms);
 
-/* Sets the reason, and returns false. */
+/* Stores `text` as the reason of a failure, and returns false. */
 bool remote_fail(struct remote *remote, const char *text);
 
 /* Makes the next call go to another member of etcd. */
@@ -125,7 +133,7 @@ bool remote_says(const struct remote *remote, const char *words);
 /* Gets etcd's revision by a linearizable read. The connected member has applied that revision afterwards. */
 bool remote_revision(struct remote *remote, int64_t *ret_revision);
 
-/* The length of etcd's log, as far as this member knows it. */
+/* Gets the Raft index of the connected member of etcd. */
 bool remote_log_index(struct remote *remote, uint64_t *ret_index);
 
 /* Finds etcd's compacted revision, which is at most `revision`. The result is `known` if etcd has not compacted beyond that. */
@@ -136,14 +144,15 @@ bool remote_compacted(struct remote *remote, int64_t known, int64_t revision,
 bool remote_count(struct remote *remote, struct kv_bytes key, struct kv_bytes range_end,
                   int64_t *ret_count);
 
-/* Returns the members, and adds their URLs to the list. */
+/* Returns etcd's members, for remote_free(), or NULL. Adds their client URLs to remote->urls. */
 Etcdserverpb__MemberListResponse *remote_members(struct remote *remote);
 
 bool remote_metrics(struct remote *remote, size_t index, struct metrics_page *ret_page);
 
-/* Gets a number, the mark, that changes with each change of etcd's users or roles. Authentication can be switched on
- * without a new mark. On entry, *is_enabled is what the caller believes. In etcd 3.4 a true value is not checked, because
- * etcd would log a warning. */
+/* Gets the mark, a version number of etcd's users and roles that changes whenever they do.
+ * Switching authentication on may leave it unchanged, so *is_enabled is set too. On entry,
+ * *is_enabled is what the caller believes. In etcd 3.4 a true value is not checked, because etcd
+ * would log a warning. */
 bool remote_users_mark(struct remote *remote, uint64_t *ret_mark, bool *is_enabled);
 
 static inline ProtobufCBinaryData remote_bytes(struct kv_bytes bytes)
@@ -156,7 +165,8 @@ static inline struct kv_bytes remote_kv_bytes(ProtobufCBinaryData bytes)
     return (struct kv_bytes){bytes.data, bytes.len};
 }
 
-/* As a key it is the lowest one, and as the end of a range it means "all keys from there". */
+/* This is a single zero byte. As a key it is the lowest one, and as the end of a range it means
+ * "all keys from there". */
 #define REMOTE_ZERO ((struct kv_bytes){(const uint8_t *)"", 1})
 
 #endif

@@ -9,7 +9,8 @@
 #include "kv_build.h"
 
 #define LOCK_DIGITS 7u
-#define HASHING_MS 60000u /* etcd hashes the password of each new user. */
+/* A call that adds users gets this timeout, because etcd hashes the password of each. */
+#define HASHING_MS 60000u
 
 static struct kv_bytes bytes_of(const char *text)
 {
@@ -18,8 +19,8 @@ static struct kv_bytes bytes_of(const char *text)
 
 /* ---- reading ---- */
 
-/* Applies one of etcd's users, roles or grants to the store. An empty range and a role that does not exist allow nothing,
- * and are left out. */
+/* Adds one of etcd's users, roles or grants to the store. A permission for an empty range, and a
+ * grant of a role that does not exist, allow nothing and are skipped. */
 static bool build(struct remote *remote, struct kv *kv, struct command_auth change)
 {
     enum kv_error error = kv_build_auth(kv, &change, 0);

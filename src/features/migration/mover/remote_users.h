@@ -9,8 +9,9 @@
  * authentication stays off. If etcd exceeds a limit of decree, the remote's status is GRPC_OUT_OF_RANGE. */
 bool remote_users_read(struct remote *remote, struct kv *kv);
 
-/* Makes at most REMOTE_BATCH changes at once. A new user gets the remote's secret as its password, unless it is to have none. A
- * change of a password sets the hash, which etcd 3.4 cannot do. */
+/* Sends at most REMOTE_BATCH changes of users and roles to etcd at once. A new user gets
+ * remote->secret as its password, or remote_own_password() if that is empty, unless it is to have
+ * none. A change of a password sends the hash, which etcd 3.4 does not support. */
 bool remote_users_change(struct remote *remote, const struct command_auth *changes, size_t count);
 
 /* Returns how many of these changes can go in one call of remote_users_change(). */
@@ -20,13 +21,15 @@ size_t remote_users_batch(const struct command_auth *changes, size_t count);
 bool remote_users_set_password(struct remote *remote, const char *user, const char *password,
                                bool is_new);
 
-/* Returns a new store with etcd's users and its authentication on or off, as in etcd. kv_free() has to follow, also after a failure. */
+/* Makes a new store with etcd's users and roles, and with authentication on or off as in etcd. Call
+ * kv_free() afterwards, also after a failure. */
 bool remote_users_fetch(struct remote *remote, struct kv **ret_users);
 
 /* Returns how many roles all users have together. */
 uint64_t remote_users_count_grants(const struct kv *users, uint64_t *ret_user_count);
 
-/* Returns true for the role that has a lock's record (etcd_lock.h). Reading the users leaves such roles out. */
+/* Returns true if the role holds the record of a migration's lock (etcd_lock.h), and gets its
+ * owner's identity. remote_users_read() skips such roles. */
 bool remote_users_is_lock(const char *role, uint64_t *ret_identity);
 
 #endif

@@ -6,14 +6,15 @@
  * does no harm. A read at the revision before would be a simpler guard, but most versions of etcd
  * check it only on the member that answers, and the others would apply the txn.
  *
- * Calls that are under way together reach etcd's log in any order. So the txns of a window of small revisions are chained by their
- * else branches, the latest first, and the chain is sent once for each of them. Each copy makes whichever revision is next.
+ * Calls that are under way together reach etcd's log in any order. Small revisions are still sent together, as a WINDOW. Their
+ * txns are nested in each other's else branches, the latest first. This CHAIN is sent once for each revision. Each copy makes
+ * whichever revision is next.
  *
  * A window may be longer than a chain. Each copy then has only the txns around its own place, so a copy that comes far too early or
  * too late makes nothing, and the next window begins there. Such a window has no key that it creates and deletes again, because
  * a late copy would create it once more.
  *
- * A revision that is too large with its guards goes alone and without them. remote_act() keeps it from coming twice.
+ * A revision that is too large with its compares goes alone and without them. remote_act() keeps it from coming twice.
  *
  * etcd takes 128 ops in a txn, and 1.5 MiB. A larger revision has nested txns, and a large deletion is sent as what it was: the
  * deletion of a range, or the end of a lease.
@@ -31,7 +32,8 @@
 #define REVISIONS_MAX 1024u
 /* A portion that has reached this size ends with its present revision. */
 #define PORTION_BYTES ((size_t)1 << 20)
-/* At most this many bytes of a revision's deletions are kept in memory. Further deletions are only counted. */
+/* At most this many bytes of a revision's deletions are kept in memory. Further deletions are only
+ * counted. */
 #define DELETED_BYTES_MAX ((size_t)2 << 20)
 /* Every etcd takes a request of this size. */
 #define REQUEST_BYTES ((size_t)1 << 20)
@@ -41,7 +43,8 @@
 #define NESTED_OPS 32u
 #define CHAIN_REVISIONS 16u
 #define WINDOW_GROWTH 8u
-/* In a long window, each call has a chain of so many txns. SHORT_CHAIN_AHEAD of them come after its own revision. */
+/* In a window of more than CHAIN_REVISIONS revisions, each call has a chain of so many txns.
+ * SHORT_CHAIN_AHEAD of them come after the call's own revision. */
 #define SHORT_CHAIN 8u
 #define SHORT_CHAIN_AHEAD 2u
 /* If a long window of txns has made fewer revisions than a short one would, this many of the next windows stay short. */
@@ -51,14 +54,17 @@
 #define WINDOW_BYTES ((size_t)48 << 10)
 #define COMPARES_MAX 3u
 #define RUN_MIN 64u
-/* etcd gets this TTL for a lease that has already ended in decree. */
+/* If a key that is sent to etcd has a lease that has already ended in decree, etcd gets the lease
+ * with this TTL. */
 #define STAND_IN_SECONDS 60
 /* Members of the release 0.3.0 delay each write by at most this time. */
 #define DELAY_MS_MAX 512u
-/* Writers are free again when etcd has taken nothing for so long. */
+/* After an error, the limit on decree's writers ends once etcd has applied nothing for so long. */
 #define LIMIT_KEPT_MS 15000u
-/* Before etcd's rate is known, the writers are watched for AHEAD_WATCH_MS. If they make more revisions in a second than
- * most etcds take, they get AHEAD_GAP_US. That limit waits AHEAD_KEPT_MS for an etcd, which is enough to restore one. */
+/* Before etcd's rate is known, decree's writers are measured for AHEAD_WATCH_MS. If they exceed
+ * AHEAD_PER_SECOND revisions, which is more than most etcds apply, they must leave AHEAD_GAP_US
+ * between writes. If no etcd answers, that limit lasts for AHEAD_KEPT_MS, which is enough to
+ * restore one. */
 #define AHEAD_WATCH_MS 200u
 #define AHEAD_PER_SECOND 1500u
 #define AHEAD_GAP_US 1000u
@@ -67,15 +73,18 @@
 /* ---- the changes of some revisions ---- */
 
 struct portion {
-    /* The portion has these revisions. `last` is lowered if the portion ends early. */
+    /* A portion holds the changes of the revisions from `first` to `last`. `last` is lowered if the
+     * portion ends early. */
     int64_t first, last;
-    /* These are CHANGEs (change_bytes.h). The first may belong to the revision before, and then has no value. */
+    /* The changes are encoded as in change_bytes.h. The first one may belong to the revision before
+     * `first`, and then has no value. */
     struct byte_buffer bytes;
     struct kv_walk walk;
     int64_t main;
-    /* These give two places in `bytes`: the start of the revision `main`, and the key of its last deletion. */
+    /* main_at is the offset in `bytes` at which the revision `main` starts. key_at and key_size
+     * locate the key of its last deletion. */
     size_t main_at, key_at, key_size;
-    /* The last revision has so many more deletions than `bytes` holds. */
+    /* So many deletions of the last revision did not fit into `bytes`, and were only counted. */
     uint64_t skipped;
     /* This is the key of the last skipped deletion. */
     struct byte_buffer last_key;
@@ -256,7 +265,8 @@ struct revision_txn {
     const ProtobufCMessage *request;
 };
 
-/* Returns NULL when out of memory; the arena then says so. */
+/* Makes an empty op of this kind. Returns NULL when out of memory, and arena->exhausted is then
+ * set. */
 static struct op *op_new(struct arena *arena, Etcdserverpb__RequestOp__RequestCase kind)
 {
     struct op *op = arena_alloc(arena, sizeof(*op));
@@ -293,7 +303,8 @@ static Etcdserverpb__RequestOp *op_of_change(struct arena *arena, const struct k
     return op != NULL ? &op->op : NULL;
 }
 
-/* Groups the ops into nested txns, in place, until they are few. Returns their number. */
+/* Groups the ops into nested txns, in place, until they fit into etcd's limit for one txn. Returns
+ * how many ops are left at the top level. */
 static size_t nest(struct arena *arena, Etcdserverpb__RequestOp **ops, size_t count)
 {
     for (size_t most = FLAT_OPS_MAX; count > most && !arena->exhausted; most = NESTED_OPS) {
@@ -369,8 +380,9 @@ static size_t run_at(const struct revision_txn *txn, size_t at)
     return end - at;
 }
 
-/* Looks for a range that holds exactly the keys of these `run` deletions, and sets its end, or an empty one if there is
- * none. etcd must be at the previous revision. */
+/* Checks whether the `run` deletions from `at` on can be sent as one range, which must hold no
+ * other keys in etcd. *ret_end is the range's end, or empty if they cannot. etcd must be at the
+ * previous revision. */
 static bool find_range(struct mover *mover, struct portion *portion, const struct revision_txn *txn,
                        size_t at, size_t run, struct kv_bytes *ret_end)
 {
@@ -572,7 +584,8 @@ static const ProtobufCMessage *make_chain(struct arena *arena, const struct revi
 
 struct window_load {
     size_t ops, bytes;
-    /* Each of these keeps the window as short as one chain. */
+    /* has_large: a revision has too many ops or bytes for a full chain. has_passing_key: a key is
+     * changed and then deleted within the window. Either limits the window to one chain. */
     bool has_large, has_passing_key;
 };
 
@@ -626,8 +639,8 @@ static size_t make_window(struct mover *mover, struct portion *portion, size_t a
     return count;
 }
 
-/* Adapts the size of the next window. It grows if nearly all `count` calls have made a revision, and shrinks if many were
- * wasted. */
+/* Adapts how many revisions are sent at once. The number grows if nearly all of the last `count`
+ * calls have made a revision, and shrinks if many were wasted. */
 static void fit_window(struct mover_work *work, size_t count, size_t made)
 {
     if (work->resting_windows > 0) {

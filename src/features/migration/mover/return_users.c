@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* return_users.c -- locks etcd's clients out during the way back, and then gives etcd the users of decree; see mover_inside.h.
  *
- * An alarm would stop the mover too, so etcd is locked (etcd_lock.h). Each
- * goal is a set of users, and the mover sends etcd the difference, so any try can be repeated.
+ * An alarm would stop the mover too, so etcd is locked (etcd_lock.h). For each users_goal, the mover computes the users that
+ * etcd should have, and sends only the difference. So any try can be repeated.
  */
 #include "array.h"
 #include "etcd_lock.h"
@@ -55,7 +55,7 @@ static void shape_wanted(struct plan *plan, enum users_goal goal)
         for (; user.role_count > 0; (void)kv_user_at(plan->wanted, i, &user))
             edit(plan->wanted, AUTH_USER_REVOKE_ROLE, user.name, user.roles[0]);
     while (kv_role(plan->wanted, ROOT, &role) &&
-           role.permission_count > 0) /* see remote_users_read() */
+           role.permission_count > 0) /* remote_users_read() omits root's too */
         (void)kv_build_auth(plan->wanted,
                             &(struct command_auth){.action = AUTH_ROLE_REVOKE,
                                                    .role = ROOT,
@@ -158,8 +158,9 @@ static bool plan_switch(struct plan *plan)
            plan_add(plan, (struct command_auth){.action = AUTH_ENABLE});
 }
 
-/* Writes the lock's record, and adds the migration's own user. That comes first, because the lock takes the role of the
- * operator's user too. If the user only needs another password, it gets that at the end, after root. */
+/* Writes the lock's record, and adds the migration's own user. That comes first, because the lock
+ * takes the role of the operator's user too. If the migration's user exists and only needs another
+ * password, reach_goal() sets that at the end. */
 static bool begin_lock(struct plan *plan)
 {
     struct kv_user own;
@@ -173,7 +174,8 @@ static bool begin_lock(struct plan *plan)
     return true;
 }
 
-/* Gives root the operator's password again, unless it gets its hash from decree. Only etcd 3.5 and later accept a hash. */
+/* Restores the operator's password for etcd's user root, unless root will get decree's password
+ * hash instead. Only etcd 3.5 and later accept a hash. */
 static bool give_root_back(struct plan *plan)
 {
     struct kv_user root;
@@ -204,8 +206,10 @@ static void estimate_opening(struct mover_work *work, uint64_t read_ms, uint64_t
                        (2 * work->revocations >= grants ? as_revocations_ms : as_reads_ms);
 }
 
-/* Brings etcd's users to the goal. The migration's own user is deleted last, so if it is gone, an earlier mover has done
- * everything. A refused login shows that too, because the operator's user may have lost its rights in decree. */
+/* Changes etcd's users so that etcd is locked, open, or as before, according to `goal`. Unlocking
+ * deletes the migration's own user last, so if that is gone, an earlier mover has done everything.
+ * The user also counts as gone if its login is refused, because the operator's user may have lost
+ * the rights to check. */
 static bool reach_goal(struct plan *plan, enum users_goal goal)
 {
     struct mover *mover = plan->mover;
@@ -236,7 +240,8 @@ static bool reach_goal(struct plan *plan, enum users_goal goal)
         !etcd_lock_set_root(&plan->lock, true) || !etcd_lock_record(&plan->lock, plan->open))
         return mover_fail_remote(mover);
     estimate_opening(&mover->work, read_ms, users, grants);
-    /* If etcd has had too few users for an estimate, the mover does all this again. */
+    /* If etcd had fewer users than decree, the estimate is unreliable. 0 makes the mover lock etcd
+     * and estimate again. */
     mover->work.locked_revision = read_users >= users ? revision : 0;
     return mover_propose(mover, MIGRATION_TOUCH, mover->state.touch,
                          mover->remote.minor >= 5 ? revision : mover->state.passwords_revision, 0,

@@ -14,12 +14,14 @@
 #include "kv_walk.h"
 #include "mover_inside.h"
 
-/* The link may read the watch whenever this many more bytes were hashed or scanned. */
+/* After each so many bytes of the snapshot, the mover checks its attempt and publishes its
+ * progress. */
 #define NOTE_BYTES ((uint64_t)1 << 20)
 
 struct sighting {
     uint64_t key_sum;
-    uint64_t place; /* This is twice the number of changes before it, plus 1 for a deletion. */
+    /* This is twice the change's index in the snapshot, plus 1 if it is a deletion. */
+    uint64_t place;
 };
 
 struct hashing {
@@ -30,7 +32,8 @@ struct hashing {
     size_t count, room;
     uint8_t *is_current; /* a bitmap with one bit for each change */
     uint64_t place, noted_bytes;
-    /* keyless is the revision that kv_keyless() returns, until it has been hashed. */
+    /* `keyless` is the snapshot's kv_keyless() revision. It becomes 0 once the hash has passed that
+     * revision. */
     int64_t compacted, keyless;
     struct crc32c crc;
 };
@@ -97,8 +100,8 @@ static int sighting_order(const void *one, const void *other)
     return (first->place > second->place) - (first->place < second->place);
 }
 
-/* Marks the last change of each key that exists, and returns the number of these keys. Two keys with one checksum could
- * only make equal stores look different. */
+/* Marks the last change of each key that exists, and returns the number of these keys. Keys are
+ * told apart by their checksums. A collision could only make equal stores look different. */
 static size_t mark_current(struct hashing *hashing)
 {
     size_t keys = 0;

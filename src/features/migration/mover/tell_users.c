@@ -2,8 +2,8 @@
 /* tell_users.c -- reads etcd's users when the member's relay needs them to check a client's rights (struct relay_users);
  * see mover.h.
  *
- * One answer serves all requests that came before the reading began. While the users do not change, it costs one or two
- * calls.
+ * One read of the users answers all requests that came before it began. While the users do not change, a read costs one
+ * or two calls to etcd.
  */
 #include "kv_auth.h"
 #include "kv_build.h"
@@ -47,8 +47,8 @@ static void give_answer(void *argument, const struct member_view *view)
     telling->users = earlier;
 }
 
-/* Calls remote_users_mark() so that the result is up to date. In etcd 3.4 the mark is a metric of one member, which may
- * lag until it has answered a linearizable read. */
+/* Gets the current version of etcd's users with remote_users_mark(). In etcd 3.4 that is a metric
+ * of one member, which may lag, so a linearizable read comes first. */
 static bool read_mark(struct remote *remote, uint64_t *ret_mark, bool *is_enabled)
 {
     int64_t revision;
@@ -57,8 +57,8 @@ static bool read_mark(struct remote *remote, uint64_t *ret_mark, bool *is_enable
            remote_users_mark(remote, ret_mark, is_enabled);
 }
 
-/* Reads etcd's users if their mark has changed. It checks the mark again afterwards, because users that were read during a
- * change may be a mix that etcd has never had. */
+/* Reads etcd's users if their version (the mark) has changed. It checks the version again
+ * afterwards, because users that were read during a change may be a mix that etcd has never had. */
 static bool read_users(struct mover *mover, struct telling *telling)
 {
     struct mover_work *work = &mover->work;
@@ -101,7 +101,8 @@ bool mover_tell_users(struct mover *mover)
     mover->attempt = mover->state.attempt;
     for (unsigned tries = 0; tries < MOVER_TRIES_MAX && telling.has_failed; tries++)
         telling.has_failed = !read_users(mover, &telling);
-    /* Discard the users if etcd may have been locked while they were read. Calls wait during the pause anyway. */
+    /* Discard the users if etcd may have been locked while they were read, because a lock takes
+     * their roles. Clients' calls wait during a cut-over anyway. */
     if (mover_look(mover) &&
         (mover->state.phase == MIGRATION_FENCED || mover->state.attempt != mover->attempt)) {
         mover->work.told_mark = 0;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* migration_service.c -- decree.v1.Migration: puts orders into the log, and reports the state. */
+/* migration_service.c -- the gRPC service decree.v1.Migration. It proposes the operator's orders,
+ * and reports the migration's state. */
 #include <stdio.h>
 
 #include "kv_auth.h"
@@ -94,7 +95,8 @@ static void reply_report(struct grpc_call *call)
     report.owes_renewals = migration->owes_renewals != 0;
     report.progress = decree__v1__migration_progress__unpack(NULL, migration->note.size,
                                                              migration->note.data);
-    /* The mover does not see how long a write has waited before and after the pause. */
+    /* A write may have waited at this member for longer than the pause that the mover has measured.
+     * Report the longer time. */
     if (report.progress != NULL && report.progress->paused_ms < call_relay(call)->paused_ms)
         report.progress->paused_ms = call_relay(call)->paused_ms;
     if (port->context != NULL && !migration_serves(migration))
@@ -176,7 +178,8 @@ _Static_assert((int)DECREE__V1__MIGRATION_ORDER__KIND__FOLLOW == (int)MIGRATION_
                    (int)DECREE__V1__MIGRATION_ORDER__KIND__FINISH == (int)MIGRATION_FINISH,
                "orders have the same numbers in both");
 
-/* Writes into the source the identity for fences, and whether all members are newer than 0.3.0. A running migration keeps
+/* Completes an order's source (etcd's addresses and credentials) with the identity that marks this
+ * cluster's fences, and with whether all members are newer than 0.3.0. A running migration keeps
  * its identity when the operator corrects the access to etcd. */
 static void stamp_source(const struct grpc_call *call, Decree__V1__MigrationSource *source,
                          bool keeps_release)

@@ -18,7 +18,7 @@ static bool relay_takes(struct relay *relay, struct grpc_call *call)
         (migration_serves(migration) && !passage_is_delayed(call, migration->delay_ms)))
         return false;
     if (call->has_token && kv_auth_is_enabled(call_kv(call)))
-        (void)call_check_proof(call); /* This use keeps the token alive in decree too. */
+        (void)call_check_proof(call); /* Checking the token keeps it alive in decree too. */
     grpc_detour(call);
     return true;
 }
@@ -50,8 +50,9 @@ static void end_local_stream(struct grpc_call *call)
         grpc_stream_end(call, GRPC_UNAVAILABLE, PASSAGE_MOVED_TEXT);
 }
 
-/* Follows the state of the migration, and wakes the calls that wait for it. Local streams stay open during the pause of
- * the way back (CLOSED), because that may be taken back. */
+/* Reacts to changes of the migration's state, and wakes the calls that wait for them. Streams that
+ * the local store serves are ended once it stops serving. In the phase CLOSED they stay open,
+ * because the hand-over to etcd may still be taken back. */
 static void relay_turn(void *context)
 {
     struct relay *relay = context;
@@ -85,8 +86,9 @@ static void relay_stop(void *relay)
     passages_end(relay);
 }
 
-/* Returns why the member cannot serve clients during a migration, or NULL. A pause is no outage, unless etcd is away so
- * that the pause cannot end. */
+/* Returns why the member cannot serve clients during a migration, or NULL. The short pause of a
+ * cut-over or hand-over does not count, unless etcd cannot be reached, so that the pause cannot
+ * end. */
 static const char *relay_outage(const struct services *services)
 {
     const struct relay *relay = services->features[service_feature_place(&migration_services)];

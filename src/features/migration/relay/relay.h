@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* relay.h -- passes the calls of a member's clients on to etcd during a migration, or makes them wait.
+/* relay.h -- the relay, which passes the calls of a member's clients on to etcd during a migration, or makes them wait. A PASSAGE
+ * is one such call.
  *
  *     admit --> the store serves --------------------------------------------------> the method's handler
  *           \-> a passage: waits while nobody serves -> a linearizable read -> etcd     ^
  *                      \------------------ the store serves by now ---------------------/
  *
- * The read shows that etcd still had the data after the call arrived. So a member that has missed the cut-over never returns
- * old data from etcd. A call that etcd refuses because of the fence has done nothing; it waits, and goes to the side that serves
- * next. Streams end at each cut-over, and their clients resume them.
+ * The linearizable read of decree shows that etcd was still in charge after the call arrived. So a member that has missed the
+ * cut-over never returns old data from etcd. A call that etcd refuses because of the fence has done nothing; it waits, and goes
+ * to the side that serves next. Streams end at each cut-over, and their clients resume them.
  *
  * When a member of etcd fails, a call goes to another one if that is safe: if etcd has surely not begun it, if it only reads, or if
  * it is a stream without an answer so far. Any other call ends as UNAVAILABLE, as it would at that member. The client of a watch
@@ -26,18 +27,22 @@ struct relay {
     struct relay_port port;
     struct list_link passages;
     size_t queued_bytes; /* the size of etcd's answers that clients have not read yet */
-    /* This many requests for the keys of a lease are under way to etcd (relay_hearing.h). */
+    /* This many LeaseTimeToLive calls are under way to etcd, to check clients' rights for the keys
+     * of a lease (relay_hearing.h). */
     unsigned questions;
-    /* The relay has last asked for etcd's users at asked_ms, and had seen so many answers in its last turn. */
+    /* asked_ms is when the relay last asked for etcd's users. `answered` is relay_users.answered as
+     * of its last turn. */
     uint64_t asked_ms, answered;
-    /* etcd refuses calls with a token while its authentication is off; see pick_proof(). */
+    /* etcd has refused the dummy token of pick_proof(), so that is not sent again. */
     bool refuses_any_token;
     /* These are copied from struct migration in each turn, to notice changes. */
     uint64_t attempt, order, delay_ms;
-    bool is_active; /* calls have to pass relay_takes() */
+    bool is_active; /* New calls are checked by relay_takes(). */
     bool has_local_streams;
-    uint64_t next_write_us; /* The next write may begin then; see MIGRATION_GAP. */
-    /* Since the last order, no write that has met a pause at this member has waited longer than this. */
+    /* While writers are slowed, the next write may begin at this time; see MIGRATION_GAP. */
+    uint64_t next_write_us;
+    /* This is the longest time that a write has waited at this member because of a migration's
+     * pause, since the operator's last order. */
     uint64_t paused_ms;
 };
 

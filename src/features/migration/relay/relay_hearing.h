@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: MIT */
-/* relay_hearing.h -- decides whether a request may reach etcd under decree's certificate, which may be root's.
+/* relay_hearing.h -- checks the rights of a client with a certificate, before its request is passed on to etcd. Such a check is a
+ * HEARING.
  *
- * A token goes along with its call, and etcd checks it. A client's certificate cannot. So decree judges such a request, and lends it
- * its own certificate. All that the verdict rests on comes from etcd, and is newer than the request:
+ * A token is passed on with its call, and etcd checks it. A client's certificate cannot be passed on. So decree checks the
+ * request itself, and sends it under its own certificate, which may be root's. The check uses only data that were read from etcd
+ * after the request arrived:
  *
  *     etcd's users (struct relay_users) -> relay_rights.h -> the keys of each lease that the request names
  *
- * Renewals are the exception, because a lock must not depend on the answer about users. After its first one, a stream uses the last
- * users that are known, and asks again each second.
+ * Renewals of leases are the exception, because a client's lock must not depend on reading the users. After its first renewal, a
+ * stream uses the last known users, which are read again each second.
  */
 #ifndef DECREE_ETCD_RELAY_HEARING_H
 #define DECREE_ETCD_RELAY_HEARING_H
@@ -20,21 +22,22 @@ struct relay_hearing {
     struct relay *relay;
     struct grpc_call *call;
     struct task *task;       /* This task is woken when the check can go on. */
-    enum etcd_error verdict; /* ETCD_NOT_MASTER: etcd could not be asked */
-    /* This is the number of its request for etcd's users (relay_users.asked), or 0 before that. */
+    enum etcd_error verdict; /* the result; ETCD_NOT_MASTER if etcd could not be asked */
+    /* The check has asked for etcd's users, and waits until relay_users.answered reaches this
+     * number. It is 0 before it has asked. */
     uint64_t ticket;
     bool is_judged, has_renewed;
     struct relay_leases leases; /* the leases whose keys are still to be checked */
-    /* This call asks etcd for the keys of the last of those leases. */
+    /* This call asks etcd for the keys of the last lease in `leases`. */
     struct relay_call *question;
     bool is_answered;
 };
 
-/* Continues the check of the request's rights. Returns true, also in later calls, when the verdict is final. The message
- * may be encoded anew. */
+/* Continues the check of the request's rights. Returns true, also in later calls, once
+ * hearing->verdict is final. It may replace `message` with a new encoding; see relay_rights.h. */
 bool relay_hearing_step(struct relay_hearing *hearing, struct byte_buffer *message);
 
-/* Ends a hearing in any state. It can then begin again, for another message of the call. */
+/* Ends the check in any state. The struct can then be used for the call's next message. */
 void relay_hearing_end(struct relay_hearing *hearing);
 
 #endif

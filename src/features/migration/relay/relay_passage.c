@@ -16,21 +16,22 @@
 /* A stream queues so many bytes for its client, and all streams together four times as many. */
 #define QUEUED_BYTES_MAX ((size_t)8 << 20)
 #define RETRY_MS 20u
-#define REPEATED_BYTES_MAX ((size_t)64 << 10) /* a stream that has sent more is not repeated */
+/* A stream that has sent more bytes than this is not repeated at another member of etcd. */
+#define REPEATED_BYTES_MAX ((size_t)64 << 10)
 #define TEXT_BYTES 512u
 #define NO_TOKEN "none"
 #define UNHEARD_TEXT \
     "decree: cannot ask etcd for the rights of this certificate; try again, or see the log of this member"
-/* These are the words of gRPC for Go. etcd's client knows that such a call has done nothing, and repeats even a write. */
+/* After this text of gRPC for Go, etcd's client knows that nothing was done, and repeats a write. */
 #define UNREACHABLE_TEXT "there is no connection available"
 
 struct passage {
     struct list_link link;
     struct task task;
     struct relay *relay;
-    struct grpc_call *call; /* NULL: it has ended, or has gone to its own handler */
+    struct grpc_call *call; /* NULL after it has ended, or was handed to the local store */
     struct relay_call *upstream;
-    /* A call that is neither unary nor a stream waits for a lock or an election, which can take long. */
+    /* If neither is set, the call waits for a lock or an election, which can take long. */
     bool is_unary, is_stream;
     struct byte_buffer request; /* A stream keeps a message here only until it is sent. */
     bool has_request;
@@ -38,25 +39,27 @@ struct passage {
     bool borrows_certificate, has_no_token;
     struct relay_hearing hearing;
     uint64_t waiting_since_ms;
-    uint64_t due_ms; /* A write waits until then while etcd catches up. */
+    uint64_t due_ms; /* A write is delayed until this time, so that etcd can catch up. */
     bool has_met_pause;
-    bool is_busy;      /* The backend is working on a read or command of this passage. */
-    bool is_confirmed; /* That read or command has succeeded. */
+    bool is_busy;      /* A linearizable read or a command for this call is under way. */
+    bool is_confirmed; /* The last such read or command has succeeded. */
     bool is_sent;
-    uint64_t attempt;         /* The migration had this attempt when the call was sent. */
-    bool is_past_fence;       /* The fence cannot have affected the answer; see relay_fence.h. */
+    uint64_t attempt;         /* migration.attempt when the call was sent to etcd */
+    bool is_past_fence;       /* No cut-over has affected etcd's answer; see relay_fence.h. */
     struct byte_buffer queue; /* etcd's messages, each after its gRPC prefix */
-    /* Large messages wait here. In a stream's queue, a prefix that begins with 1 stands for each. */
+    /* Large messages of etcd wait here instead of in `queue`. For a stream, `queue` marks the place
+     * of each with a gRPC prefix whose first byte is 1. */
     struct relay_spools spools;
     bool takes_pieces;
     size_t taken; /* the bytes of `queue` that were sent to the client */
-    /* The first `cleared` bytes of `queue` may go to the client. Renewals need a linearizable read for that, and the
-     * running read will raise it to `clearing`. */
+    /* The first `cleared` bytes of `queue` may go to the client. Answers to lease renewals first
+     * need a linearizable read of decree; the running read will raise `cleared` to `clearing`. */
     size_t cleared, clearing;
     /* A stream keeps the messages that it has sent before etcd's first answer, so that it can send them again to another
      * member. Each follows its gRPC prefix. */
     struct byte_buffer unanswered;
-    bool is_under_way;     /* a stream has had an answer, or the call is too large to be repeated */
+    /* A stream has had an answer, or the call is too large. So it cannot be repeated. */
+    bool is_under_way;
     size_t token_refusals; /* so many members of etcd have refused the token */
     bool has_end, is_untouched;
     uint64_t ended_ms;
@@ -180,7 +183,8 @@ static void passage_on_backend(void *argument, int error, decree_slot slot, void
         passage_wake(passage);
 }
 
-/* Returns true once after each linearizable read of decree. Otherwise it begins or awaits a read, and the passage runs again later. */
+/* Returns true if a linearizable read of decree has ended since the last call. Otherwise it begins
+ * a read, unless one is under way, and the passage runs again later. */
 static bool passage_confirm(struct passage *passage)
 {
     struct backend *backend = passage->relay->services->backend;
@@ -240,8 +244,8 @@ static bool passage_is_full(const struct passage *passage)
            (waiting > QUEUED_BYTES_MAX || passage->relay->queued_bytes > 4 * QUEUED_BYTES_MAX);
 }
 
-/* Queues a message of etcd for the client. The messages of RangeStream are joined, which gives one message with the same
- * meaning. */
+/* Queues a message of etcd for the client. If the call is not a stream, as with RangeStream, the
+ * messages are concatenated. In protobuf, that gives one message with the same meaning. */
 static void passage_enqueue(struct passage *passage, const uint8_t *message, size_t size,
                             bool is_spooled)
 {
@@ -299,8 +303,8 @@ static void passage_on_message(void *owner, const uint8_t *message, size_t size)
         passage_enqueue(passage, message, size, false);
 }
 
-/* Copies the call's token into `text`, or returns false if it cannot be one of etcd's. A token that is cut short would
- * leave decree's certificate as the call's only identity. */
+/* Copies the call's token into `text`. Returns false if it has characters that etcd's never have.
+ * Such a token might be cut short, and etcd would then go by decree's certificate. */
 static bool copy_token(const struct grpc_call *call, char *text)
 {
     const uint8_t *token;
@@ -342,7 +346,8 @@ static void pick_proof(struct passage *passage, struct relay_request *request)
     request->hides_certificate = !passage->borrows_certificate && !passage->has_no_token;
 }
 
-/* Checks the rights of the request where etcd cannot. Returns true if it may go to etcd. Otherwise the passage runs again
+/* Checks the rights of a client with a certificate, which etcd cannot do, and rewrites a login
+ * (relay_rights.h). Returns true if the request may go to etcd. Otherwise the passage runs again
  * later, or has ended. */
 static bool passage_hear(struct passage *passage)
 {
@@ -437,8 +442,8 @@ bool passage_is_delayed(const struct grpc_call *call, uint64_t delay_ms)
     return call_method(call)->metric == METHOD_WRITES && delay_ms > 0 && !call->was_detoured;
 }
 
-/* Returns the time at which a delayed write may begin. Each write gets the next free moment, so the rate of all writers is
- * limited, however many they are. */
+/* Returns the time at which a delayed write may begin. Successive writes get times that are a fixed
+ * gap apart, so the total rate is limited, however many writers there are. */
 static uint64_t draw_due_ms(struct relay *relay, uint64_t now_ms)
 {
     const struct migration *migration = relay_migration(relay);
@@ -468,8 +473,8 @@ static bool lacks_etcd(const struct passage *passage)
            passage->relay->port.context != NULL && passage_member_count(passage) == 0;
 }
 
-/* Decides whether the call goes to the local store, goes to etcd, waits or fails. The fence does not stop changes of
- * users, so these wait during the whole cut-over. */
+/* Decides whether the call goes to the local store, goes to etcd, waits or fails. A fenced etcd
+ * still accepts changes of users, so these wait from the moment at which a cut-over is ordered. */
 static void passage_depart(struct passage *passage)
 {
     const struct migration *migration = relay_migration(passage->relay);
@@ -502,7 +507,7 @@ static void passage_depart(struct passage *passage)
     }
 }
 
-/* ---- on the way back ---- */
+/* ---- from etcd back to the client ---- */
 
 static struct kv_bytes field_of(const uint8_t *message, size_t size, uint32_t field)
 {
@@ -517,8 +522,8 @@ static struct kv_bytes field_of(const uint8_t *message, size_t size, uint32_t fi
     return found;
 }
 
-/* Puts the token of a login at etcd into the log, so that it is valid for decree's own calls too, and after the cut-over.
- * Returns false while that command is under way. If it fails, the client only has to log in again later. */
+/* Stores the token of a login at etcd in decree's log, so that decree accepts it too. Returns false
+ * while that command is under way. If it fails, the client only has to log in again later. */
 static bool passage_adopt_token(struct passage *passage)
 {
     const struct services *services = passage->relay->services;
@@ -613,8 +618,8 @@ static bool etcd_says(const struct passage *passage, const char *words)
     return passage->status != GRPC_OK && strstr(passage->text, words) != NULL;
 }
 
-/* Switches to another way of identifying the call if etcd has refused the present one. Returns true if a retry may help.
- * The refused call has done nothing. */
+/* If etcd has refused the way in which the call identified itself (see pick_proof()), this switches
+ * to another one. Returns true if a retry may help. The refused call has done nothing. */
 static bool passage_change_proof(struct passage *passage)
 {
     if (passage->has_no_token && etcd_says(passage, "invalid auth token"))
@@ -628,7 +633,7 @@ static bool passage_change_proof(struct passage *passage)
     return true;
 }
 
-/* The calls of locks and elections change keys too, although the metrics do not count them as writes. */
+/* Locks and elections change keys too, although the metrics do not count them as writes. */
 static bool changes_data(const struct method *method)
 {
     return method->moves == MOVES_WITH_DATA && !method->is_repeatable;
@@ -669,8 +674,9 @@ static bool another_may_know_token(const struct passage *passage)
            passage->token_refusals + 1 < passage_member_count(passage);
 }
 
-/* Returns true if the call has failed, a second one is safe, and that may succeed. A change that etcd may have begun is never
- * repeated. A client that requires a leader wants to know at once that there is none. */
+/* Returns true if the call has failed, and repeating it is safe and may succeed. A change that etcd
+ * may have begun is never repeated. Nor is "no leader" retried if the client requires a leader,
+ * because it wants to know at once. */
 static bool is_worth_repeating(const struct passage *passage)
 {
     bool is_harmless = passage->is_stream || call_method(passage->call)->is_repeatable;
@@ -786,8 +792,8 @@ static void passage_go_on(struct passage *passage)
         grpc_stream_resume(passage->call);
 }
 
-/* Sends the queued messages of a stream to the client. The answer to a renewal waits until a read has shown that etcd was
- * still in charge. Events of a watch are valid whenever they come. */
+/* Sends a stream's queued messages to the client. The answer to a lease renewal first waits for a
+ * linearizable read that shows etcd still in charge. A watch's events are valid at any time. */
 static void passage_stream(struct passage *passage)
 {
     struct byte_buffer *queue = &passage->queue;
@@ -848,7 +854,7 @@ static void passage_run(struct task *task)
         passage_answer(passage);
     else if (!passage->is_unary && migration_serves(migration))
         passage_go_home(
-            passage); /* Its key was copied too, so it keeps its place in the lock's queue. */
+            passage); /* A lock's key was copied too, so the call keeps its place in the queue. */
 }
 
 static void passage_drop(struct task *task)
@@ -867,7 +873,7 @@ static struct passage *passage_new(struct grpc_call *call)
         etcd_fail(call, ETCD_NO_MEMORY);
         return NULL;
     }
-    /* relay_open() has put the relay there. */
+    /* relay_open() has stored the relay in hooks.follower. */
     passage->relay = call_services(call)->hooks.follower;
     passage->call = call;
     passage->spools.heap = memory != NULL ? &memory->spool_heap : NULL;
@@ -912,8 +918,8 @@ static void relay_on_open(struct grpc_call *call)
         passage_wake(*passage_place(call));
 }
 
-/* Receives a client's message. That of a lock call is only copied and left unread, so that the method's own handler can
- * still get it. */
+/* Receives a client's message. If the call waits for a lock, the message is copied but not consumed
+ * (DECREE_FULL), so that the method's own handler can still get it if the local store takes over. */
 static int relay_on_message(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     struct passage *passage = *passage_place(call);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* relay_passage.h -- a passage is one call of a client on its way to etcd and back. relay.h has the rules. */
+/* relay_passage.h -- passes one call of a client on to etcd, and returns the answer. Such a call is
+ * a PASSAGE. relay.h has the rules. */
 #ifndef DECREE_ETCD_RELAY_PASSAGE_H
 #define DECREE_ETCD_RELAY_PASSAGE_H
 
@@ -13,13 +14,15 @@ static inline const struct migration *relay_migration(const struct relay *relay)
     return kv_migration(relay->services->backend->ops->kv(relay->services->backend));
 }
 
-/* Returns true if the call is a write that has to wait for its turn, because the way back slows writers down. */
+/* Returns true if the call is a write that must be delayed, so that etcd can catch up while the
+ * migration goes back to it. */
 bool passage_is_delayed(const struct grpc_call *call, uint64_t delay_ms);
 
 /* Sets the handler that turns each call which grpc_detour() diverts into a passage. Errors: NOMEM. */
 int passages_set_detour(struct grpc_server *calls);
 
-/* passages_wake() lets all passages run, and passages_wake_hearings() only those that wait for etcd's users. */
+/* passages_wake() wakes all relayed calls. passages_wake_hearings() wakes only those that wait for
+ * etcd's users, to have their rights checked. */
 void passages_wake(struct relay *relay);
 void passages_wake_hearings(struct relay *relay);
 

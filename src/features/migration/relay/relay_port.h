@@ -7,12 +7,13 @@
 #include "grpc_status.h"
 #include "service_feature.h"
 
-/* The only trouble of the relay during which etcd serves. Each other one means that no member of etcd answers its probes. */
+/* relay_port.trouble() returns this text if etcd serves, but its users cannot be read. Any other
+ * text means that no member of etcd passes the relay's probes. */
 #define RELAY_USERS_TROUBLE \
     "etcd: its users cannot be read, so the calls of clients with certificates fail"
 
-/* etcd counts calls by the version that their client names. decree names this one for keys, leases and locks, so etcd's metrics
- * show whether it has other clients. */
+/* etcd's metrics count calls by the API version that the client names. decree names this one in its
+ * calls for keys, leases and locks, so the metrics show whether etcd has other clients. */
 #define RELAY_API_VERSION "decree"
 
 struct kv;
@@ -20,10 +21,11 @@ struct relay_call;
 
 /* etcd's users and roles, without passwords. The relay asks for them, and a mover answers (mover_tell_users()). */
 struct relay_users {
-    /* These count questions and answers. An answer shows etcd as it was after the question. */
+    /* The relay increments `asked` to request a new read of the users. `answered` is the last
+     * request that was served, by a read that began after it. */
     uint64_t asked, answered;
-    struct kv *kv;   /* the users of the last successful answer; NULL: none yet */
-    bool has_failed; /* The last answer was a failure. */
+    struct kv *kv;   /* the users as last read; NULL: none yet */
+    bool has_failed; /* The last read has failed. */
 };
 
 struct relay_end {
@@ -40,7 +42,8 @@ struct relay_request {
     bool requires_leader;
     /* etcd is to ignore the user name in decree's certificate. */
     bool hides_certificate;
-    size_t skipped_members; /* 0: the call goes to the usual member of etcd; 1: to the next one */
+    /* The call skips so many members of etcd, counted from the one that usually gets the calls. */
+    size_t skipped_members;
     void *owner;
     void (*message)(void *owner, const uint8_t *message, size_t size);
     /* If this is not NULL, it gets large messages in pieces, instead of message(). So none is ever whole in memory. */
@@ -49,12 +52,12 @@ struct relay_request {
     void (*ended)(void *owner, const struct relay_end *end);
 };
 
-/* A driver gives this port to migration_services, in etcd_options.feature_ports. */
+/* The server passes a struct relay_port to this feature, in etcd_options.feature_ports. */
 extern const struct service_feature migration_services;
 
 struct relay_port {
-    void *context;                         /* NULL: this driver cannot migrate */
-    size_t (*member_count)(void *context); /* the members of etcd that could get a call now */
+    void *context;                         /* NULL if this server cannot migrate */
+    size_t (*member_count)(void *context); /* how many members of etcd can get a call now */
     /* Begins a call to etcd, always as a stream. Returns NULL, and makes no callback, if the call cannot begin now. */
     struct relay_call *(*begin)(void *context, const struct relay_request *request);
     int (*send)(struct relay_call *call, const uint8_t *message,

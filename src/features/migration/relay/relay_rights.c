@@ -122,8 +122,8 @@ static bool may_contend(const struct judge *judge, enum auth_access access,
            note_lease(judge->leases, AUTH_WRITE, lease);
 }
 
-/* Returns true if the caller may use the leader's key. Its lease is checked too, because etcd renews it in both calls that
- * name a leader. */
+/* Returns true if the caller may use the key of an election's leader. The key's lease is checked
+ * too, because etcd renews it in Proclaim and Resign. */
 static bool may_lead(const struct judge *judge, const V3electionpb__LeaderKey *leader)
 {
     return leader != NULL &&

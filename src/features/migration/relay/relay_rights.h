@@ -3,8 +3,8 @@
  *
  * The rules are those of the store (kv_auth.h). This file only turns each request into the command or the keys that the store judges.
  *
- * Two decoders can read the same bytes differently, for example if a field comes twice, or is empty but present. So a message on
- * which decree relies is written anew from what decree has read.
+ * Two decoders can read the same bytes differently, for example if a field comes twice, or is empty but present. So a checked
+ * message is encoded again from what decree has decoded, and etcd gets these bytes.
  */
 #ifndef DECREE_ETCD_RELAY_RIGHTS_H
 #define DECREE_ETCD_RELAY_RIGHTS_H

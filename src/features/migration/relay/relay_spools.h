@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* relay_spools.h -- queues the large messages of etcd that wait for one client. They count against the member's memory for
- * spools, and continue in files (spool.h).
+/* relay_spools.h -- queues the large messages of etcd that wait for one client. Each is a spool
+ * (spool.h), which uses memory up to the member's limit, and then a file.
  */
 #ifndef DECREE_ETCD_RELAY_SPOOLS_H
 #define DECREE_ETCD_RELAY_SPOOLS_H

@@ -14,11 +14,11 @@
 #define TAKES_COPIES (PHASE(COPYING) | PHASE(FOLLOWING) | PHASE(FENCED))
 #define GIVES_COPIES (PHASE(RETURNING) | PHASE(CLOSED))
 
-/* This byte begins the field fenced_revision of a MigrationProgress. */
+/* This is the protobuf tag of the field fenced_revision in a MigrationProgress. */
 #define FENCED_REVISION_TAG (11u << 3)
 
-/* For each phase, this lists the phases from which a mover may enter it. On the way back, a new mover first enters the
- * present phase again. */
+/* For each phase, this lists the phases from which MIGRATION_ENTER may lead to it. Some phases list
+ * themselves, because a new mover first enters the present phase again. */
 static const unsigned ENTERED_FROM[MIGRATION_RECALLING + 1] = {
     [MIGRATION_FOLLOWING] = TAKES_COPIES,
     [MIGRATION_FENCED] = PHASE(FOLLOWING),
@@ -73,7 +73,8 @@ static void migration_release(struct kv *kv)
     set_bytes(kv, &state_of(kv)->former_source, (struct kv_bytes){0});
 }
 
-/* Frees compacted history. The store must know the new floor before that. */
+/* Frees the compacted history, up to the migration's `floor`. The store has to learn of a new floor
+ * first. */
 static void forget(struct kv *kv)
 {
     kv_update_custody(kv);
@@ -161,8 +162,8 @@ static void end_trial(struct kv *kv)
     state_of(kv)->former_id = 0;
 }
 
-/* Applies the order BACK. Once the way back may have changed etcd, a new source must lead to the same cluster, because
- * that one has to be restored or unlocked. */
+/* Applies the order BACK, which begins the way back to etcd. Once that may have changed etcd, new
+ * addresses must lead to the same cluster, because it has to be restored or unlocked. */
 static enum kv_error order_back(struct kv *kv, const struct command_extension *order)
 {
     struct migration *migration = state_of(kv);
@@ -195,7 +196,8 @@ static enum kv_error order_back(struct kv *kv, const struct command_extension *o
     return KV_OK;
 }
 
-/* Calls off the way back. If that has not changed etcd yet, it may be any etcd, and so it is neither fenced nor remembered. */
+/* Calls off the way back to etcd. If etcd was not changed yet, its addresses may belong to any
+ * cluster. Then it is not fenced, and new addresses are forgotten. */
 static void begin_recall(struct kv *kv)
 {
     struct migration *migration = state_of(kv);
@@ -237,7 +239,8 @@ static enum kv_error order_finish(struct kv *kv)
     return KV_OK;
 }
 
-/* Applies the order ABANDON: the store serves without etcd. The source stays, so that the mover fences an etcd that comes back. */
+/* Applies the order ABANDON: the store serves without etcd. etcd's addresses are kept, so that an
+ * etcd that comes back can be fenced. */
 static enum kv_error order_abandon(struct kv *kv, const struct command_extension *order)
 {
     struct migration *migration = state_of(kv);
@@ -259,8 +262,9 @@ static enum kv_error order_abandon(struct kv *kv, const struct command_extension
     return KV_OK;
 }
 
-/* Records that etcd's last writes may be lost. The status shows that until the next order. If etcd comes back,
- * fence_guard() counts its revisions from the one in the note. */
+/* Records that etcd's last writes may be lost. The status shows that until the next order. The
+ * store's revision goes into the note: if etcd comes back, fence_guard() counts its later revisions
+ * as missing in decree. */
 static void note_lost_writes(struct kv *kv)
 {
     uint8_t note[1 + VARINT_BYTES_MAX];
@@ -340,8 +344,8 @@ static enum kv_error step_enter(struct kv *kv, const struct command_extension *s
     return KV_OK;
 }
 
-/* Applies RENEW, which asks for an empty store for a new copy. etcd's compacted revision waits in `floor` for
- * migration_pass_on(). */
+/* Applies RENEW, which asks for an empty store for a new copy of etcd. `floor` carries etcd's
+ * compacted revision to migration_pass_on(). */
 static enum kv_error step_renew(struct kv *kv, const struct command_extension *step)
 {
     if (step->numbers[0] > (uint64_t)KV_BUMP_MAX)
@@ -478,8 +482,9 @@ static void set_state(struct kv *kv, const struct migration *state)
     set_bytes(kv, &state_of(kv)->former_source, state->former_source);
 }
 
-/* Moves the migration's state to the empty store that replaces this one. The new store frees nothing until the copy is
- * whole, because a snapshot may show a compaction half done. */
+/* Moves the migration's state to the empty store that replaces this one. The new store frees no
+ * history until the copy of etcd is complete, because etcd's snapshot may show a compaction half
+ * done. */
 static void migration_pass_on(const struct kv *kv, struct kv *successor)
 {
     int64_t compacted = (int64_t)kv_migration(kv)->floor - 1;

@@ -4,12 +4,15 @@
  *     NONE -> COPYING <-> FOLLOWING <-> FENCED ==> SERVING -> RETURNING <-> CLOSED ==> OPENING -> PASSING
  *                \-----------\------------\-> LIFTING -> PASSING    \---------\-> RECALLING -> SERVING
  *
+ * To FENCE etcd is to make it refuse writes, with an alarm (alarm_fence.h) or with a LOCK, which takes its users' rights
+ * away (etcd_lock.h). The SOURCE is etcd's addresses and credentials. The WAY BACK is the migration from decree to etcd.
  * The two double arrows are the commit points: only they pass the data to the other side. A new migration begins in NONE or
  * PASSING, and the way back also in NONE. The order ABANDON leads from any phase to SERVING, when etcd is lost.
  * docs/internals/migration.md has the argument.
  *
- * An order comes from the operator. A step comes from a mover (mover.h), and names the attempt that its mover has
- * read. Each change of the phase begins a new attempt, so the steps of a mover that was replaced are void.
+ * An order comes from the operator. A step comes from a mover, which is the code that carries a migration out (mover.h). It
+ * names the attempt that its mover has read. Each change of the phase begins a new attempt, so the steps of a mover that
+ * was replaced are void.
  *
  * The fields of struct command_extension; numbers that are not named are 0:
  *
@@ -42,25 +45,32 @@
 
 #define MIGRATION_TEXT_BYTES_MAX \
     ((size_t)1 << 20) /* the limit for each of source, note and failure */
-/* A lease has this TTL while the store does not know its real one. */
+/* A copied lease has this TTL until the store learns its real one from etcd. */
 #define MIGRATION_ENDLESS_SECONDS KV_LEASE_SECONDS_MAX
 
-/* While etcd catches up, delay_ms slows the writers. With this bit, the lower bits are the microseconds that each member leaves
- * between two writes. Without it, each write waits so many milliseconds, which is all that the release 0.3.0 can do. */
+/* On the way back, migration.delay_ms slows decree's writers, so that etcd can catch up. If it has
+ * this bit, the lower bits are the microseconds that each member leaves between two writes.
+ * Otherwise it is the milliseconds that each write waits, which is all that the release 0.3.0 can
+ * do. */
 #define MIGRATION_GAP (UINT64_C(1) << 32) /* first written by commit 7b9a0a34 */
 
 enum migration_phase {
     MIGRATION_NONE = 0,
     MIGRATION_COPYING,   /* etcd serves; this store is filled from a snapshot */
     MIGRATION_FOLLOWING, /* etcd serves; this store gets its changes */
-    MIGRATION_FENCED,    /* nobody serves; etcd may be fenced, and this store gets the rest */
-    MIGRATION_SERVING,   /* this store serves; etcd stays fenced */
-    MIGRATION_RETURNING, /* this store serves; etcd is locked, and gets its changes */
-    MIGRATION_CLOSED,    /* nobody serves; etcd gets the rest */
-    MIGRATION_OPENING,   /* etcd has the data, and is being unlocked */
-    MIGRATION_PASSING,   /* etcd serves; this store is out of date */
-    MIGRATION_LIFTING,   /* like PASSING, but etcd may still be fenced */
-    MIGRATION_RECALLING  /* this store serves; etcd is being fenced again */
+    /* etcd is being made to refuse writes, and this store copies its last changes. Nobody
+     * serves. */
+    MIGRATION_FENCED,
+    MIGRATION_SERVING, /* this store serves; etcd refuses writes */
+    /* This store serves, and sends its changes to etcd. etcd's other clients are locked out. */
+    MIGRATION_RETURNING,
+    MIGRATION_CLOSED,  /* nobody serves; etcd gets the last changes */
+    MIGRATION_OPENING, /* etcd has the data, and is being unlocked */
+    MIGRATION_PASSING, /* etcd serves; this store is out of date */
+    MIGRATION_LIFTING, /* like PASSING, but etcd may still refuse writes */
+    /* The way back to etcd was called off. This store serves, and etcd is being made to refuse
+     * writes again. */
+    MIGRATION_RECALLING
 };
 
 enum migration_kind {
@@ -69,8 +79,11 @@ enum migration_kind {
     MIGRATION_BACK,
     MIGRATION_CANCEL,
     MIGRATION_FINISH,
-    MIGRATION_ENTER, /* the first step; all before it are orders */
-    MIGRATION_RENEW, /* the owner of the store then calls kv_extension_pass_on() */
+    /* The kinds before this one are the operator's orders. From here on, they are a mover's
+     * steps. */
+    MIGRATION_ENTER,
+    /* This asks for an empty store. The store's owner then calls kv_extension_pass_on(). */
+    MIGRATION_RENEW,
     MIGRATION_CHANGES,
     MIGRATION_COMPACT,
     MIGRATION_LEASES,
@@ -79,18 +92,20 @@ enum migration_kind {
     MIGRATION_TOUCH,
     MIGRATION_OWE,
     MIGRATION_NOTE,
-    /* The release 0.3.0 lacks these two. They came with the commits 6e47290c and 28f1c057. */
-    MIGRATION_ABANDON, /* This is an order. */
+    /* The release 0.3.0 lacks ABANDON and STREAMS. They came with the commits 6e47290c and
+     * 28f1c057. */
+    MIGRATION_ABANDON, /* This is an operator's order, not a mover's step. */
     MIGRATION_STREAMS
 };
 
-/* Says whether the way back may have changed etcd, and if so, whether etcd's authentication was on before. */
+/* Says whether the migration back to etcd may have changed etcd, and if so, whether etcd's
+ * authentication was on before. */
 enum migration_touch { MIGRATION_UNTOUCHED = 0, MIGRATION_WAS_OPEN, MIGRATION_HAD_USERS };
 
 #define MIGRATION_NUMBERS(X)                                                                  \
     X(phase)           /* enum migration_phase */                                             \
-    X(attempt)         /* 0: this cluster has never had a migration */                        \
-    X(order)           /* counts the orders */                                                \
+    X(attempt)         /* rises with each change of phase; 0: never migrated */               \
+    X(order)           /* counts the operator's orders */                                     \
     X(source_id)       /* etcd's cluster id; 0: any */                                        \
     X(wants_cut_over)  /* the operator has ordered a cut-over, with the next three options */ \
     X(pause_ms)        /* the longest pause of writers */                                     \
@@ -100,15 +115,15 @@ enum migration_touch { MIGRATION_UNTOUCHED = 0, MIGRATION_WAS_OPEN, MIGRATION_HA
     X(last_sub)                                                                               \
     X(is_partial)         /* that revision may have more changes */                           \
     X(has_users)          /* etcd's users were copied whole at least once */                  \
-    X(users_mark)         /* the auth revision that etcd reported then, plus 1; 0: unknown */ \
+    X(users_mark)         /* etcd's auth revision at the last copy, plus 1; 0: unknown */     \
     X(passwords_revision) /* etcd has the passwords that were set up to this auth revision */ \
     X(holds)              /* compactions keep the history above `floor` */                    \
     X(floor)              /* a revision, plus 1 */                                            \
-    X(delay_ms)           /* see MIGRATION_GAP; 1 in FOLLOWING: streams wait */               \
+    X(delay_ms)           /* see MIGRATION_GAP; in FOLLOWING, 1 holds streams back */         \
     X(touch)              /* enum migration_touch */                                          \
     X(owes_renewals)      /* etcd may end long leases earlier than their clients expect */    \
-    X(is_on_trial)        /* BACK has named the source, and no mover has used it yet */       \
-    X(former_id)          /* source_id is reset to this if the new source fails */            \
+    X(is_on_trial)        /* the order BACK has named an etcd that is still untried */        \
+    X(former_id)          /* source_id is reset to this if that etcd fails */                 \
     X(secret_high)        /* with secret_low: the password of the user that locks etcd */     \
     X(secret_low)
 
@@ -116,10 +131,13 @@ struct migration {
 #define MIGRATION_FIELD(name) uint64_t name;
     MIGRATION_NUMBERS(MIGRATION_FIELD)
 #undef MIGRATION_FIELD
-    struct kv_bytes source, note; /* messages of migration.proto; the store does not read them */
-    struct kv_bytes failure;      /* why the last order was given up, as text for people */
+    /* These are an encoded MigrationSource and MigrationProgress (migration.proto). The store does
+     * not decode them. */
+    struct kv_bytes source, note;
+    struct kv_bytes failure; /* why the last order was given up, as text for people */
     struct kv_bytes former_source;
-    /* The store is to be replaced by an empty one. This is set from RENEW until kv_extension_pass_on(). */
+    /* The store is to be replaced by an empty one, for a new copy of etcd. This is set from the
+     * command MIGRATION_RENEW until kv_extension_pass_on(). */
     bool needs_store;
 };
 
@@ -158,14 +176,15 @@ static inline uint64_t migration_longest_delay_ms(const struct migration *migrat
     return migration->pause_ms / 3 * 2;
 }
 
-/* Returns true if streams go to etcd. Before a cut-over they are held back, so that etcd's count of open streams shows
- * only those of other clients. */
+/* Returns true if clients' streams are passed on to etcd. Before a cut-over they are held back, so
+ * that etcd's count of open streams shows only its direct clients. */
 static inline bool migration_relays_streams(const struct migration *migration)
 {
     return migration_relays(migration) && migration->delay_ms == 0;
 }
 
-/* Returns true if the store is a complete copy of some revision. That is not so during a first copy, which `holds` marks. */
+/* Returns true if the store is a complete copy of some revision. It is incomplete while etcd's
+ * snapshot is being copied; `holds` is set during that time. */
 static inline bool migration_has_whole_store(const struct migration *migration)
 {
     return migration_serves(migration) || migration->phase == MIGRATION_CLOSED ||

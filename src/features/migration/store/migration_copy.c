@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* migration_copy.c -- the steps that copy etcd's changes, leases and users into the store; see migration.h.
  *
- * A step that fails has done its items before the bad one. All members do the same, and the mover reads how far they came.
+ * If a step fails, the items before the bad one stay applied, on all members alike. The mover then
+ * reads from the store how far the copy has come.
  */
 #include "kv_build.h"
 #include "migration_inside.h"
@@ -36,7 +37,8 @@ static bool read_present_record(const struct kv *kv, struct kv_bytes key, struct
     return true;
 }
 
-/* Adds one of etcd's changes to the store. A lease that the store does not know never expires until the mover sends its TTL. */
+/* Adds one of etcd's changes to the store. If it names an unknown lease, that is created, and does
+ * not expire until a later step brings its TTL. */
 static bool copy_change(struct kv *kv, const struct kv_change *change)
 {
     const struct kv_pair *pair = &change->pair;
@@ -76,8 +78,9 @@ enum kv_error migration_copy_changes(struct kv *kv, const struct command_extensi
 
 /* ---- leases ---- */
 
-/* Applies the step LEASES. A lease that has ended keeps its keys until their deletions come. If a key's lease is missing,
- * etcd serves the key for ever. */
+/* Applies the step LEASES, which adds, updates and removes leases. A lease that has ended in etcd
+ * stays here until the deletions of its keys arrive. It gets an endless TTL, because etcd serves a
+ * key whose lease is missing for ever. */
 enum kv_error migration_copy_leases(struct kv *kv, const struct command_extension *step)
 {
     struct reader reader;
@@ -101,7 +104,8 @@ enum kv_error migration_copy_leases(struct kv *kv, const struct command_extensio
 
 /* ---- users ---- */
 
-/* Applies the step USERS. Each change is stamped with etcd's auth revision. No user's `since` stays above that revision. */
+/* Applies the step USERS, which changes users and roles. Each change gets etcd's auth revision, and
+ * a user's `since` that is higher is lowered to that revision. */
 enum kv_error migration_copy_users(struct kv *kv, const struct command_extension *step)
 {
     uint64_t revision = step->numbers[0] > 2 ? step->numbers[0] : 2;

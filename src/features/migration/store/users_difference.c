@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* users_difference.c -- see users_difference.h. Most passes look for what `one` has and `other` lacks, so each serves for
- * grants and for revocations. */
+/* users_difference.c -- see users_difference.h. Most pass_*() functions list what one store has and
+ * the other lacks. With the stores swapped, the same function finds revocations instead of
+ * grants. */
 #include "users_difference.h"
 
 #include "index_leaf.h"

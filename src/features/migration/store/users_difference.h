@@ -15,7 +15,7 @@ typedef bool users_visit(void *context, const struct command_auth *change);
 bool users_difference(const struct kv *present, const struct kv *wanted, users_visit *visit,
                       void *context);
 
-/* Gives a store without users those of another, with their revisions. */
+/* Copies the users and roles of `kv`, with their revisions, into `copy`, which must have none. */
 void users_copy(const struct kv *kv, struct kv *copy);
 
 #endif

@@ -46,7 +46,8 @@ struct etcd_link {
     char reason[LINK_TEXT_BYTES]; /* why the connection has ended */
     struct grpc_client_call calls[CALLS_MAX];
     size_t open_calls;
-    /* This is an extra call, whose answer shows that etcd has read all calls before it. */
+    /* link_await_marker() makes this extra call. Its answer shows that etcd has read the headers of
+     * all earlier calls. */
     struct grpc_client_call marker;
     bool is_marker_over, is_marker_answered;
     struct spooled watch, snapshot;
@@ -132,7 +133,8 @@ static void on_closed(void *context, const char *reason)
     uv_stop(&link->loop);
 }
 
-/* Pings etcd while calls are open. A hash may take an hour, so only pings show that a member is frozen. */
+/* Pings etcd while calls are open, and closes a silent connection. A HashKV call may take an hour,
+ * so a timeout could not show that etcd is frozen. */
 static void on_ping_due(uv_timer_t *timer)
 {
     struct etcd_link *link = timer->data;
@@ -198,7 +200,8 @@ static bool link_begin(struct etcd_link *link, struct grpc_client_call *call)
     return !list_alone(&call->link);
 }
 
-/* Sends the request of a call. Each call is a stream here, so its message needs no gRPC prefix. */
+/* Sends the request of a call. The link opens every call as a stream, so the request needs no gRPC
+ * prefix. */
 static bool link_send(struct etcd_link *link, struct grpc_client_call *call,
                       struct kv_bytes request)
 {

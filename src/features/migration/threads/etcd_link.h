@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_link.h -- the link of a mover to a real etcd (mover_ports.h), on a loop of its own.
+/* etcd_link.h -- implements struct link_port (mover_ports.h): blocking calls to a real etcd, for a migration. Each link has its
+ * own libuv loop.
  *
- * A link belongs to one thread, which runs that loop whenever it waits. The watch and the snapshot wait in unnamed files, so they
- * take no memory however large they grow. The process must ignore SIGPIPE.
+ * A link belongs to one thread, which runs that loop whenever it waits. The watch's messages and the snapshot are buffered in
+ * unnamed files, so they take no memory however large they grow. The process must ignore SIGPIPE.
  */
 #ifndef DECREE_SERVER_ETCD_LINK_H
 #define DECREE_SERVER_ETCD_LINK_H
@@ -13,7 +14,8 @@
 
 struct etcd_link;
 
-/* `folder` is borrowed, and gets the link's temporary files. Returns NULL when out of memory or descriptors. */
+/* Makes a link. `folder` is borrowed, and gets the link's temporary files. Returns NULL when out of
+ * memory or descriptors. */
 struct etcd_link *etcd_link_new(const char *folder);
 void etcd_link_free(struct etcd_link *link); /* NULL is fine */
 

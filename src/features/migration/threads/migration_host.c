@@ -42,8 +42,8 @@ static void host_ask_users(void *context)
         mover_thread_bring_news(host->threads[2]);
 }
 
-/* Asks for etcd's users again after a failure, until etcd answers. No call would do that, because a member that is not
- * ready gets none. */
+/* Asks for etcd's users again after a failure, until etcd answers. Clients' calls cannot trigger
+ * that, because the member is not ready meanwhile, and so gets none. */
 static void watch_over_users(struct migration_host *host)
 {
     if (!host->users.has_failed || !migration_relays(host_migration(host))) {

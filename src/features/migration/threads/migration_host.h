@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* migration_host.h -- the I/O of a migration in a member: the connections over which calls pass to etcd (relay_link.h), and the
- * threads of the three movers. All of it exists only while the cluster has a migration. */
+/* migration_host.h -- the I/O of a migration in a member: the connections over which calls pass to
+ * etcd (relay_link.h), and the three threads that carry the migration out (mover.h). All of it
+ * exists only while the cluster has a migration. */
 #ifndef DECREE_SERVER_MIGRATION_HOST_H
 #define DECREE_SERVER_MIGRATION_HOST_H
 
@@ -15,12 +16,14 @@ struct migration_host { /* all zero at first; the fields are for migration_host.
     struct mover_thread *threads[3]; /* NULL: not running */
     struct relay_users users;
 
-    uint64_t users_failing_since_ms; /* 0: the last question for etcd's users was answered */
+    /* Since this time, reading etcd's users has failed. It is 0 if the last read succeeded. */
+    uint64_t users_failing_since_ms;
     uint64_t users_asked_ms;
     struct relay_link link;
 };
 
-/* All arguments are borrowed. The port may be used once the host has started. */
+/* Prepares the host, and returns the functions through which the relay reaches etcd. These may be
+ * used after migration_host_start(). All arguments are borrowed. */
 struct relay_port migration_host_init(struct migration_host *host, uv_loop_t *loop,
                                       struct backend *backend, const char *folder,
                                       const struct logger *logger);

@@ -33,7 +33,7 @@ struct mover_thread {
     enum errand_kind posted;
     struct errand errand;
     atomic_bool is_done;
-    /* Only the loop uses these fields. */
+    /* Only the member's loop uses these fields, never the mover's thread. */
     bool is_stopping, is_at_backend, is_closed;
 };
 
@@ -105,7 +105,8 @@ static void thread_free(struct mover_thread *thread)
     free(thread);
 }
 
-/* Completes the thread's read or command. If the thread is stopping, it has had its answer already. */
+/* Passes the result of a read or command to the mover's thread. A thread that is stopping has
+ * already got LOST from mover_thread_stop(). */
 static void on_backend_done(void *argument, int error, decree_slot slot, void *result)
 {
     struct mover_thread *thread = argument;

@@ -14,7 +14,7 @@ struct mover_thread;
 /* Everything in the options is borrowed until the thread has ended. */
 struct mover_thread_options {
     uv_loop_t *loop;
-    struct loop_part *owner; /* It cannot finish closing while the thread exists. */
+    struct loop_part *owner; /* The thread keeps this part from closing. */
     struct backend *backend;
     const char *folder;
     const struct logger *logger;

@@ -15,8 +15,9 @@
 #define PROBE_SLOW_MS 500u  /* after this time, new calls prefer a member that has answered */
 #define PROBE_MS 4000u      /* a member whose answer takes longer does not serve */
 #define PING_MS 6000u       /* etcd drops a client that pings more often than every 5 s */
-/* The connection to a member of etcd is closed if it fails for this long while another one serves. That member is cut off
- * or frozen, and its calls have timed out. Its clients then resume their streams elsewhere. */
+/* The connection to a member of etcd is closed if its probes fail for this long while another
+ * member serves. It is then cut off or frozen, and its calls have timed out. Closing makes clients
+ * resume their streams elsewhere. */
 #define OUTSIDER_MS 4000u
 
 enum fitness { CANNOT_TAKE_CALLS = 1, FAILS, IS_SLOW, SERVES };
@@ -32,14 +33,16 @@ struct relay_connection {
     struct grpc_client_call probe;
     uint64_t probed_ms; /* the time of the dial, or the beginning of the last probe */
     uint64_t pinged_ms;
-    /* Since this time the member has failed while another one serves. Otherwise it is 0. */
+    /* Since this time, this member of etcd has failed its probes while another one serves.
+     * Otherwise it is 0. */
     uint64_t outside_since_ms;
 };
 
 struct relay_call {
     struct grpc_client_call call;
     struct relay_connection *connection;
-    struct relay_request request; /* owner is NULL until it has begun, and after a cancellation */
+    /* request.owner is NULL until the call has begun, and after it was cancelled. */
+    struct relay_request request;
 };
 
 static uint64_t connection_now_ms(const struct relay_connection *connection)
@@ -72,7 +75,8 @@ static enum fitness best_fitness(const struct relay_link *link)
     return best;
 }
 
-/* Counts the connections in the best state. If no member serves, calls still go to one, and their clients get etcd's own error. */
+/* Counts the connections with the best fitness. If no member of etcd serves, failing ones count
+ * too: calls still go there, so that their clients get etcd's own error. */
 size_t relay_link_count(const struct relay_link *link)
 {
     enum fitness best = best_fitness(link);
@@ -229,8 +233,9 @@ static void on_probe_done(struct grpc_client_call *call)
     reply_release(&call->reply);
 }
 
-/* Tests a member of etcd with a linearizable MemberList. That is no call for keys, so it does not disturb the search for
- * etcd's other clients. etcd 3.4 makes no read for it, and only checks that it has a leader. */
+/* Tests a member of etcd with a linearizable MemberList. That is not a call for keys, so
+ * other_clients.c does not mistake it for a direct client's. etcd 3.4 only checks that it has a
+ * leader before it answers. */
 static void probe(struct relay_connection *connection)
 {
     static const uint8_t linearizable[] = {0, 0, 0, 0, 2, 0x08, 1};
@@ -321,8 +326,9 @@ static void connection_probe_in_turn(struct relay_connection *connection, bool o
         probe(connection);
 }
 
-/* Pings the member when that is due, and closes a dead connection. A member may be too busy for probes, so only pings can
- * show that. etcd accepts no ping without an open call. */
+/* Pings the member of etcd when that is due, and closes the connection if the last ping got no
+ * answer. A failed probe is not enough, because the member may only be busy. etcd accepts pings
+ * only while a call is open. */
 static void connection_ping_in_turn(struct relay_connection *connection)
 {
     if (connection_now_ms(connection) - connection->pinged_ms < PING_MS)

@@ -4,8 +4,8 @@
  * The link keeps a connection to each URL of etcd, as etcd's own client does. So when one member of etcd stops, the next call does
  * not wait for a dial. Each second, a linearizable read on each connection shows whether that member serves.
  *
- * Calls stay with one member for as long as it serves, because each member lets a token expire that it does not see. A connection
- * that has received GOAWAY gets no new calls, and is closed after its last one.
+ * Calls stay with one member for as long as it serves, because a login token expires at the members that do not see it used. A
+ * connection that has received GOAWAY gets no new calls, and is closed after its last one.
  */
 #ifndef DECREE_SERVER_RELAY_LINK_H
 #define DECREE_SERVER_RELAY_LINK_H
@@ -26,24 +26,26 @@ struct relay_url {
 
 struct relay_link { /* the fields are for relay_link.c alone */
     uv_loop_t *loop;
-    struct loop_part *owner;             /* It cannot finish closing while a connection exists. */
+    struct loop_part *owner;             /* Each connection keeps this part from closing. */
     Decree__V1__MigrationSource *source; /* NULL: there is none */
     uint64_t source_sum;
     struct source_tls tls;
     struct relay_url urls[RELAY_LINK_URLS_MAX];
     size_t url_count, chosen;
-    struct list_link connections;      /* also those that only finish their calls */
+    struct list_link connections;      /* all connections, also those that take no new calls */
     char failure[2 * LINK_TEXT_BYTES]; /* the last failure, with its URL */
 };
 
 void relay_link_init(struct relay_link *link, uv_loop_t *loop, struct loop_part *owner);
 
-/* Sets etcd's addresses and credentials. `bytes` is a packed MigrationSource, or empty. Each member of decree passes
- * another `number`, so that they spread over etcd's members. */
+/* Sets etcd's addresses and credentials. `bytes` is a packed MigrationSource, or empty. `number`
+ * selects the first member of etcd to use. Members of decree pass different numbers, so that they
+ * spread over etcd's. */
 void relay_link_set_source(struct relay_link *link, struct kv_bytes bytes, uint64_t number);
 
-/* Dials, probes and closes; to be called several times a second. A link that is not wanted still finishes its calls, because their
- * outcome matters. Returns true if a connection is left. */
+/* Opens, probes and closes connections. Call it several times a second. If is_wanted is false, each
+ * connection is closed once its calls have ended, because their outcome matters. Returns true if a
+ * connection is left. */
 bool relay_link_tend(struct relay_link *link, bool is_wanted);
 
 /* These are the functions of struct relay_port. */

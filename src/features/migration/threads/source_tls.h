@@ -11,7 +11,8 @@ struct source_tls {              /* all zero at first */
     uint64_t sum;                /* the checksum of the context's certificates */
 };
 
-/* Returns false if the context is of another source. The caller then closes its connections, and releases it. */
+/* Returns false if the TLS context was made from other certificates than this source's. The caller
+ * then closes its connections, and calls source_tls_release(). */
 bool source_tls_fits(const struct source_tls *tls, const Decree__V1__MigrationSource *source);
 void source_tls_release(struct source_tls *tls);
 
