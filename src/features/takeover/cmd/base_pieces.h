@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* base_pieces.h -- sends the store that this member begins with (its base) to other members, as
- * pieces of a snapshot.
+/* base_pieces.h -- sends this member's base to other members during a takeover, as pieces of a snapshot. The BASE is the
+ * store, converted from etcd's database, with which the new cluster begins.
  *
- * The folder has slab files and no snapshot. So the first request loads the store, and each member that reads gets a writer of
- * snapshots. A store always yields the same bytes, so a new writer can skip to the place at which a reader continues.
+ * The folder has slab files and no snapshot. So the first request loads the store, and each member that reads gets its own
+ * snapshot_writer. A store always yields the same bytes, so a new writer can skip to the place at which a reader continues.
  */
 #ifndef DECREE_CMD_BASE_PIECES_H
 #define DECREE_CMD_BASE_PIECES_H
@@ -12,7 +12,7 @@
 #include "snapshot_file.h"
 
 struct base_cursor {
-    struct snapshot_writer *writer; /* NULL: it is unused */
+    struct snapshot_writer *writer; /* NULL if this cursor is unused */
     uint64_t at;
 };
 
@@ -27,9 +27,10 @@ struct base_pieces {
     size_t next_cursor; /* the cursor that a new reader takes */
 };
 
-/* Reads *size bytes at the offset `at` of the snapshot with this sum, or fewer at its end, and sets *size to their number.
- * Returns false if it can read none. It then writes `reason`, which needs SENTENCE_BYTES, unless the folder simply has no
- * such base or offset. */
+/* Reads *size bytes at the offset `at` of the base's snapshot, or fewer at its end, and sets *size
+ * to their number. `sum` is the SHA-256 that the base must have. Returns false if it can read none.
+ * It then writes `reason`, which needs SENTENCE_BYTES, unless the folder simply has no such base or
+ * offset. */
 bool base_pieces_read(struct base_pieces *pieces, const uint8_t *sum, uint64_t at, uint8_t *data,
                       size_t *size, char *reason);
 

@@ -18,13 +18,13 @@ enum { CHANGE_ADD, CHANGE_REMOVE, CHANGE_UPDATE, CHANGE_ADD_LEARNER };
 struct replay {
     struct etcd_folder *folder;
     struct etcd_view *members;
-    uint64_t index; /* the Raft index that the view reflects so far */
+    uint64_t index; /* `members` is up to date as of this Raft index */
 };
 
 /* ---- JSON ---- */
 
-/* Parses JSON of etcd. Ids do not fit into the parser's integers, so numbers are read as doubles. Each id is also
- * available from another place. */
+/* Parses JSON that etcd has written. Member ids do not fit into the parser's integers, so numbers
+ * are read as doubles. That loses digits, so callers take the ids from elsewhere. */
 static json_t *parse_json(struct kv_bytes text)
 {
     return text.size == 0 ? NULL
@@ -79,7 +79,7 @@ static void take_address(struct takeover_member *member, const json_t *object)
     cluster_member_contact(&parsed, &member->contact);
 }
 
-/* ---- the view ---- */
+/* ---- the list of members ---- */
 
 static struct takeover_member *find_member(struct takeover_view *view, uint64_t id)
 {
@@ -116,7 +116,7 @@ static int add_described(struct replay *replay, uint64_t id, const json_t *addre
     return add_member(replay, &member);
 }
 
-/* ---- the bucket ---- */
+/* ---- the database's bucket "members" ---- */
 
 static bool enters_members(void *context, struct kv_bytes bucket)
 {
@@ -319,8 +319,8 @@ static int apply_entry(struct replay *replay, enum etcd_entry_kind kind, struct 
     return error;
 }
 
-/* Takes a member's name from the change that has added it, unless it has one. A folder that etcd has restored has the
- * names only there. */
+/* If a member has no name yet, takes it from the log entry that has added the member. A folder that
+ * was restored from a snapshot has the names only there. */
 static void take_first_name(struct replay *replay, struct kv_bytes change)
 {
     struct takeover_member *member = find_member(&replay->members->view,

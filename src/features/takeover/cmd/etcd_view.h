@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* etcd_view.h -- finds the members that a stopped etcd would have at its next start, whatever its flags say.
  *
- * They are those of a saved state, with the committed changes that the log has behind it. Since 3.6 that state is the bucket
- * "members" of the database: hexadecimal id -> JSON with "peerURLs", "isLearner" and "name". Before, it is the latest file
- * TERM-INDEX.snap, or nothing if the log is complete. Braces are messages of Protocol Buffers:
+ * It reads them from etcd's saved state, and then applies the later committed changes in etcd's log. Since 3.6 that state is
+ * the bucket "members" of the database: hexadecimal id -> JSON with "peerURLs", "isLearner" and "name". Before, it is the
+ * latest file TERM-INDEX.snap, or nothing if the log is complete. Braces are messages of Protocol Buffers:
  *
  *     {1 CRC-32C of field 2, 2 {1 JSON of the v2 store}}
  *
@@ -22,8 +22,8 @@ struct etcd_view {
     bool has_v2_keys;
 };
 
-/* Reads etcd's members from its folder. Errors, with the folder's sentence: CORRUPT, IO, NOMEM; TOO_LARGE: etcd has more
- * members than decree can have. */
+/* Reads etcd's members from its folder. Errors, with a text in folder->sentence: CORRUPT, IO,
+ * NOMEM; TOO_LARGE: etcd has more members than decree can have. */
 int etcd_view_read(struct etcd_folder *folder, struct etcd_view *ret_members);
 
 #endif

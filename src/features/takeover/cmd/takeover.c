@@ -17,12 +17,12 @@
 #include "takeover_inside.h"
 
 #define SECOND_NS UINT64_C(1000000000)
-/* After this time without another member, takeover_decide() is told that this one is alone. */
+/* If no other member was heard for this time, takeover_decide() gets is_alone_for_long. */
 #define ALONE_NS (10 * SECOND_NS)
 /* An unchanged reason for waiting is logged again after this time. */
 #define REMINDER_NS (30 * SECOND_NS)
 
-/* ---- the base of the plan ---- */
+/* ---- getting the agreed store ---- */
 
 static void end_fetch(struct takeover *takeover)
 {
@@ -67,8 +67,8 @@ static int fetch_base(struct takeover *takeover)
     return error != 0 ? error : base_file_name(home, takeover->sentence);
 }
 
-/* Gets the agreed base, and records that this member is a founder. The record is durable before any peer hears that this
- * member is ready. */
+/* Gets the agreed store (the base), and writes to the takeover's file that this member founds the
+ * cluster with it. That file is durable before any peer hears that this member is ready. */
 static int become_founder(struct takeover *takeover, const struct takeover_claim *source,
                           uint64_t digest)
 {
@@ -254,8 +254,9 @@ static int follow_successor(struct takeover *takeover, const struct roster *rost
 
 /* ---- the steps ---- */
 
-/* Sets up TLS for the peer port. Without --listen-peer-urls, the port is at the address in etcd's folder, which
- * serve_security.c has not seen. This logs nothing, because the start warns of the same settings. */
+/* Sets up TLS for the peer port. Without --listen-peer-urls, the port listens on the address in
+ * etcd's folder. serve_security.c has not seen that, so this checks whether it is a loopback
+ * address. It logs no warnings, because the member's start warns of the same settings. */
 static int takeover_open_tls(struct takeover *takeover)
 {
     const struct takeover_view *view = &takeover->members.view;
@@ -268,8 +269,8 @@ static int takeover_open_tls(struct takeover *takeover)
     return serve_tls_open(&takeover->tls, &tls, NULL, takeover->sentence);
 }
 
-/* Opens the port for the other members. That comes before the conversion, which may take minutes, because they must know
- * that this member will come. */
+/* Opens the port for the other members. That comes before etcd's database is converted, which may
+ * take minutes, because they must know meanwhile that this member will come. */
 static int open_peers(struct takeover *takeover)
 {
     const struct serve_options *options = takeover->options;
@@ -405,8 +406,9 @@ static int lock_home(struct takeover *takeover)
                          strerror(-result));
 }
 
-/* Unlocks member/decree. After a refusal it also deletes that folder, unless the others may rely on this member's base.
- * Without the record, nobody knows whether they do. */
+/* Unlocks member/decree. After an error it also deletes that folder, unless the other members may
+ * rely on the store in it. If the takeover's file could not be read, that is unknown, so the folder
+ * stays. */
 static void leave_home(const struct takeover *takeover, int error)
 {
     static const char *const names[] = {TAKEOVER_RECORD_NAME, TAKEOVER_RECORD_NAME ".new",

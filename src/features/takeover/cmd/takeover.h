@@ -2,10 +2,11 @@
 /* takeover.h -- converts the folder of a stopped etcd so that a member of decree can start from it. takeover_plan.h has
  * the protocol.
  *
- * All that it writes is in DATA/member/decree: the base, and the record of takeover_record.h. The takeover is over when the
- * member's start has added an identity. Until then each start continues it, or begins it again if etcd has run meanwhile.
+ * All that it writes is in DATA/member/decree: the converted store (the base), and the file of takeover_record.h. The
+ * takeover is over when the member has started and written its identity file there. Until then each start continues it, or
+ * begins it again if etcd has run meanwhile.
  *
- * All errors have a sentence of SENTENCE_BYTES.
+ * After an error, `sentence` has the reason. It has room for SENTENCE_BYTES.
  */
 #ifndef DECREE_CMD_TAKEOVER_H
 #define DECREE_CMD_TAKEOVER_H
@@ -14,10 +15,9 @@
 #include "serve_options.h"
 #include "takeover_record.h"
 
-/*
- * Carries out the takeover, and waits for the other members as long as it takes. options->cluster
- * has only this member, as its flags describe it. On success the record has a role.
- */
+/* Carries out the takeover, and waits for the other members as long as it takes. options->cluster
+ * has only this member, as its flags describe it. On success, the file of takeover_record.h says
+ * whether this member founds the cluster or joins it. */
 int takeover_run(const struct serve_options *options, const struct folder_layout *layout,
                  char *sentence);
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* takeover_inside.h -- what the two halves of takeover.h share: takeover_own.c works on this member's folder, and takeover.c with
- * the other members. */
+/* takeover_inside.h -- the state of a takeover, which two files share. takeover_own.c converts this
+ * member's folder, and takeover.c agrees on the result with the other members. */
 #ifndef DECREE_CMD_TAKEOVER_INSIDE_H
 #define DECREE_CMD_TAKEOVER_INSIDE_H
 
@@ -20,10 +20,12 @@ struct takeover {
     int lock; /* the descriptor of the folder's lock, or -1 */
     struct etcd_folder folder;
     struct etcd_view members;
-    struct takeover_record record; /* The other members are sent the claim in this record. */
-    bool is_converted;             /* The claim is complete. */
+    /* The contents of the takeover's file. record.claim is what the other members are sent. */
+    struct takeover_record record;
+    bool is_converted; /* An earlier start has converted etcd's database. */
     struct takeover_claim source;
-    /* This is the part of the source's base that has arrived, or NULL if no fetch has begun. */
+    /* This is the part of the agreed store that has been downloaded so far, or NULL if no download
+     * has begun. */
     struct base_file *fetched;
     uint64_t fetched_bytes;
     struct serve_tls tls;
@@ -37,16 +39,20 @@ struct takeover {
 /* Writes the text of a refusal to takeover->sentence, and returns its error code. */
 int takeover_refuse(const struct takeover *takeover, struct start_refusal refusal);
 
-/* Reads the record of an earlier start, or begins one. After an error its role is 0. */
+/* Reads takeover->record from an earlier start, or begins a new one. After an error, record.role is
+ * 0. */
 int takeover_resume(struct takeover *takeover);
 
-/* Fills the claim's ids and members. */
+/* Fills in the ids and members of record.claim, which describes this member's etcd folder to the
+ * others. */
 int takeover_begin_claim(struct takeover *takeover);
 
-/* Fills the rest of the claim from etcd's folder, unless an earlier start has done that. */
+/* Converts etcd's database, fills in the rest of record.claim, and saves the record. Does nothing
+ * if an earlier start has done that. */
 int takeover_end_claim(struct takeover *takeover);
 
-/* Converts this member's own etcd database into a base. The other members get answers meanwhile. */
+/* Converts this member's etcd database into a store of decree (a base). A thread answers the other
+ * members meanwhile. */
 int takeover_convert(struct takeover *takeover);
 
 bool takeover_has_base(const struct takeover *takeover, const uint8_t *sum);

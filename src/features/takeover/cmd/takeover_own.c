@@ -21,7 +21,8 @@ int takeover_refuse(const struct takeover *takeover, struct start_refusal refusa
 
 /* ---- this member's claim ---- */
 
-/* Makes this member the only one of its cluster. Nobody else knows its name and address then, so its flags count. */
+/* Makes this member the only one of its cluster. No other member knows its name and address then,
+ * so the command line may override those in etcd's folder. */
 static void make_alone(struct takeover *takeover)
 {
     const struct serve_options *options = takeover->options;
@@ -62,7 +63,8 @@ static int note_lost(struct takeover *takeover, const char *word, size_t size)
     return 0;
 }
 
-/* Fills the part of the claim that the flags may change from start to start. */
+/* Fills in the part of this member's claim that may depend on the command line, and so change from
+ * start to start. */
 static int describe_members(struct takeover *takeover)
 {
     const struct settings *settings = &takeover->options->settings;
@@ -131,7 +133,8 @@ void takeover_remove_annex(const struct takeover *takeover)
         takeover_remove(takeover, base_annex_names[i]);
 }
 
-/* Writes the base from this member's own database. A member that decides alone learns of a refusal here. */
+/* Writes the store that was converted from this member's etcd database to the disk. It fails first
+ * if takeover_decide() refuses this member's claim by itself. */
 static int write_own_base(struct takeover *takeover, struct base_file *file, struct kv *kv,
                           const struct etcd_snapshot *snapshot)
 {
@@ -157,7 +160,8 @@ static int write_own_base(struct takeover *takeover, struct base_file *file, str
     if (error == 0)
         error = base_file_write(file, own->sum);
     takeover_remove_annex(takeover);
-    /* etcd never changes the buckets of the ordered log and the registers, so each member restores its own. */
+    /* The database may have decree's own buckets for the ordered log and the registers. etcd never
+     * changes these, so each member restores them from its own copy. */
     if (error == 0)
         error = snapshot_annex_restore(snapshot->path, takeover->layout->home, takeover->sentence);
     return error != 0 ? error : base_file_name(takeover->layout->home, takeover->sentence);

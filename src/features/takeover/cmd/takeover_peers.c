@@ -17,11 +17,12 @@
 #define TICK_MS 200u
 /* Each call has this timeout. */
 #define CALL_MS 5000u
-/* A claim that is not repeated expires after this time. */
+/* Another member's claim is forgotten if it is not repeated within this time. */
 #define CLAIM_MS 10000u
-/* At the close, the others get this long to receive this member's last claim. */
+/* takeover_peers_close() waits at most this long for the others to receive this member's last
+ * claim. */
 #define FAREWELL_MS 2000u
-/* The fetch of a base is given up after this time without progress. */
+/* The download of another member's store is given up after this time without progress. */
 #define STALL_MS 60000u
 #define PIECE_BYTES ((size_t)1 << 20)
 #define PIECES_UNDER_WAY 4u
@@ -49,9 +50,11 @@ struct takeover_peers {
     struct http1_server *server;
     uint64_t announced; /* own->ready at the last round of calls */
     struct roster successor, roster;
-    uint64_t successor_ms;      /* when `successor` last came; 0: there is none */
-    uint64_t converting_ms;     /* when another member has last said that it converts */
-    bool is_away, has_returned; /* While the owner is away, the thread runs the loop. */
+    uint64_t successor_ms;  /* when a running cluster last sent `successor`; 0: never */
+    uint64_t converting_ms; /* when another member last answered that it is converting */
+    /* After takeover_peers_leave(), is_away is set and `thread` runs the loop, until has_returned
+     * is set. */
+    bool is_away, has_returned;
     pthread_t thread;
     uv_async_t returning;
     uint32_t count;
@@ -146,10 +149,8 @@ static void answer_claim(struct http_call *call)
     const char *ignored;
     struct takeover_peer *peer;
 
-    /*
-     * A member takes a claim only if it can answer with its own. Otherwise it might refuse the
-     * takeover and end, and the caller would never learn why.
-     */
+    /* A member accepts another's claim only if it can answer with its own. Otherwise it might
+     * refuse the takeover and exit, and the caller would never learn why. */
     if (!has_claim(peers)) {
         answer_roster(call);
         return;
@@ -160,8 +161,8 @@ static void answer_claim(struct http_call *call)
     http_call_answer(call, 200, BINARY, peers->bytes, encode_own(peers));
 }
 
-/* Answers a request for a piece of the base. None is sent after takeover_peers_leave(), because the base is being replaced
- * then. */
+/* Answers a request for a piece of this member's store. None is sent after takeover_peers_leave(),
+ * because the store is being replaced then. */
 static void answer_base(struct http_call *call)
 {
     struct takeover_peers *peers = http_call_context(call);
@@ -511,7 +512,7 @@ int takeover_peers_leave(struct takeover_peers *peers, char *sentence)
     return sentence_explain(sentence, DECREE_NOMEM);
 }
 
-/* The others hear of the new claim at once. */
+/* The timer is restarted, so that the others get this member's new claim at once. */
 void takeover_peers_return(struct takeover_peers *peers)
 {
     if (peers == NULL || !peers->is_away)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* takeover_peers.h -- how members talk while they take over the folders of etcd: by HTTP on their peer addresses, with the
- * members' TLS.
+/* takeover_peers.h -- the calls between members while they take over the folders of etcd. They use HTTP on the peer addresses,
+ * with the members' TLS.
  *
  *     GET  /roster           503 "takeover". A running member answers with its roster, and etcd with 404
  *     GET  /version          only etcd answers this
@@ -23,12 +23,10 @@ struct takeover_peers;
 
 /* Everything in the options is borrowed. */
 struct takeover_peers_options {
-    /*
-     * The owner may change only the field `ready`, except between takeover_peers_leave() and
-     * takeover_peers_return().
-     */
+    /* This is the claim (takeover_plan.h) that is sent to the others. The owner may change only its
+     * field `ready`, except between takeover_peers_leave() and takeover_peers_return(). */
     const struct takeover_claim *own;
-    const char *folder; /* the folder with this member's base */
+    const char *folder; /* the folder with this member's converted store */
     const struct memory_limit *memory_limit;
     const char *host; /* the address to listen on */
     uint16_t port;
@@ -36,8 +34,8 @@ struct takeover_peers_options {
     const struct logger *logger;
 };
 
-/* Opens the port, and prepares the calls to the other members. Errors, with a sentence of SENTENCE_BYTES: IO, NOMEM. Close
- * it after an error too. */
+/* Opens the port, and prepares the calls to the other members. Errors, with a text in `sentence`
+ * (SENTENCE_BYTES): IO, NOMEM. Call takeover_peers_close() after an error too. */
 int takeover_peers_open(struct takeover_peers **ret_peers,
                         const struct takeover_peers_options *options, char *sentence);
 
@@ -46,27 +44,28 @@ int takeover_peers_open(struct takeover_peers **ret_peers,
  */
 void takeover_peers_close(struct takeover_peers *peers);
 
-/*
- * Between these two calls, a thread answers the other members, so that the owner can do long work.
- * The thread reads only the ids of the claim, and the owner calls no other function of this file.
- * NULL is fine for both. If leaving fails with NOMEM and a sentence, no thread runs.
- */
+/* Between these two calls, a thread answers the other members, so that the owner can do long work.
+ * Of options.own, the thread reads only the ids, and the owner calls no other function of this file
+ * meanwhile. NULL is fine for both. If takeover_peers_leave() fails with NOMEM, no thread runs. */
 int takeover_peers_leave(struct takeover_peers *peers, char *sentence);
 void takeover_peers_return(struct takeover_peers *peers);
 
-/* Releases this member's base, which the owner is about to delete. NULL is fine. */
+/* Closes the store that is being sent to other members. Call this before deleting its files. NULL
+ * is fine. */
 void takeover_peers_forget_base(struct takeover_peers *peers);
 
-/* Returns true if another member has lately said that its claim is still to come. */
+/* Returns true if another member has recently answered that it is still converting its etcd
+ * database. */
 bool takeover_peers_are_converting(const struct takeover_peers *peers);
 
-/* Adds the members of this view to those that are called. */
+/* Adds the members in `view` to those that this member calls regularly. */
 void takeover_peers_meet(struct takeover_peers *peers, const struct takeover_view *view);
 
 /* Waits until something has happened, but only for a fraction of a second. */
 void takeover_peers_turn(struct takeover_peers *peers);
 
-/* Writes the claims of the others, at most TAKEOVER_PEERS_MAX, and returns their number. They are valid until the next turn. */
+/* Stores the claims that other members have sent recently, at most TAKEOVER_PEERS_MAX, and returns
+ * their number. They are valid until the next takeover_peers_turn(). */
 uint32_t takeover_peers_claims(const struct takeover_peers *peers,
                                const struct takeover_claim **ret_claims);
 
@@ -76,14 +75,14 @@ uint32_t takeover_peers_claims(const struct takeover_peers *peers,
  */
 const struct roster *takeover_peers_successor(const struct takeover_peers *peers);
 
-/*
- * Returns why a member has no claim, such as "etcd still runs there". The text is empty before the
- * first call has ended.
- */
+/* Returns why no claim has come from this member, such as "etcd still runs there". The text is
+ * empty before the first call to it has ended. */
 const char *takeover_peers_reason(const struct takeover_peers *peers, uint64_t id);
 
-/* Adds the base of this claim to the file, without its sum, and answers the others meanwhile. *received counts the bytes
- * that the file has, so a later call continues there. Errors: LOST, with a reason in the sentence; those of the file. */
+/* Downloads the store of the member that has sent `source` into `file`, without the SHA-256 at its
+ * end. It answers the other members meanwhile. *received counts the bytes that the file has, so a
+ * later call continues there. Errors: LOST, with a reason in `sentence`; those of
+ * base_file_add(). */
 int takeover_peers_fetch(struct takeover_peers *peers, const struct takeover_claim *source,
                          struct base_file *file, uint64_t *received, char *sentence);
 

@@ -17,11 +17,11 @@
 
 enum takeover_role {
     TAKEOVER_UNDECIDED = 1,
-    /*
-     * The member founds a cluster with the view's voters. That begins with the base that has `sum`.
-     */
+    /* The member founds a cluster with the voters in takeover_record.view. The cluster begins with
+     * the store whose SHA-256 is takeover_record.sum. */
     TAKEOVER_FOUNDER,
-    /* The member joins a running cluster. The view has its members, but their ids mean nothing. */
+    /* The member joins a running cluster. takeover_record.view has that cluster's members, but
+     * their ids mean nothing. */
     TAKEOVER_NEWCOMER
 };
 
@@ -34,15 +34,13 @@ struct takeover_record {
     struct takeover_view view;
 };
 
-/* These write and read the record. Errors, with a sentence of SENTENCE_BYTES: IO, NOMEM; of reading also NOT_FOUND,
- * CORRUPT and VERSION. */
+/* These write and read the takeover's file in `folder`. Errors, with a text in `sentence`
+ * (SENTENCE_BYTES): IO, NOMEM; for reading also NOT_FOUND, CORRUPT and VERSION. */
 int takeover_record_write(const struct takeover_record *record, const char *folder, char *sentence);
 int takeover_record_read(struct takeover_record *record, const char *folder, char *sentence);
 
-/*
- * Writes the token of the cluster that takes over this etcd cluster. The token's flag is not used,
- * because etcd ignores it for a folder with data.
- */
+/* Derives the new cluster's token from etcd's cluster id. --initial-cluster-token is not used,
+ * because etcd ignores it for a folder with data. */
 void takeover_token(uint64_t etcd_cluster_id, char ret_token[static TAKEOVER_TOKEN_BYTES]);
 
 #endif

@@ -140,7 +140,7 @@ static const struct takeover_claim *find_source(struct hearing hearing)
     return source;
 }
 
-struct voters { /* These are the voters in the source's view. */
+struct voters { /* counts the voters among the members that the source lists */
     uint32_t count, lost;
     uint32_t unheard; /* a bit for each voter without a claim */
     uint32_t heard_count;
@@ -166,10 +166,9 @@ static void count_voters(struct hearing hearing, const struct takeover_view *vie
     }
 }
 
-/*
- * Returns the last index of the member's log that may matter. If that log ends in an earlier term
- * than the source's entries, all its later entries were overruled, so the result is 0.
- */
+/* Returns the last index of the member's Raft log that may hold a write which the source lacks. If
+ * that log ends in a term before source->covered_term, its further entries were overruled, so the
+ * result is 0. */
 static uint64_t live_end(const struct takeover_claim *claim, const struct takeover_claim *source)
 {
     return claim->last_term < source->covered_term ? 0 : claim->last_index;

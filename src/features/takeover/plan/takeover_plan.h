@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* takeover_plan.h -- decides how the folders of a stopped etcd cluster become one cluster of decree. These functions are pure.
+/* takeover_plan.h -- decides how the folders of a stopped etcd cluster become one cluster of decree. These functions are pure. A
+ * BASE is a store with which a cluster begins. A CLAIM describes one member's etcd folder to the others.
  *
  *     each member     turns its own database into a base (server/snapshot_file.h), and sends a claim about it to the others
  *     all voters      have sent theirs: the latest database is the source, and its voters are the founders
@@ -49,15 +50,17 @@ struct takeover_view { /* These are the members of etcd as one folder knows them
 struct takeover_claim {
     uint64_t cluster_id, member_id; /* the ids in etcd */
     uint64_t revision;              /* the revision of etcd's database */
-    uint64_t covered, covered_term; /* the database has all writes up to this committed entry */
+    /* The database has all writes up to the committed Raft entry with this index and term. */
+    uint64_t covered, covered_term;
     uint64_t commit, last_index, last_term; /* These describe etcd's Raft log. */
     struct {
         uint64_t first, last, count, committed;
-    } missing;         /* the writes of the log that the database lacks; see etcd_tail.h */
+    } missing;         /* the writes in etcd's log that its database lacks; see etcd_tail.h */
     bool drops_writes; /* the operator accepts the loss of missing writes */
-    uint8_t sum[TAKEOVER_SUM_BYTES]; /* the SHA-256 of the base that the database yields */
+    uint8_t sum[TAKEOVER_SUM_BYTES]; /* the SHA-256 of the store made from the database */
     uint64_t base_bytes;
-    /* This is the digest of the plan whose base the member has stored, or 0 while it has none. */
+    /* Once the member has stored the agreed store, this is that plan's takeover_plan.digest.
+     * Before, it is 0. */
     uint64_t ready;
     uint32_t lost_count;
     uint64_t lost[DECREE_MEMBERS_MAX]; /* the operator says that these members will not come */
@@ -65,30 +68,30 @@ struct takeover_claim {
 };
 
 enum takeover_step {
-    TAKEOVER_HEAR = 1, /* The claims of the awaited members have not arrived yet. */
-    TAKEOVER_PREPARE,  /* This member must store the source's base, and set `ready`. */
-    TAKEOVER_WAIT,     /* the awaited members are not ready */
+    TAKEOVER_HEAR = 1, /* Wait for the claims of the members in `awaited`. */
+    TAKEOVER_PREPARE,  /* Store the source's base, and set the claim's `ready`. */
+    TAKEOVER_WAIT,     /* Wait until the members in `awaited` are ready. */
     TAKEOVER_FOUND,
     TAKEOVER_JOIN /* this member is a learner, or counts as lost; it waits until the cluster runs */
 };
 
 struct takeover_plan { /* borrows from the claims */
     enum takeover_step step;
-    /* This is the claim with the latest database so far, or NULL if no voter was heard. */
+    /* This is the claim of the voter with the latest etcd database so far, or NULL if no voter was
+     * heard. */
     const struct takeover_claim *source;
-    uint32_t awaited; /* bit i stands for source->view.members[i] */
-    uint64_t digest;  /* This is a digest of the base and the founders. It is never 0. */
-    uint64_t dropped; /* the number of writes that the source lacks */
-    /* This explains an error. The caller fills in the name and the folder. */
+    uint32_t awaited; /* the members to wait for; bit i is source->view.members[i] */
+    uint64_t digest;  /* a checksum of the source's store and members; never 0 */
+    uint64_t dropped; /* the possibly acknowledged writes that the source lacks */
+    /* This explains why takeover_decide() has failed. The caller fills in its fields `name` and
+     * `folder`. */
     struct start_refusal refusal;
 };
 
-/*
- * Makes the plan. claims[0] is this member's claim, and the rest has at most one of each other
- * member of the same cluster. is_alone_for_long says that no other member has been heard for some
- * time. A folder that surely lacks writes is then refused, unless it keeps the base of a plan.
- * Returns 0, or the error of the refusal.
- */
+/* Decides this member's next step from the claims. claims[0] is this member's, and the rest has at
+ * most one of each other member of the same cluster. is_alone_for_long says that no other member
+ * has been heard for some time. A folder that surely lacks writes is then refused, unless it
+ * already has an agreed store. Returns 0, or the error of the refusal. */
 int takeover_decide(const struct takeover_claim *const *claims, uint32_t count,
                     bool is_alone_for_long, struct takeover_plan *ret_plan);
 
