@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* dial.c -- makes one attempt to connect for each address, each with a socket of its own.
  *
- * libuv only watches the sockets, which belong to the dial until it hands the winner's to the caller. The
- * handles hold the dial, and done() is called when the last of them is closed.
+ * libuv only watches the sockets, which belong to the dial until it hands the winner's to the caller.
+ * done() is called when the last of the dial's libuv handles is closed.
  */
 #include "dial.h"
 
@@ -30,7 +30,7 @@ struct dial {
     struct name_lookup *lookup; /* NULL: none is under way */
     uv_timer_t next_address;
     struct address_list addresses;
-    struct address_list *known; /* the caller's, or NULL */
+    struct address_list *known; /* the caller's cache of addresses, or NULL */
     struct attempt attempts[ADDRESS_LIST_MAX];
     uint32_t begun;   /* the attempts begun so far, one for each address */
     uint32_t pending; /* the attempts that have no outcome yet */

@@ -28,10 +28,10 @@ struct dial;
  * ECONNREFUSED if an address refused and none was silent, and ECANCELED after dial_cancel(). */
 typedef void dial_done(void *context, int error, uv_os_sock_t socket);
 
-/* host is a name, or an address of IPv4 or IPv6 without brackets. `known` is a cache of addresses,
- * which may be NULL and must live until done() is called. Its addresses are tried without a lookup.
- * If it is empty, the result of the lookup is stored in it. The caller empties it when its
- * addresses fail. Returns NULL when out of memory. */
+/* Begins to connect. `host` is a name, or an address of IPv4 or IPv6 without brackets. `known` is a
+ * cache of addresses, which may be NULL and must live until done() is called. Its addresses are
+ * tried without a lookup. If it is empty, the result of the lookup is stored in it. The caller
+ * empties it when its addresses fail. Returns NULL when out of memory. */
 struct dial *dial_start(uv_loop_t *loop, const char *host, uint16_t port,
                         struct address_list *known, dial_done *done, void *context);
 

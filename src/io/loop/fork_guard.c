@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-struct guarded_file { /* inode 0: none */
+struct guarded_file { /* The entry is unused if `inode` is 0. */
     dev_t device;
     ino_t inode;
 };

@@ -13,13 +13,14 @@
 /* Switches the guard on for this process. Until then, the other functions do nothing. */
 void fork_guard_start(void);
 
-/* Guards a descriptor. The guard remembers the identity of the file, so the owner closes a socket
- * as usual. If memory runs out, the descriptor stays unguarded. */
+/* Makes forked children lose this descriptor. The guard remembers the file's device and inode, so a
+ * socket can be closed without fork_guard_remove(). If memory runs out, the descriptor stays
+ * unguarded. */
 void fork_guard_add(int descriptor);
 void fork_guard_add_socket(const uv_tcp_t *socket);
 
-/* Call this before closing a file. Unlike a socket's inode, a file's may be reused for a later file
- * of the program. */
+/* Stops guarding a descriptor. Call this before closing a regular file, because its inode, unlike a
+ * socket's, may be reused for a later file of the program. */
 void fork_guard_remove(int descriptor);
 
 #endif

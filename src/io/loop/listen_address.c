@@ -92,7 +92,8 @@ static bool listen_is_wildcard(const struct sockaddr_storage *address)
     return IN6_IS_ADDR_UNSPECIFIED(&((const struct sockaddr_in6 *)address)->sin6_addr);
 }
 
-/* Tries to bind one socket to the port of both families, as libuv would. Returns 0 or an errno. */
+/* Tests whether one socket can be bound to this port for both IPv4 and IPv6, as libuv would do it.
+ * Returns 0 or an errno. */
 static int listen_try_both(uint16_t port)
 {
     struct sockaddr_in6 all = {.sin6_family = AF_INET6, .sin6_port = htons(port)};

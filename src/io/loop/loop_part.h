@@ -24,7 +24,7 @@
 
 #include <uv.h>
 
-struct loop_part_calls { /* each may be NULL */
+struct loop_part_calls { /* Each callback may be NULL. */
     void (*turn)(void *context);
     void (*timer)(void *context);
 };
@@ -37,20 +37,20 @@ struct loop_part { /* the owner keeps this memory until closed() is called */
     void *context;
     uint32_t holds; /* handles that are not closed yet, and the owner's holds */
     bool is_closing;
-    /* A part that is all zero is on no loop. loop_part_stay_awake() then only sets this flag. */
+    /* If the part was never started, loop_part_stay_awake() only sets this flag. */
     bool wants_turn;
     void (*closed)(void *context);
     void *closed_context;
     struct loop_part *older; /* used only during loop_part_turn_all() */
 };
 
-/* `calls` is borrowed until closed() is called. This cannot fail. */
+/* Puts the part on the loop. `calls` is borrowed until closed() is called. This cannot fail. */
 void loop_part_start(struct loop_part *part, uv_loop_t *loop, const struct loop_part_calls *calls,
                      void *context);
 
-/* Gives each part of the loop its turn, in the order of libuv. An owner that waits for events by itself calls this
- * after uv_run(), because the turns for the last events would otherwise come only after its wait. All
- * prepare handles of the loop must be those of parts. */
+/* Calls turn() of every part on the loop, in the same order as libuv. A program that waits for
+ * events by itself calls this after uv_run(). Otherwise the parts would react to the last events
+ * only after that wait. All prepare handles of the loop must belong to parts. */
 void loop_part_turn_all(uv_loop_t *loop);
 
 /* While `awake` is set, the loop polls without waiting. */
@@ -68,10 +68,10 @@ void loop_part_hold(struct loop_part *part);
  * free the part. */
 void loop_part_let_go(struct loop_part *part);
 
-/* A uv_close_cb for a handle that holds a part: handle->data is the part. */
+/* A uv_close_cb that releases one hold on the part in handle->data. */
 void loop_part_handle_closed(uv_handle_t *handle);
 
-/* A closed callback for an inner part that holds an outer one: context is the outer part. */
+/* A closed() callback for a nested part. It releases one hold on the part `outer`. */
 void loop_part_inner_closed(void *outer);
 
 /* Begins to close: turn and timer are not called again, and closed comes later, once. */

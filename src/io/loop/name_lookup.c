@@ -15,7 +15,8 @@ struct name_lookup {
     uv_async_t ended;
     pthread_t thread;
     bool has_thread;
-    /* Counts the thread and the handle. The last of them frees the lookup. */
+    /* This is a reference count. The thread and the handle `ended` have one reference each, and the
+     * last one frees the lookup. */
     atomic_uint holders;
     pthread_mutex_t lock; /* keeps the thread from waking a handle that is being closed */
     bool is_cancelled;
@@ -90,7 +91,7 @@ struct name_lookup *name_lookup_start(uv_loop_t *loop, const char *host, uint16_
         return NULL;
     }
     error = uv_async_init(loop, &lookup->ended, name_lookup_on_ended);
-    assert(error == 0); /* it needs no new descriptor */
+    assert(error == 0); /* uv_async_init() needs no new descriptor */
     lookup->ended.data = lookup;
     atomic_init(&lookup->holders, 2);
     lookup->done = done;

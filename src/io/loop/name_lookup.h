@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* name_lookup.h -- resolves a name on another thread, so that neither the loop nor its end waits for a name server.
+/* name_lookup.h -- resolves a name on another thread, so that a name server can neither block the loop nor delay its
+ * shutdown.
  *
  * The system cannot stop a lookup, and a silent name server keeps it for many seconds. So each lookup has a thread and memory
  * of its own. A cancelled one leaves the loop at once, and its thread frees it later.
@@ -19,7 +20,7 @@ struct name_lookup;
  * or an error of libuv. found is borrowed for the call. */
 typedef void name_lookup_done(void *context, int error, const struct address_list *found);
 
-/* Returns NULL when out of memory. */
+/* Begins to resolve `host`. Returns NULL when out of memory. */
 struct name_lookup *name_lookup_start(uv_loop_t *loop, const char *host, uint16_t port,
                                       name_lookup_done *done, void *context);
 

@@ -7,7 +7,7 @@
 #include <signal.h>
 #include <stdbool.h>
 
-/* Blocks the signal on this thread. Returns false if the program has done that already. */
+/* Blocks SIGPIPE on this thread. Returns false if it was blocked already. */
 static inline bool pipe_signal_hold(void)
 {
     sigset_t only, before;
@@ -17,7 +17,7 @@ static inline bool pipe_signal_hold(void)
     return pthread_sigmask(SIG_BLOCK, &only, &before) == 0 && sigismember(&before, SIGPIPE) == 0;
 }
 
-/* Discards the signal if it has come meanwhile, and unblocks it. */
+/* Discards a pending SIGPIPE, and unblocks the signal on this thread. */
 static inline void pipe_signal_drop(void)
 {
     sigset_t only, pending;

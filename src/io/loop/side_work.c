@@ -38,7 +38,7 @@ void side_work_start(struct side_work *work, uv_loop_t *loop, void (*run)(struct
     int error = uv_async_init(loop, &work->ended, side_work_ended);
     sigset_t all, before;
 
-    assert(error == 0); /* it needs no new descriptor */
+    assert(error == 0); /* uv_async_init() needs no new descriptor */
     work->ended.data = work;
     work->run = run;
     work->done = done;

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* side_work.h -- runs a function that blocks on a thread of its own, and reports its end on the loop.
+/* side_work.h -- runs a blocking function on its own thread, and reports its end on the loop.
  *
  * The library must not use libuv's pool for this. The pool's threads stay for ever, and libuv joins them when the process
- * exits. So a forked child, which has none of them, would crash at its exit. Each owner bounds its own work.
+ * exits. So a forked child, which has none of them, would crash at its exit. The number of threads is not limited here;
+ * each caller must limit its own.
  */
 #ifndef DECREE_LOOP_SIDE_WORK_H
 #define DECREE_LOOP_SIDE_WORK_H

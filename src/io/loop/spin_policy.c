@@ -7,8 +7,9 @@
 #define CREDIT_TO_SPIN 32u
 #define CREDIT_MAX 64u
 #define LONG_WAIT_COST 3u
-/* A call that does not follow the one before costs this much. That is more than the short waits of
- * three calls earn, but a single such call does not end the polling. */
+/* A call costs this much credit if it overlaps the previous one, or comes long after it. That is
+ * more than the short waits of three calls earn, but a single such call does not end the
+ * polling. */
 #define STRAY_CALL_COST 20u
 #define IDLE_NS UINT64_C(10000000) /* a wait of this length removes all credit */
 /* The core counts as contended if a yield lasts this long. That is more than other members need
@@ -42,8 +43,8 @@ void spin_policy_note_wait(struct spin_policy *policy, uint64_t waited_ns, uint6
         policy->credit++;
 }
 
-/* A turn without an open call, such as one for a late vote, does not shorten the time between two
- * calls. */
+/* The time between two calls is measured from the last turn with an open call. Other turns, such as
+ * one for a late vote, do not count. */
 void spin_policy_note_calls(struct spin_policy *policy, uint64_t begun, uint64_t open,
                             uint64_t now_ns, uint64_t limit_ns)
 {

@@ -35,7 +35,7 @@ static void spinner_poll(struct spinner *spinner, uv_loop_t *loop, uint64_t limi
         if (spinner->look != NULL && spinner->look(spinner->look_context))
             break;
     }
-    uv_update_time(loop); /* the spin has brought the next timer nearer */
+    uv_update_time(loop); /* so that the time of the spin counts for the next timer */
 }
 
 static void spinner_before_wait(uv_prepare_t *handle)

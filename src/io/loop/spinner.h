@@ -33,15 +33,16 @@ void spinner_start(struct spinner *spinner, uv_loop_t *loop);
 /* Sets the longest spin; at first it is 0, and the loop never polls. Any thread may call this. */
 void spinner_set_limit(struct spinner *spinner, uint64_t limit_ns);
 
-/* look() is called between two polls, to check for work that needs no system call. If it has
- * handled any, it returns true, which ends the spin. Such work must also raise an event, because
- * the loop may be asleep. look may be NULL. */
+/* Sets a function that is called between two polls, to check for work that needs no system call. If
+ * it has handled any, it returns true, which ends the spin. Such work must also raise an event,
+ * because the loop may be asleep. look may be NULL. */
 void spinner_set_look(struct spinner *spinner, bool (*look)(void *context), void *context);
 
 /* Passes the owner's calls to spin_policy_note_calls(). now_ns is a time of uv_hrtime(). */
 void spinner_note_calls(struct spinner *spinner, uint64_t begun, uint64_t open, uint64_t now_ns);
 
-/* Offers the core to other threads, unless the loop would sleep without polling now. Returns true if it has. */
+/* Calls sched_yield() if the loop is currently polling before it sleeps. Returns true if it has
+ * yielded. */
 bool spinner_offer(struct spinner *spinner);
 
 void spinner_close(struct spinner *spinner);

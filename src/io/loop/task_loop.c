@@ -4,7 +4,8 @@
 
 #include <time.h>
 
-#define PAUSE_NS 20000 /* the length of a pause; the kernel adds about 50 us */
+/* A task's request for a pause makes the loop sleep this long. The kernel adds about 50 us. */
+#define PAUSE_NS 20000
 
 static uint64_t task_loop_now_ms(void *context)
 {
@@ -50,7 +51,8 @@ static void task_loop_on_turn(void *context)
     task_loop_schedule(task_loop);
 }
 
-/* The due tasks run in the turn that follows before the loop waits again. */
+/* Only notes that the timer has run out. The due tasks run in task_loop_on_turn(), before the loop
+ * waits again. */
 static void task_loop_on_timer(void *context)
 {
     ((struct task_loop *)context)->timer_ms = TASKS_NEVER;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* task_loop.h -- gives a queue of tasks (tasks.h) the clock and the turns of a libuv loop. */
+/* task_loop.h -- runs a queue of tasks (tasks.h) on a libuv loop, and gives it the loop's clock. */
 #ifndef DECREE_LOOP_TASK_LOOP_H
 #define DECREE_LOOP_TASK_LOOP_H
 
@@ -16,11 +16,12 @@ struct task_loop {
     bool is_awake;
 };
 
-/* Returns the clock for tasks_init(). */
+/* Initializes the task loop, and returns the clock for tasks_init(). */
 struct task_clock task_loop_init(struct task_loop *task_loop, uv_loop_t *loop);
 
-/* turn is called before the loop waits for events, and has to call tasks_turn(). libuv gives the part
- * that started last its turn first. */
+/* Starts running the tasks. `turn` is called before the loop waits for events, and has to call
+ * tasks_turn(). If a loop has several parts (loop_part.h), the one that started last gets its turn
+ * first. */
 void task_loop_start(struct task_loop *task_loop, struct tasks *tasks, void (*turn)(void *context),
                      void *context);
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* waker.c -- the loop polls an event. The flag `asked` saves the system call for all but the first
- * of many wakes.
+/* waker.c -- see waker.h. The loop watches an os_event, which waker_wake() raises. The flag `asked`
+ * saves the system call for all but the first of many wakes.
  *
  * The flag is cleared before the loop's turn looks for work, so work that comes later sets it and
  * raises the event again. No wake is lost, and at worst one is needless.

@@ -15,7 +15,7 @@
 #include "os.h"
 
 struct waker {
-    uv_poll_t poll; /* poll.data is the owner's */
+    uv_poll_t poll; /* poll.data is for the owner's use */
     struct os_event event;
     atomic_bool asked; /* waker_wake() was called since the loop last woke */
 };
