@@ -6,15 +6,16 @@
 
 #define MIB (UINT64_C(1) << 20)
 
-/* This much is reserved for the small files, and for the records of deletions and a compaction. */
+/* This much is reserved for the data folder's small files, and for the journal records of deletions
+ * and a compaction. */
 #define SPARE_BYTES (3 * MIB)
 
-/* A low disk accepts writes again only with this much headroom, so that the guard does not switch
- * back and forth with each write. */
+/* After writes were refused for lack of space, they are accepted again only with this much
+ * headroom. So the guard does not switch back and forth with each write. */
 #define RELIEF_BYTES MIB
 
-/* The reserve covers the rewrite of a file up to this size. Only a peer's image or a long lack of space makes larger files, and
- * their rewrite may wait until more of them is dead. */
+/* The reserve covers the rewrite of a file up to this size. Only a state transfer or a long lack of
+ * space makes larger files. Their rewrite may wait until less of their data is live. */
 #define REWRITE_BYTES_MAX (128 * MIB)
 
 /* With less headroom than this many segments, checkpoints come early. */
@@ -29,14 +30,15 @@
  * too. */
 #define UNDECIDED_PART 16u
 
-/* The next measurement may take long. Until it comes, writes may use a quarter of the headroom, in
- * the journal and in a file. */
+/* Until the disk is measured again, which may take long, writes may use a quarter of the headroom.
+ * Each of them goes to the journal and to a slab file. */
 #define UNSEEN_PART 4u
 
-/* A peer's command is written to the journal and to a file. Until it is applied, each checkpoint also writes it again. */
+/* A peer's command takes twice its size: it is written to the journal and to a slab file. Until it
+ * is applied, each checkpoint also writes it again. */
 #define COPIES 2u
 
-/* A state takes up to 1/16 more space in files than in a stream. */
+/* A state takes up to 1/16 more space in slab files than in a state transfer. */
 #define FILED_PART 16u
 
 /* A segment or a slab file takes at most 1/16 of the disk, but need not be smaller than the largest
@@ -69,11 +71,11 @@ static bool guard_pause(struct disk_guard *guard, bool needs_pause, uint64_t now
     return needs_pause && now_ns - guard->pause_since_ns < DISK_GUARD_PAUSE_NS;
 }
 
-/* Decides whether the member should hold its spare file. The member releases the file only when the
- * disk is low, because a program that is filling the disk would take that space at once. The
- * checkpoint must also be worth that risk: a journal that has grown by only one segment is normal.
- * A new spare file is made only if it leaves the reserve alone, and also the headroom for the
- * writes that are under way. */
+/* Decides whether the member should hold its spare file (see disk_guard.h). The file is deleted
+ * only when writes are being refused, because a program that is filling the disk would take that
+ * space at once. The checkpoint must also free enough to be worth that risk: a journal that has
+ * grown by only one segment is normal. A new spare file is made only if it leaves the reserve
+ * alone, and also the headroom for the writes that are under way. */
 static bool wants_spare_file(const struct disk_guard *guard, const struct disk_facts *facts,
                              uint64_t room, uint64_t checkpoint, uint64_t headroom)
 {
@@ -103,8 +105,9 @@ static uint64_t replacing_bytes(const struct disk_facts *facts, uint64_t room,
                                    journal_reserve + facts->tombstones));
 }
 
-/* While the slabs are being written to a file, they count twice. The disk therefore counts as tight
- * early enough to leave room for that too. */
+/* Turns the measurements into the owner's instructions. While slabs are being written to a file,
+ * they count twice: as `unfiled`, and as used space. So the disk counts as tight early enough to
+ * leave room for that too. */
 struct disk_orders disk_guard_judge(struct disk_guard *guard, const struct disk_facts *facts,
                                     uint64_t now_ns)
 {

@@ -5,7 +5,7 @@
  * Freeing the space of deleted keys takes space first. The deletion and the compaction need the journal's next segment. Only a
  * checkpoint frees anything, and it writes the slabs that are in memory to files. Small values are freed only by a rewrite of
  * their file. Each deleted key is written once more, as a tombstone, before its old records are freed. The sum of these is the
- * reserve, and what the disk has beyond it is the headroom. As that shrinks:
+ * reserve, and the free space beyond it is the headroom. As the headroom shrinks, the disk goes through these states:
  *
  *     tight    Checkpoints come early, and files with a little waste are rewritten.
  *              Then the journal gives up what it keeps only for peers and for reuse.
@@ -15,8 +15,8 @@
  * A write takes its space only when it is decided. So the undecided ones must fit into the headroom too.
  *
  * The commands of peers may arrive more quickly than a checkpoint frees the journal, and take the room that this checkpoint needs.
- * So the member pauses them for it. They may also take the room for a rewrite, because members with equal disks overshoot a
- * little. They may not take the rest of the reserve; shortage.h says what the member does then.
+ * So the member pauses them until the checkpoint is done. They may use the room that is reserved for a rewrite, because members
+ * with equal disks overshoot a little. They may not take the rest of the reserve; shortage.h says what the member does then.
  *
  * Another program may take the whole reserve. So a member with data also holds some room in a spare file. It gives that up only
  * for a checkpoint which then fits and frees space, because the other program might take this room too.
@@ -33,7 +33,8 @@
 /* The longest time for which the peers' commands wait for a checkpoint. Without a limit, a failing checkpoint would stop the member. */
 #define DISK_GUARD_PAUSE_NS UINT64_C(10000000000)
 
-/* The spare file is smaller than any segment, so the journal cannot take its room from the checkpoint. */
+/* The spare file is disk space that the member holds for a checkpoint. It is smaller than any
+ * segment of the journal, so the journal cannot take that space when the file is deleted. */
 #define DISK_GUARD_SPARE_FILE_BYTES (UINT64_C(3) << 20)
 
 /* The owner's measurements of the disk and of the member's files. All sizes are in bytes. */
@@ -49,8 +50,8 @@ struct disk_facts {
     uint64_t largest_file; /* The rewrite of one slab file would write at most this much. */
     uint64_t tombstones;   /* The deletion of all keys would write this much to the data folder. */
     uint64_t freeable;     /* A checkpoint would free this much in slab files. */
-    uint64_t voted;        /* Commands of this size are in the journal, and not applied yet. */
-    uint64_t filed;        /* The member would free this much by giving up its state. */
+    uint64_t voted;        /* the size of the commands in the journal that are not applied yet */
+    uint64_t filed;        /* Deleting the member's whole state would free this much. */
     /* The member lacks slab files of this size, and needs room to fetch their records again. */
     uint64_t missing;
     bool has_spare_file;
@@ -63,8 +64,8 @@ struct disk_guard { /* begins as all zero */
     uint64_t pause_since_ns;
 };
 
-/* The guard's instructions to its owner. Writes that add data wait while one of the first two
- * limits is reached. */
+/* The guard's instructions to its owner. Writes that add data wait while undecided_bytes or
+ * unseen_bytes is reached. */
 struct disk_orders {
     uint64_t undecided_bytes; /* the limit for writes that are proposed but not yet applied */
     uint64_t unseen_bytes;    /* the limit for writes that are applied after this measurement */

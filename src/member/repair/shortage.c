@@ -101,8 +101,8 @@ static uint32_t shortage_proved(const struct shortage *shortage, uint64_t now_ns
     return proved;
 }
 
-/* A stuck journal needs room even if the member lacks no slot, and only deleting the member's own
- * state can make any. So it then also asks peers that are not ahead. */
+/* If the journal waits for space (is_stuck), the member needs room even though it may lack no slot.
+ * Only replacing its state can make any, so it then also asks peers that are not ahead. */
 bool shortage_asks(struct shortage *shortage, const struct shortage_peers *peers, uint64_t now_ns)
 {
     uint32_t givers = peers->ahead | (shortage->room.is_stuck ? peers->level : 0);

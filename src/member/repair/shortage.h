@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* shortage.h -- decides what a member does when its disk has no room for its peers' commands. It is pure.
+/* shortage.h -- decides what a member does when its disk has no room for its peers' commands. It does no I/O.
  *
  * The peers may have larger disks. If the member took all their commands, it would have no room left for a checkpoint, and could
  * never free anything. It could not reach a later deletion either, because all the writes before it come first. So the member:
@@ -18,11 +18,13 @@
 
 #include <decree/paxos.h>
 
-/* A pause counts as a shortage after this time; a shorter one is usual while a checkpoint frees
- * room. This is also the time between two requests for a state. */
+/* A member that has dropped its peers' commands for this long begins to ask them for their state. A
+ * shorter pause is usual while a checkpoint frees room. This is also the time between two such
+ * requests. */
 #define SHORTAGE_WAIT_NS UINT64_C(2000000000)
 
-/* The member relies on a peer's state for this long after the peer has shown that it has one. */
+/* After a peer has shown that it has a whole state which contains this member's, the member relies
+ * on that for this long. */
 #define SHORTAGE_PROOF_NS UINT64_C(10000000000)
 
 /* Even without room, the member accepts commands of up to SHORTAGE_SMALL_BYTES, until they add up
@@ -33,7 +35,7 @@
 struct shortage_room { /* the free disk space, as the owner has measured it */
     /* The peers' commands may take this many more bytes. */
     uint64_t command_bytes;
-    uint64_t beside_bytes; /* A stream of this size fits beside the present state. */
+    uint64_t beside_bytes; /* A state transfer of this size fits beside the present state. */
     /* A whole state of this size fits if the present one is deleted first. */
     uint64_t instead_bytes;
     bool is_tight; /* Checkpoints come early, to free room. */
@@ -43,7 +45,7 @@ struct shortage_room { /* the free disk space, as the owner has measured it */
     uint64_t whole_bytes;
 };
 
-/* In these sets, the member in seat n has bit n - 1. */
+/* These are sets of peers, as bit masks. The member in seat n has bit n - 1. */
 struct shortage_peers {
     uint32_t able; /* the other voters that are heard, and can vote */
     /* These peers can send their state as a stream, and have applied more than this member. */
@@ -61,41 +63,46 @@ struct shortage { /* begins as all zero, and then limits nothing */
     struct shortage_room room;
     uint64_t admitted_bytes; /* the total size of the commands accepted from peers */
     uint64_t limit_bytes;    /* the limit for admitted_bytes */
-    uint64_t grace_bytes;    /* what small commands have taken beyond the limit */
+    uint64_t grace_bytes;    /* the bytes of small commands accepted beyond limit_bytes */
 
     bool is_paused;
     uint64_t paused_ns;
     uint64_t lacked_bytes; /* The pause ends when there is room for this many bytes. */
 
     uint32_t asked_seat; /* the seat, minus 1, of the peer that was asked last */
-    uint64_t ask_ns;     /* the earliest time of the next question */
+    uint64_t ask_ns;     /* the earliest time of the next request for a state */
     bool
-        wants_whole; /* The changes alone do not fit, so the next question is for the whole state. */
-    bool asks_whole; /* The last question was for the whole state. */
-    /* The member may rely on each peer's state until this time. The index is the seat minus 1. */
+        /* A transfer of only the changes does not fit, so the next request is for the whole
+         * state. */
+        wants_whole;
+    bool asks_whole; /* The last request was for the whole state. */
+    /* Until this time, each peer counts as having a whole state that contains this member's. The
+     * index is the seat minus 1. */
     uint64_t proved_until_ns[DECREE_MEMBERS_MAX];
     /* The member must delete its own state, to make room for a peer's. */
     bool gives_up;
 };
 
-/* Reports a measurement. It began when shortage->admitted_bytes had the value `admitted`. */
+/* Reports a new measurement of the free disk space. `admitted` is the value that
+ * shortage->admitted_bytes had when the measurement began. */
 void shortage_on_room(struct shortage *shortage, const struct shortage_room *room,
                       uint64_t admitted, uint64_t now_ns);
 
-/* Returns true, and counts the commands, if there is room for them and no pause. Otherwise shortage_admits() decides. */
+/* This is the fast path for a peer's commands of this size. It returns true, and counts them, if
+ * they fit and the member is not pausing. Otherwise call shortage_admits(). */
 bool shortage_admits_at_once(struct shortage *shortage, uint64_t bytes);
 
-/* Returns false if the message must be dropped. is_vote says that its commands are not decided
- * yet. */
+/* Decides about a peer's message with commands of this size. Returns false if it must be dropped
+ * for lack of disk space. is_vote says that its commands are not decided yet. */
 bool shortage_admits(struct shortage *shortage, const struct shortage_peers *peers, uint64_t bytes,
                      bool is_vote, uint64_t now_ns);
 
-/* Returns true if the member should not vote in a slot behind a gap in its log. It could not apply such a command, so each
- * checkpoint would write the vote again. */
+/* Returns true if the member should not vote in a slot after a gap in its log, because its disk is
+ * nearly full. It could not apply such a command, so each checkpoint would write the vote again. */
 bool shortage_shuns_gaps(const struct shortage *shortage, const struct shortage_peers *peers);
 
-/* Returns true if the pause has lasted for SHORTAGE_WAIT_NS, and the cluster continues without this
- * member. */
+/* Returns true if the member has dropped its peers' commands for SHORTAGE_WAIT_NS, and the cluster
+ * continues without it. */
 bool shortage_is_on(const struct shortage *shortage, const struct shortage_peers *peers,
                     uint64_t now_ns);
 
@@ -103,8 +110,9 @@ bool shortage_is_on(const struct shortage *shortage, const struct shortage_peers
  * asks_whole is set, it must ask for the whole state. */
 bool shortage_asks(struct shortage *shortage, const struct shortage_peers *peers, uint64_t now_ns);
 
-/* Decides about a stream of this size that a peer has begun. `seat` is the peer's seat minus 1.
- * is_whole says that the stream is a whole state which contains this member's. */
+/* Decides whether to accept a state transfer of this size that a peer has begun. `seat` is the
+ * peer's seat minus 1. is_whole says that the transfer is a whole state which contains this
+ * member's. */
 enum shortage_verdict shortage_judge(struct shortage *shortage, const struct shortage_peers *peers,
                                      uint32_t seat, uint64_t bytes, bool is_whole, uint64_t now_ns);
 

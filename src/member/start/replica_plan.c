@@ -8,7 +8,7 @@
 #include <strings.h>
 
 #define NAMES_BYTES 400u
-/* A request counts in the round in which it arrives, and in the next. */
+/* A request to found the cluster is valid in the round in which it arrives, and in the next. */
 #define REQUEST_ROUNDS 2u
 
 /* ---- names and addresses ---- */
@@ -144,7 +144,8 @@ static uint32_t replicas_below(const struct replicas *replicas, uint32_t end)
     return (1u << (end < replicas->all.count ? end : replicas->all.count)) - 1;
 }
 
-/* A recovery leaves one member, which is not pinned. Only a running cluster adds or pins members. */
+/* `decree recover` leaves a roster without ROSTER_PINNED members. Only a running cluster pins
+ * members, so such a roster has never started. */
 bool replica_round_has_new_store(const struct replica_round *round)
 {
     const struct roster *own = round->own;
@@ -210,7 +211,8 @@ uint32_t replica_round_begin(struct replica_round *round)
     return round_needed(round) | (round->is_last ? beyond & ~1u : 0);
 }
 
-/* Double quotes are replaced, because a log line shows the text between quotes. */
+/* Records why a replica has not answered. Double quotes are replaced, because a log line shows the
+ * text between quotes. */
 void replica_round_miss(struct replica_round *round, uint32_t number, const char *failure)
 {
     char *text = round->failures[number];
@@ -221,7 +223,9 @@ void replica_round_miss(struct replica_round *round, uint32_t number, const char
             *text = '\'';
 }
 
-/* A founder that stops early may not have stored its cluster's identity. The cluster knows its folder, though. */
+/* Returns true if the roster in round->answer is that of this replica's own cluster. A founder that
+ * has stopped early may not have stored the cluster's identity. It is then recognized by its
+ * folder's number. */
 static bool round_answer_is_own(const struct replica_round *round)
 {
     for (uint32_t i = 0; round->own->identity == 0 && i < round->answer.count; i++)
@@ -230,7 +234,8 @@ static bool round_answer_is_own(const struct replica_round *round)
     return round->answer.identity == round->own->identity;
 }
 
-/* An outdated name may lead to any program, also to another replica or to a member of another cluster. */
+/* Records a replica's answer. That is checked first, because an outdated host name may lead to any
+ * program, also to another replica or to a member of another cluster. */
 void replica_round_hear(struct replica_round *round, uint32_t number, const uint8_t *data,
                         size_t size)
 {
@@ -304,9 +309,9 @@ static enum replica_step round_without_cluster(const struct replica_round *round
     return REPLICA_WAIT;
 }
 
-/* Returns true if a quorum of the voters has answered. A minority may have an outdated roster, with
- * a place that this replica has used before it lost its data. Voters that are not replicas cannot
- * be asked. */
+/* Returns true if a quorum of the voters has answered. A minority may have an outdated roster,
+ * which offers a member id that this replica has used before it lost its data. Voters that are not
+ * replicas cannot be asked. */
 static bool round_hears_quorum(const struct replica_round *round, char *reason)
 {
     const struct roster *roster = &round->peers.latest;
@@ -364,7 +369,8 @@ static enum replica_step round_with_data(const struct replica_round *round, char
         reason);
 }
 
-/* A founder that stops before its cluster has an identity may have to found it again. */
+/* Decides the next step of the program that requests a founding. It ends only once the cluster has
+ * an identity, because a founder that stops before that may have to found it again. */
 static enum replica_step round_of_requester(const struct replica_round *round, char *reason)
 {
     uint32_t silent = round_needed(round) & ~(round->empty | round->members);

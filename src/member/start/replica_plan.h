@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* replica_plan.h -- the decisions of --auto-join, with which numbered replicas found, join and mend their cluster
- * without an operator. These functions are pure; src/io/replicas/ makes the calls.
+/* replica_plan.h -- the decisions of --auto-join. With that flag, numbered servers (replicas) create, join and repair their
+ * cluster without an operator. These functions are pure; src/io/replicas/ makes the calls.
  *
  * A replica without data is no member yet. It opens only its peer port, and asks the others in rounds:
  *
@@ -47,13 +47,14 @@
 #define REPLICA_FOUND_QUERY "found"
 #define REPLICA_NOTICE_BYTES (CLUSTER_ENTRY_BYTES + 16u)
 #define REPLICA_FAILURE_BYTES 200u
-/* Just before a founding, this many replicas beyond the count are asked too, because the count may
- * be outdated. Their host names need not exist, so the founding does not wait for their answers. */
+/* Just before a cluster is founded, this many replicas beyond replicas.count are asked too, because
+ * that count may be outdated. Their host names need not exist, so the founding does not wait for
+ * their answers. */
 #define REPLICAS_BEYOND 4u
 /* A replica with data waits this long for silent ones, which may be starting at the same moment. */
 #define REPLICA_PATIENCE_MS 5000u
 
-struct replicas {   /* all zero: the member is no replica */
+struct replicas {   /* All zero means that --auto-join is off. */
     uint32_t count; /* the replicas 0 to count - 1 should exist */
     /* The names and addresses that the pattern yields for 0, 1, and so on. There are at least
      * `count`. */
@@ -65,11 +66,12 @@ struct replicas {   /* all zero: the member is no replica */
 int replicas_parse(struct replicas *ret_replicas, const char *pattern, uint32_t count,
                    char *sentence);
 
-/* Writes what this replica answers while it has no data into REPLICA_NOTICE_BYTES, and returns the size. */
+/* Writes the line "no data: ...", with which the replica `number` answers while it has no data.
+ * ret_text has room for REPLICA_NOTICE_BYTES. Returns the size. */
 size_t replica_notice_write(const struct replicas *replicas, uint32_t number, char *ret_text);
 
-/* These parse untrusted input. The first returns true if it is that replica's answer "no data". The
- * second reads the replica's number from a query. */
+/* These parse untrusted input. replica_notice_is() returns true if `data` is the answer "no data"
+ * of the replica `number`. replica_query_parse() reads the number from a query "replica=N". */
 bool replica_notice_is(const struct replicas *replicas, uint32_t number, const uint8_t *data,
                        size_t size);
 bool replica_query_parse(const struct replicas *replicas, const char *query, size_t size,
@@ -77,31 +79,39 @@ bool replica_query_parse(const struct replicas *replicas, const char *query, siz
 
 /* ---- a replica before it is a member ---- */
 
-struct replica_round { /* in a set, bit i stands for replica i */
+struct replica_round { /* In each set below, bit i stands for replica i. */
     const struct replicas *replicas;
     uint32_t self;
     bool is_restored; /* the folder has a snapshot, with which only a new cluster can begin */
     /* This is the roster in the folder, or NULL if the replica has no data. */
     const struct roster *own;
-    uint64_t folder; /* the random number of that folder */
-    /* This is the identity of the last recovered store that has started from that folder, or 0. */
+    uint64_t folder; /* the random number that identifies the replica's data folder */
+    /* This is the identity of the last store that `decree recover` has made and that has then
+     * started from this replica's folder, or 0. */
     uint64_t started_store;
-    /* Before a new store begins, this many replicas must answer, even if the count is lower. 0 means the count. */
+    /* Before a new store begins, this many replicas must answer, even if replicas->count is lower.
+     * 0 means replicas->count. */
     uint32_t awaited;
     bool needs_request; /* an empty cluster is founded only on request */
-    bool is_requester;  /* this program is no replica, and makes that request */
-    bool has_trace;     /* the requester has found a trace of an earlier store, so it only asks */
-    uint64_t waited_ms; /* since the first round; the caller keeps it current */
+    bool is_requester;  /* This program is not a replica; it requests a founding. */
+    /* The requester has found a trace of an earlier store. So it only asks the replicas, and
+     * requests no founding. */
+    bool has_trace;
+    uint64_t waited_ms; /* the time since the first round; the caller updates it */
 
     /* This is the set of replicas that any answer has listed as members, in this round or an
      * earlier one. */
     uint32_t known;
-    uint32_t request_rounds; /* the last request counts until so many more rounds have begun */
+    uint32_t request_rounds; /* A request to found stays valid for so many more rounds. */
 
-    bool is_last;             /* replica 0 founds the cluster if the answers stay as they were */
-    uint32_t empty, members;  /* these have answered in this round; all others count as silent */
-    uint32_t foreign;         /* these members have another store than `own` */
-    struct start_peers peers; /* the latest roster of this round */
+    /* All others had no data in the previous round. Replica 0 founds the cluster if this round
+     * confirms that. */
+    bool is_last;
+    /* These replicas have answered in this round, with "no data" or with a roster. All others count
+     * as silent. */
+    uint32_t empty, members;
+    uint32_t foreign;         /* the replicas in `members` that have another store than `own` */
+    struct start_peers peers; /* has the latest roster that an answer of this round contained */
     struct roster answer;
     char failures[DECREE_MEMBERS_MAX][REPLICA_FAILURE_BYTES];
 };
@@ -112,29 +122,34 @@ enum replica_step { REPLICA_WAIT = 1, REPLICA_FOUND, REPLICA_JOIN, REPLICA_REFUS
  * replica starts, the caller stores own->identity durably, and passes it as started_store later. */
 bool replica_round_has_new_store(const struct replica_round *round);
 
-/* Returns false if a replica with data may start without a round. */
+/* Returns true if a replica with data must ask the others before it starts, because its roster
+ * lacks a majority of the replicas. */
 bool replica_round_is_due(const struct replica_round *round);
 
-/* Takes the untrusted query of a GET /roster that this replica has received. */
+/* Notes a request to found the cluster, if the query of a received GET /roster is one. The query is
+ * untrusted. */
 void replica_round_hear_query(struct replica_round *round, const char *query, size_t size);
 
-/* Forgets the last answers, and returns the set to ask. */
+/* Begins a round of questions. It forgets the last answers, and returns the set of replicas to
+ * ask. */
 uint32_t replica_round_begin(struct replica_round *round);
 
 void replica_round_hear(struct replica_round *round, uint32_t number, const uint8_t *data,
                         size_t size);
 void replica_round_miss(struct replica_round *round, uint32_t number, const char *failure);
 
-/* REPLICA_JOIN lets a replica with data start, and ends a requester. For any other replica, round->peers.latest then has
- * its place. After REPLICA_WAIT, reason says what the replica waits for. It has room for SENTENCE_BYTES.
- * REPLICA_REFUSE ends a requester that has a trace, when all replicas are empty. */
+/* Decides the next step from the answers of this round. After REPLICA_JOIN, a replica with data
+ * starts, and a requester exits. A replica without data then finds its place in
+ * round->peers.latest. After REPLICA_WAIT, `reason` (SENTENCE_BYTES) says what the replica waits
+ * for. REPLICA_REFUSE ends a requester with has_trace when no replica has data. */
 enum replica_step replica_round_decide(const struct replica_round *round, char *reason);
 
 /* ---- the leader ---- */
 
-/* Drafts the change of members that admits a replica. Returns false if the replica needs none, or
- * its member runs. Otherwise the change is due if the replica answers afterwards that it has no
- * data. It names its target by id, so it cannot hit a successor that has started since. */
+/* Drafts the change of members that admits the replica `number`. Returns false if the replica needs
+ * none, or its member is running (heard_seats). Otherwise the leader proposes the change if the
+ * replica answers afterwards that it has no data. The change names the member to replace by id, so
+ * it cannot hit a successor that has started since. */
 bool replica_plan_change(const struct replicas *replicas, uint32_t number,
                          const struct roster *roster, uint32_t heard_seats,
                          struct roster_change *ret_change);
