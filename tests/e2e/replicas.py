@@ -41,7 +41,7 @@ class Replicas(Cluster):
         return done.stdout if done.returncode == 0 else ""
 
     def voters(self, *numbers):
-        """Waits until these are the members, all vote, and each has the key. Returns their ids by name."""
+        """Waits until each of these replicas logs that they are the only members, and all vote. Returns their ids by name."""
         names = ",".join(f"db-{number}" for number in numbers)
 
         def is_settled(node):
