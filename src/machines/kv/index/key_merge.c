@@ -43,7 +43,9 @@ struct block {
 
 struct batch {
     struct block *block; /* the first block that is not used up */
-    uint32_t at;
+    /* The merge has read `at` of that block's `size` bytes. The size is copied here, because the
+     * block's head is no longer in the cache. */
+    uint32_t at, size;
     struct merged_record head;
 };
 
@@ -108,6 +110,7 @@ static void batch_drop_block(struct batch *batch, struct allocator *allocator)
 
     batch->block = block->next;
     batch->at = 0;
+    batch->size = batch->block != NULL ? batch->block->size : 0;
     allocator_free(allocator, block, sizeof(*block));
 }
 
@@ -173,6 +176,7 @@ void key_merge_close_batch(struct key_merge *merge)
 {
     struct allocator *allocator = merge->store->allocator;
     struct kv_bytes before = {NULL, 0};
+    struct batch *batch;
     struct block *block;
 
     if (merge->count == 0)
@@ -181,12 +185,14 @@ void key_merge_close_batch(struct key_merge *merge)
         merge->batches = allocator_grow(allocator, merge->batches, &merge->batch_capacity,
                                         sizeof(merge->batches[0]));
     block = block_new(allocator);
-    merge->batches[merge->batch_count++] = (struct batch){.block = block};
+    batch = &merge->batches[merge->batch_count++];
+    *batch = (struct batch){.block = block};
     key_sort(merge->keys, (uint32_t)merge->count, merge->places);
     for (size_t i = 0; i < merge->count; i++) {
         struct kv_bytes copy = merge->keys[merge->places[i].at];
 
-        if (i + KEYS_AHEAD < merge->count) {
+        if (i + 2 * (size_t)KEYS_AHEAD < merge->count) {
+            __builtin_prefetch(&merge->keys[merge->places[i + 2 * (size_t)KEYS_AHEAD].at]);
             __builtin_prefetch(merge->keys[merge->places[i + KEYS_AHEAD].at].data);
             __builtin_prefetch(&merge->added[merge->places[i + KEYS_AHEAD].at]);
         }
@@ -196,6 +202,7 @@ void key_merge_close_batch(struct key_merge *merge)
         block_add(block, &merge->added[merge->places[i].at], copy, key_shared(before, copy));
         before = copy;
     }
+    batch->size = batch->block->size;
     merge->count = merge->near_size = 0;
 }
 
@@ -224,7 +231,7 @@ static uint64_t batch_advance(struct batch *batch, struct allocator *allocator)
     uint64_t tagged;
     uint32_t shared;
 
-    if (batch->at == batch->block->size)
+    if (batch->at == batch->size)
         batch_drop_block(batch, allocator);
     if (batch->block == NULL)
         return CODE_END;
@@ -280,13 +287,19 @@ static bool break_tie(const struct key_merge *merge, struct player *one, struct 
 static inline struct player play(const struct key_merge *merge, struct player *node,
                                  struct player player)
 {
-    struct player both[2] = {*node, player};
-    bool wins = player.code < node->code;
+    uint64_t loses = -(uint64_t)(player.code >= node->code), code_change;
+    size_t batch_change;
 
-    if (player.code == node->code && player.code != CODE_END)
-        wins = break_tie(merge, &both[1], &both[0]);
-    *node = both[!wins];
-    return both[wins];
+    if (player.code == node->code && player.code != CODE_END) {
+        struct player tied = player; /* Only this copy needs an address. */
+
+        loses = -(uint64_t)!break_tie(merge, &tied, node);
+        player.code = tied.code;
+    }
+    code_change = (player.code ^ node->code) & loses;
+    batch_change = (player.batch ^ node->batch) & (size_t)loses;
+    *node = (struct player){node->code ^ code_change, node->batch ^ batch_change};
+    return (struct player){player.code ^ code_change, player.batch ^ batch_change};
 }
 
 /* Builds the tree of losers below a node, and returns the winner. Node n has the children 2n and 2n
@@ -306,6 +319,7 @@ static struct player play_below(struct key_merge *merge, size_t node)
 const struct merged_record *key_merge_next(struct key_merge *merge)
 {
     struct allocator *allocator = merge->store->allocator;
+    const struct batch *winner;
     struct player player;
 
     assert(merge->count == 0);
@@ -322,5 +336,10 @@ const struct merged_record *key_merge_next(struct key_merge *merge)
             player = play(merge, &merge->tree[node], player);
     }
     merge->tree[0] = player;
-    return player.code == CODE_END ? NULL : &merge->batches[player.batch].head;
+    if (player.code == CODE_END)
+        return NULL;
+    /* The next call reads this batch's next entry. */
+    winner = &merge->batches[player.batch];
+    __builtin_prefetch(winner->block->bytes + winner->at);
+    return &winner->head;
 }

@@ -13,6 +13,10 @@
 #include "snapshot_format.h"
 
 #define VISITS_PER_CALL 1024u
+/* A walk prefetches the bytes that lie this far after a record, because the processor's own
+ * prefetching stops at the end of each page. */
+#define BYTES_AHEAD 2048u
+#define CACHE_LINE_BYTES 64u
 #define LEASES_AHEAD 16u /* This many leases are prefetched before they are read. */
 
 struct chunk {
@@ -288,6 +292,12 @@ static bool next_record(struct snapshot_writer *writer, struct slab_item *ret_it
            ret_item->record.revision.main <= writer->header.revision;
 }
 
+static void prefetch_after(struct kv_bytes bytes)
+{
+    for (size_t at = 0; at < bytes.size && at < BYTES_AHEAD; at += CACHE_LINE_BYTES)
+        __builtin_prefetch((const void *)((uintptr_t)bytes.data + BYTES_AHEAD + at));
+}
+
 static bool add_records(struct snapshot_writer *writer, uint32_t *visits)
 {
     for (; *visits > 0 && !chunk_is_full(writer) && !writer->failed; --*visits) {
@@ -296,10 +306,13 @@ static bool add_records(struct snapshot_writer *writer, uint32_t *visits)
 
         if (!next_record(writer, &item, &position))
             return false;
+        prefetch_after(item.record.key);
         if (!is_needed(writer, &item.record, position))
             continue;
-        if (writer->measured)
+        if (writer->measured) {
+            prefetch_after(item.record.value);
             (void)store_check_item(&writer->kv->store, position, &item);
+        }
         add_record(writer, &item.record);
     }
     return true;
