@@ -5,7 +5,7 @@ server_needs = [etcd_dep, base_dep, paxos_dep, kv_dep, log_dep, loop_dep, proto_
   replicas_dep, features_server_needs]
 server_lib = static_library('server',
   'etcd_front.c', 'failed_journal.c', 'failpoint_port.c', 'host_store.c', 'member_exchange.c', 'member_memory.c',
-  '../io/slabs/safe_map.c', '../io/slabs/slab_files.c', '../io/slabs/sudden_end.c',
+  '../io/slabs/late_syncs.c', '../io/slabs/safe_map.c', '../io/slabs/slab_files.c', '../io/slabs/sudden_end.c',
   'notify.c', 'request_inflate.c', 'serve.c', 'serve_listen.c', 'serve_tls.c', 'serve_warnings.c', 'sha256.c',
   'snapshot_file.c', 'start_report.c', 'store_checks.c', 'system_ports.c',
   'disk_watch.c', 'serve_limit.c', 'serve_ready.c', 'serve_stop.c', 'server_feature.c', 'space_meter.c',

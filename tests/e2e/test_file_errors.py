@@ -7,11 +7,14 @@ import errno
 import os
 import pathlib
 import shutil
+import subprocess
 import zlib
 
 import pytest
 
 import rpc
+from etcd_files import database, put
+from nodes import DECREE
 from wait import wait_until
 
 ERRORS = [errno.EIO, errno.EACCES, errno.ENOSPC, errno.ENOMEM, errno.EMFILE]
@@ -143,3 +146,25 @@ def test_a_member_with_peers_waits_for_an_unreadable_file_and_repairs_a_lost_sec
     wait_until(lambda: " repaired " in node.text_of_log(), 60, "the peers repair the member")
     assert "data_unreadable" in node.text_of_log() and member.names_cause() and "damage" not in node.text_of_log()
     member.check_data()
+
+
+def test_a_restore_succeeds_only_after_the_sync_of_each_slab_file(tmp_path):
+    source, data, fault, listed = (tmp_path / name for name in ("source", "data", "fault", "list"))
+    source.write_bytes(database(key=[put(2 + i, b"%d" % i, bytes(1 << 20), 2 + i, 1) for i in range(40)]))
+    command = [DECREE, "snapshot", "restore", source, "--data", data]
+    environment = dict(os.environ, LD_PRELOAD=os.environ["FILE_ERRORS"], FILES_FOLDER=str(data), FILES_LIST=str(listed),
+                       FILES_FAULT=str(fault), DECREE_MEMORY_LIMIT="128MiB")
+
+    fault.write_text(f"{errno.EIO} sync .slabs\n")
+    failed = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=120)
+    assert failed.returncode == 74 and os.strerror(errno.EIO) in failed.stderr and "damage" not in failed.stderr, failed.stderr
+    assert os.listdir(data) == ["base.snapshot.part"]
+
+    fault.unlink()
+    listed.touch()
+    subprocess.run(command, env=environment, check=True, timeout=120)
+    operations = listed.read_text().splitlines()
+    before = operations[:operations.index("pwrite base.snapshot.part")]
+    assert before.count("sync .slabs") == before.count("create .slabs") > 1
+    assert "sync ." in before[len(before) - before[::-1].index("create .slabs"):]
+    assert operations.index("sync .slabs") > operations.index("mmap .slabs"), "the restore has waited for a sync"

@@ -13,6 +13,7 @@ endforeach
 foreach name, sources : {
     'audit_log': files('../../src/server/auth/audit_log.c'),
     'auth_workers': files('../../src/server/auth/auth_workers.c'),
+    'late_syncs': files('../../src/io/slabs/late_syncs.c'),
     'safe_map': files('../../src/io/slabs/safe_map.c', '../../src/io/slabs/sudden_end.c'),
     'space_meter': files('../../src/server/space_meter.c'),
     'start_report': files('../../src/server/start_report.c', '../../src/server/notify.c')}

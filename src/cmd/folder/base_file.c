@@ -37,6 +37,7 @@ struct base_file {
     const struct logger *logger;
     char *sentence;
     struct base_store store;
+    struct late_syncs late_syncs;
     struct kv *kv;                  /* NULL until the store is complete */
     struct snapshot_loader *loader; /* NULL: no bytes have been added */
     /* This keeps the store's own callback for events of its slab files, while this file replaces
@@ -134,10 +135,22 @@ static int fail_on_disk(const struct base_file *file, const char *what, int erro
                          store_errno_is_full(error) ? "; free some space, and try again" : "");
 }
 
-static int fail_in_store(const struct base_file *file)
+/* Waits until the slab files that were written so far are durable. */
+static int finish_syncs(struct base_file *file)
 {
-    if (file->disk_error != 0)
-        return fail_on_disk(file, "write a slab file", file->disk_error);
+    int error = late_syncs_finish(&file->late_syncs);
+
+    return error == 0 ? 0 : fail_on_disk(file, "write a slab file", error);
+}
+
+/* Explains a failure of the store. A file that cannot be read may be one whose write has failed. */
+static int fail_in_store(struct base_file *file)
+{
+    int error = file->disk_error != 0 ? fail_on_disk(file, "write a slab file", file->disk_error)
+                                      : finish_syncs(file);
+
+    if (error != 0)
+        return error;
     if (slab_folder_spoiled_reads(&file->store.store.folder) > 0)
         return fail_on_disk(file, "read a new slab file", EIO);
     return sentence_explain(file->sentence, DECREE_NOMEM);
@@ -147,6 +160,11 @@ static void note_event(void *context, const struct slab_event *event)
 {
     if (event->kind == SLAB_WRITE_FAILED || event->kind == SLAB_WRITES_AGAIN)
         unfinished->disk_error = event->error;
+    /* The store would call the file damaged, but the kernel drops what it has failed to write. */
+    if (event->kind == SLAB_TABLE_NEEDED && finish_syncs(unfinished) != 0) {
+        remove_own_slab_files(unfinished);
+        sudden_end(exit_status(DECREE_IO), "%s", unfinished->sentence);
+    }
     unfinished->report(context, event);
 }
 
@@ -217,6 +235,7 @@ int base_file_open(struct base_file **ret_file, const char *folder,
     file->folder = folder;
     file->logger = logger;
     file->sentence = sentence;
+    late_syncs_init(&file->late_syncs, fs_system(), folder);
     if (uv_sem_init(&file->filled, 0) != 0 || uv_sem_init(&file->emptied, PORTIONS - 1) != 0)
         abort(); /* Neither call can fail on Linux, where they allocate nothing. */
     error = mark_folder(file);
@@ -225,6 +244,7 @@ int base_file_open(struct base_file **ret_file, const char *folder,
                                  base_store_init(&file->store, limit, folder, HOST_STORE_SERVES));
     if (error != 0)
         return error;
+    slab_files_sync_late(file->store.store.files, &file->late_syncs);
     disk = &file->store.store.folder.disk;
     file->report = disk->report;
     disk->report = note_event;
@@ -260,7 +280,7 @@ void base_file_expect(struct base_file *file, const char *work, uint64_t bytes)
     file->progress.logger = file->logger;
 }
 
-static int check_load(const struct base_file *file, enum snapshot_error error)
+static int check_load(struct base_file *file, enum snapshot_error error)
 {
     uint64_t offset;
 
@@ -353,8 +373,10 @@ static void end_thread(struct base_file *file)
 
 int base_file_sum(struct base_file *file, uint8_t ret_sum[static SHA256_BYTES], uint64_t *ret_bytes)
 {
-    int error = file->kv != NULL ? add_snapshot_of(file, file->kv, "summing the store") : 0;
+    int error;
 
+    late_syncs_begin(&file->late_syncs);
+    error = file->kv != NULL ? add_snapshot_of(file, file->kv, "summing the store") : 0;
     if (error == 0 && file->portions[file->filling].size > 0)
         error = hand_over(file);
     if (error == 0 && file->kv == NULL)
@@ -434,6 +456,9 @@ int base_file_write(struct base_file *file, const uint8_t sum[static SHA256_BYTE
     int error;
 
     assert(file->kv != NULL);
+    error = finish_syncs(file);
+    if (error != 0)
+        return error;
     remove_slab_files((struct removal){file->folder, slabs->first_number, slabs->next_number});
     if (!image_should_be_list(file->kv) && !kv_build_skipped_index(file->kv))
         return fail_in_store(file);
@@ -468,6 +493,7 @@ void base_file_close(struct base_file *file)
     snapshot_loader_free(file->loader);
     kv_free(file->kv);
     base_store_release(&file->store);
+    late_syncs_release(&file->late_syncs);
     if (!file->is_whole)
         remove_own_slab_files(file);
     unfinished = NULL;

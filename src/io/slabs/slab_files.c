@@ -63,6 +63,7 @@ struct worker {
 struct slab_files {
     struct slab_files_options options;
     struct slab_disk disk;
+    struct late_syncs *late; /* may be NULL */
     /* The first two workers take ordinary and urgent jobs. The others punch holes and remove files,
      * and start when they are needed. */
     struct worker workers[WORKERS];
@@ -159,6 +160,11 @@ static void files_close(void *context, int file)
     close(file);
 }
 
+static bool syncs_late(const struct slab_files *files)
+{
+    return files->late != NULL && late_syncs_are_open(files->late);
+}
+
 /* Writes the bytes, and starts their write-back at once. Otherwise all pages would go out with the
  * sync, and delay the journal's syncs. Waiting for the write-back consumes the error of a failed
  * write, which the sync would then miss, so the error is returned here.
@@ -174,7 +180,7 @@ static int files_write(void *context, int file, const uint8_t *data, size_t size
     int error = files->is_cancelled ? SLAB_CANCELLED
                                     : -fs_write_all(fs_system(), file, data, size, offset);
 
-    if (error != 0)
+    if (error != 0 || syncs_late(files))
         return error;
     (void)sync_file_range(file, (off_t)offset, (off_t)size, SYNC_FILE_RANGE_WRITE);
     if (end > behind + size &&
@@ -205,7 +211,10 @@ static void files_rest(void *context, uint32_t factor)
 
 static int files_sync(void *context, int file)
 {
-    (void)context;
+    const struct slab_files *files = context;
+
+    if (files->late != NULL && late_syncs_add(files->late, file))
+        return 0;
     return -fs_system()->ops->sync(fs_system(), file);
 }
 
@@ -213,7 +222,7 @@ static int files_sync_folder(void *context)
 {
     const struct slab_files *files = context;
 
-    return files->options.are_unnamed
+    return files->options.are_unnamed || syncs_late(files)
                ? 0
                : -fs_system()->ops->sync_directory(fs_system(), files->options.directory);
 }
@@ -628,6 +637,11 @@ void slab_files_note_write(struct slab_files *files)
 void slab_files_note_load(struct slab_files *files)
 {
     files->loaded_ns = thread_now_ns();
+}
+
+void slab_files_sync_late(struct slab_files *files, struct late_syncs *late)
+{
+    files->late = late;
 }
 
 int slab_files_lock(const struct slab_files *files, int *ret_file)

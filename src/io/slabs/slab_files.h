@@ -12,6 +12,7 @@
 #ifndef DECREE_IO_SLAB_FILES_H
 #define DECREE_IO_SLAB_FILES_H
 
+#include "late_syncs.h"
 #include "logger.h"
 #include "slab_disk.h"
 
@@ -53,6 +54,11 @@ void slab_files_note_write(struct slab_files *files);
 /* Reports that a part of a whole store has arrived for loading. Values that are written soon after
  * that do not stay in the page cache. */
 void slab_files_note_load(struct slab_files *files);
+
+/* Leaves the syncs of new files to `late` while that takes them, and the time of their writing to
+ * the kernel. The store then reads files that may not be durable. Call this before the first job.
+ * `late` is borrowed until slab_files_close(). */
+void slab_files_sync_late(struct slab_files *files, struct late_syncs *late);
 
 /* Takes the journal's lock on the directory, until the file is closed. Returns 0 or an errno. */
 int slab_files_lock(const struct slab_files *files, int *ret_file);

@@ -286,8 +286,8 @@ static void write_each(struct file_out *out,
     }
 }
 
-/* Writes and syncs the file. The store may read it only after the sync, because the kernel drops
- * pages that it has failed to write. */
+/* Writes and syncs the file. A member's store may read it only after the sync, because the kernel
+ * drops pages that it has failed to write. */
 static void fill_file(struct file_out *out)
 {
     const struct slab_disk *disk = out->disk;

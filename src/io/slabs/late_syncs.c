@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: MIT */
+/* late_syncs.c -- postpones the syncs of new files; see late_syncs.h. */
+#include "late_syncs.h"
+
+#include <fcntl.h>
+#include <sys/resource.h>
+
+#include "thread_util.h"
+
+/* The waiting files take at most one in this many of the descriptors that the process may have. */
+#define DESCRIPTOR_SHARE 4u
+
+void late_syncs_init(struct late_syncs *late, struct fs *fs, const char *directory)
+{
+    struct rlimit limit;
+
+    *late = (struct late_syncs){
+        .fs = fs, .directory = directory, .capacity = LATE_SYNCS_MAX, .is_open = true};
+    if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur / DESCRIPTOR_SHARE < LATE_SYNCS_MAX)
+        late->capacity = (size_t)(limit.rlim_cur / DESCRIPTOR_SHARE);
+    pthread_mutex_init(&late->mutex, NULL);
+}
+
+bool late_syncs_are_open(struct late_syncs *late)
+{
+    bool is_open;
+
+    pthread_mutex_lock(&late->mutex);
+    is_open = late->is_open;
+    pthread_mutex_unlock(&late->mutex);
+    return is_open;
+}
+
+/* After an error the file is only closed, because the command has failed anyway. */
+static void sync_oldest(struct late_syncs *late)
+{
+    int file = late->files[late->synced++ % LATE_SYNCS_MAX];
+
+    if (late->error == 0)
+        late->error = -late->fs->ops->sync(late->fs, file);
+    late->fs->ops->close(late->fs, file);
+}
+
+bool late_syncs_add(struct late_syncs *late, int file)
+{
+    int copy = -1;
+
+    pthread_mutex_lock(&late->mutex);
+    if (late->is_open && late->capacity > 0) {
+        if (late->added - late->synced == late->capacity)
+            sync_oldest(late);
+        copy = fcntl(file, F_DUPFD_CLOEXEC, 0);
+    }
+    if (copy >= 0)
+        late->files[late->added++ % LATE_SYNCS_MAX] = copy;
+    pthread_mutex_unlock(&late->mutex);
+    return copy >= 0;
+}
+
+static void *sync_all(void *argument)
+{
+    struct late_syncs *late = argument;
+
+    /* Start to write all files before the first sync, so that the disk never waits for work. */
+    for (size_t i = late->synced; i < late->added; i++)
+        (void)sync_file_range(late->files[i % LATE_SYNCS_MAX], 0, 0, SYNC_FILE_RANGE_WRITE);
+    while (late->synced < late->added)
+        sync_oldest(late);
+    if (late->error == 0)
+        late->error = -late->fs->ops->sync_directory(late->fs, late->directory);
+    return NULL;
+}
+
+void late_syncs_begin(struct late_syncs *late)
+{
+    bool was_open;
+
+    pthread_mutex_lock(&late->mutex);
+    was_open = late->is_open;
+    late->is_open = false;
+    pthread_mutex_unlock(&late->mutex);
+    if (!was_open)
+        return;
+    late->has_thread = thread_start(&late->thread, "late_syncs", sync_all, late) == 0;
+    if (!late->has_thread)
+        (void)sync_all(late);
+}
+
+static void join_thread(struct late_syncs *late)
+{
+    if (late->has_thread)
+        (void)pthread_join(late->thread, NULL);
+    late->has_thread = false;
+}
+
+int late_syncs_finish(struct late_syncs *late)
+{
+    late_syncs_begin(late);
+    join_thread(late);
+    return late->error;
+}
+
+void late_syncs_release(struct late_syncs *late)
+{
+    join_thread(late);
+    while (late->synced < late->added)
+        late->fs->ops->close(late->fs, late->files[late->synced++ % LATE_SYNCS_MAX]);
+    pthread_mutex_destroy(&late->mutex);
+}

@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: MIT */
+/* late_syncs.h -- postpones the syncs of a folder's new files, for a command that needs none of them to be durable before its end.
+ *
+ *     late_syncs_init() -> late_syncs_add() ... -> late_syncs_begin() -> late_syncs_finish() -> late_syncs_release()
+ *
+ * A restore is first limited by the disk, and then by the processor. With late syncs, a part of its writing moves to that second phase.
+ * Each file stays open until its sync, because a descriptor that is opened later may miss the error of a failed write.
+ *
+ * Any thread may call late_syncs_add() and late_syncs_are_open(). Only the owner calls the other functions.
+ */
+#ifndef DECREE_IO_LATE_SYNCS_H
+#define DECREE_IO_LATE_SYNCS_H
+
+#include <pthread.h>
+
+#include "fs_util.h"
+
+/* At most this many files wait. They hold about 10 GB, which is more than Linux usually leaves
+ * unwritten. */
+#define LATE_SYNCS_MAX 256u
+
+struct late_syncs {
+    struct fs *fs;
+    const char *directory;
+    pthread_t thread;
+    bool has_thread;
+    size_t capacity;
+    pthread_mutex_t mutex; /* It protects the fields below until late_syncs_begin(). */
+    bool is_open;
+    int error;            /* the errno of the first sync that has failed */
+    size_t added, synced; /* These count files. The ring `files` holds those between them. */
+    int files[LATE_SYNCS_MAX];
+};
+
+/* The arguments are borrowed until late_syncs_release(). */
+void late_syncs_init(struct late_syncs *late, struct fs *fs, const char *directory);
+
+/* Returns true until late_syncs_begin(). The files that the directory has at that moment need no
+ * sync of the directory by the caller. */
+bool late_syncs_are_open(struct late_syncs *late);
+
+/* Promises to sync the file, whose descriptor the caller may then close. If too many files wait, it
+ * first syncs the oldest. Returns false if the caller must sync the file itself. */
+bool late_syncs_add(struct late_syncs *late, int file);
+
+/* Begins to sync the waiting files and the directory on another thread. Later calls do nothing. */
+void late_syncs_begin(struct late_syncs *late);
+
+/* Waits until all that was promised is durable. Returns 0, or the errno of the first sync that has
+ * failed. It may be called again. */
+int late_syncs_finish(struct late_syncs *late);
+
+/* Closes the waiting files without a sync, unless the syncs have begun. */
+void late_syncs_release(struct late_syncs *late);
+
+#endif
