@@ -41,4 +41,7 @@
     X(origins_program)
 /* clang-format on */
 
+/* These features add kinds of runs to `decree sim`; see sim_feature.h. */
+#define SIM_FEATURES(X) X(migration_sim)
+
 #endif

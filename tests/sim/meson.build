@@ -91,6 +91,9 @@ foreach range : ['151..325', '326..500']
   test('sim-etcd-seeds-' + range, simulate, args: ['--etcd', '--seeds', range], suite: further_seeds, timeout: 180)
 endforeach
 
+test('sim-migration-seeds-1..320', simulate, args: ['--migration', '--seeds', '1..320'], suite: 'sim', timeout: 180)
+test('sim-migration', import('python').find_installation(), suite: further_seeds, timeout: 180, args: [files('test_migration.py'), simulate])
+
 # Single runs that once failed. These options take away what their seeds have come to draw since.
 etcd_alone = ['--etcd', '--leaf-keys', '0', '--key-bytes', '0', '--odd-values', '0', '--dead-link', '0', '--snapshot', '0', '--inspect', '0',
   '--outage', '0', '--auto-join', '0', '--recover', '0']

@@ -67,6 +67,7 @@ FEATURE_ROOMS = {
     **dict.fromkeys(("service", "mover", "relay"), "etcd"),
     "plan": "member/start",
     "threads": "server",
+    "sim": "sim",
     **dict.fromkeys(("cmd", "chat", "log", "synod"), "cmd"),
     "api": "api",
     "groups/sharing": "groups",

@@ -169,11 +169,6 @@ static void choose_options(const struct sim_arguments *arguments,
     ret_options->wire_ops = &sim_proto_wire;
     sim_choice_print(&choice, replay_options);
     opens_in_lab = ret_options->wire == 0 && !choice.etcd;
-    if (arguments->json)
-        (void)snprintf(fatal_json, sizeof(fatal_json),
-                       "{\"ok\":false,\"seed\":%" PRIu64 "%s%.64s%s,\"checker\":\"", seed,
-                       scenario != NULL ? ",\"scenario\":\"" : "",
-                       scenario != NULL ? scenario->name : "", scenario != NULL ? "\"" : "");
 }
 
 static void write_drawing(const struct sim_arguments *arguments, const struct sim_svg *svg)
@@ -218,13 +213,11 @@ static void catch_fatal_signal(int number)
     (void)sigaction(number, &action, NULL);
 }
 
-/* Runs one simulation, and adds it to the totals. Returns false if it has failed. */
-static bool run_one(const struct sim_arguments *arguments, const struct sim_scenario *scenario,
-                    uint64_t seed, struct sim_totals *totals)
+static void run_cluster(const struct sim_arguments *arguments, const struct sim_scenario *scenario,
+                        uint64_t seed, struct sim_result *ret_result)
 {
     struct sim_options options;
     struct sim_trace trace;
-    struct sim_result result;
     struct sim_svg svg;
 
     choose_options(arguments, scenario, seed, &options);
@@ -235,14 +228,39 @@ static bool run_one(const struct sim_arguments *arguments, const struct sim_scen
     running_arguments = arguments;
     running_svg = trace.svg;
     if (options.etcd)
-        sim_etcd_run(&options, &trace, &result);
+        sim_etcd_run(&options, &trace, ret_result);
     else
-        sim_run(&options, scenario, &trace, &result);
+        sim_run(&options, scenario, &trace, ret_result);
     running_svg = NULL;
     running_arguments = NULL;
     if (arguments->svg != NULL)
         write_drawing(arguments, &svg);
     sim_svg_release(&svg);
+}
+
+static void run_feature(const struct sim_arguments *arguments, uint64_t seed,
+                        struct sim_result *ret_result)
+{
+    (void)snprintf(replay_options, SIM_CHOICE_TEXT_BYTES, "--%s --seed %" PRIu64,
+                   arguments->feature->option, seed);
+    arguments->feature->run(seed, stdout, arguments->detail, ret_result);
+}
+
+/* Runs one simulation, and adds it to the totals. Returns false if it has failed. */
+static bool run_one(const struct sim_arguments *arguments, const struct sim_scenario *scenario,
+                    uint64_t seed, struct sim_totals *totals)
+{
+    struct sim_result result;
+
+    if (arguments->json)
+        (void)snprintf(fatal_json, sizeof(fatal_json),
+                       "{\"ok\":false,\"seed\":%" PRIu64 "%s%.64s%s,\"checker\":\"", seed,
+                       scenario != NULL ? ",\"scenario\":\"" : "",
+                       scenario != NULL ? scenario->name : "", scenario != NULL ? "\"" : "");
+    if (arguments->feature != NULL)
+        run_feature(arguments, seed, &result);
+    else
+        run_cluster(arguments, scenario, seed, &result);
     totals_add(totals, &result);
     if (!result.verdict.failed)
         return true;
@@ -316,6 +334,13 @@ static void print_totals(const struct sim_arguments *arguments, const struct sim
 
     if (arguments->json) {
         print_totals_json(arguments, totals, passed);
+    } else if (arguments->feature != NULL) {
+        printf("%s: %" PRIu64 " runs in %.1f s: %.0f virtual seconds, %" PRIu64 " events, %" PRIu64
+               " operations (%" PRIu64 " acknowledged), %" PRIu64 " faults",
+               totals->failures == 0 ? "ok" : "FAILED", totals->runs, passed,
+               (double)totals->virtual_ns / 1e9, totals->events, totals->operations,
+               totals->acknowledged, totals->crashes);
+        print_members_and_digest(totals);
     } else if (arguments->choice.registers) {
         print_register_totals(arguments, totals, passed);
     } else {

@@ -12,6 +12,7 @@
 #include "number.h"
 #include "soak_arguments.h"
 
+#define FEATURE_KEY 0x800
 #define KNOB_KEY 0x1000
 #define SVG_EVENTS_MAX 100000u
 
@@ -170,6 +171,17 @@ static void check_scenario(const struct sim_arguments *arguments, struct argp_st
     argp_error(state, "there is no scenario '%s'; `decree sim --list` lists them", name);
 }
 
+static void check_feature(const struct sim_arguments *arguments, struct argp_state *state)
+{
+    const struct sim_choice *choice = &arguments->choice;
+
+    if (arguments->feature != NULL &&
+        (choice->etcd || choice->registers || choice->scenario != NULL || soak_has_knobs(choice) ||
+         arguments->svg != NULL || arguments->is_soak || arguments->replay != NULL))
+        argp_error(state, "--%s combines only with --seed, --seeds, --trace and --json",
+                   arguments->feature->option);
+}
+
 static error_t sim_parse_option(int key, char *argument, struct argp_state *state)
 {
     struct sim_arguments *arguments = state->input;
@@ -177,6 +189,10 @@ static error_t sim_parse_option(int key, char *argument, struct argp_state *stat
 
     if (key >= KNOB_KEY && key < KNOB_KEY + (int)SIM_KNOBS_MAX) {
         parse_knob(arguments, key - KNOB_KEY, argument, state);
+        return 0;
+    }
+    if (key >= FEATURE_KEY && key < FEATURE_KEY + (int)SIM_FEATURES_MAX) {
+        arguments->feature = sim_features[key - FEATURE_KEY];
         return 0;
     }
     switch (key) {
@@ -202,6 +218,7 @@ static error_t sim_parse_option(int key, char *argument, struct argp_state *stat
         state->child_inputs[0] = arguments;
         return 0;
     case ARGP_KEY_END:
+        check_feature(arguments, state);
         check_scenario(arguments, state);
         check_drawing(arguments, state);
         return 0;
@@ -239,7 +256,7 @@ static error_t sim_parse_option(int key, char *argument, struct argp_state *stat
     }
 }
 
-/* The fixed options, then one per knob. names: room for the knobs' names with dashes. */
+/* Lists the fixed options, those of the features, and one for each knob. `names` gets the knobs' names with dashes. */
 static void build_options(struct argp_option *options, char (*names)[32])
 {
     size_t count, next = FIXED_COUNT;
@@ -247,6 +264,13 @@ static void build_options(struct argp_option *options, char (*names)[32])
 
     assert(count <= SIM_KNOBS_MAX);
     memcpy(options, fixed_options, sizeof(fixed_options));
+    for (size_t i = 0; sim_features[i] != NULL; i++) {
+        assert(i < SIM_FEATURES_MAX);
+        options[next++] = (struct argp_option){.name = sim_features[i]->option,
+                                               .key = FEATURE_KEY + (int)i,
+                                               .doc = sim_features[i]->help,
+                                               .group = 1};
+    }
     options[next++] = (struct argp_option){.doc = "Knobs:", .group = 4};
     for (size_t i = 0; i < count; i++) {
         static const char *const units[] = {"", "N", "CHANCE", "TIME", "BYTES"};
@@ -265,7 +289,7 @@ static void build_options(struct argp_option *options, char (*names)[32])
 
 void sim_arguments_parse(struct sim_arguments *ret_arguments, int argc, char **argv)
 {
-    struct argp_option options[FIXED_COUNT + SIM_KNOBS_MAX + 2];
+    struct argp_option options[FIXED_COUNT + SIM_FEATURES_MAX + SIM_KNOBS_MAX + 2];
     char names[SIM_KNOBS_MAX][32];
     const struct argp_child children[] = {{&soak_argp, 0, NULL, 0}, {0}};
     struct argp argp = {options, sim_parse_option, NULL, doc, children, NULL, NULL};

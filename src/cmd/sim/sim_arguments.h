@@ -4,11 +4,13 @@
 #define DECREE_CMD_SIM_ARGUMENTS_H
 
 #include "sim_choice.h"
+#include "sim_feature.h"
 #include "soak_plan.h"
 
 struct sim_arguments {
     uint64_t first, last;
-    struct sim_choice choice; /* its scenario may be "all"; its seed is not used */
+    struct sim_choice choice;          /* its scenario may be "all"; its seed is not used */
+    const struct sim_feature *feature; /* Unless this is NULL, it makes the runs. */
     enum sim_trace_detail detail;
     const char *svg; /* a file's name; NULL: no drawing */
     struct sim_svg_window window;

@@ -15,6 +15,8 @@ features_server_rooms += include_directories('threads')
 features_server += files(
   'threads/etcd_link.c', 'threads/migration_host.c', 'threads/mover_thread.c', 'threads/source_tls.c',
   'threads/migration_server.c', 'threads/relay_link.c')
+features_sim_rooms += include_directories('sim')
+features_sim += files('sim/move_backend.c', 'sim/move_etcd.c', 'sim/move_ports.c', 'sim/move_run.c', 'sim/move_world.c')
 features_cmd_rooms += include_directories('cmd')
 features_cmd += files('cmd/migration_program.c',
   'cmd/cmd_migrate.c', 'cmd/migrate_arguments.c', 'cmd/migrate_print.c')

@@ -6,6 +6,7 @@ sim_etcd_lib = static_library('sim_etcd',
   'client_keys.c', 'client_leases.c', 'client_observer.c', 'client_registers.c', 'client_watches.c', 'etcd_checks.c',
   'etcd_client.c', 'etcd_fakes.c', 'etcd_faults.c', 'etcd_links.c', 'etcd_members.c', 'etcd_outage.c', 'etcd_recovery.c',
   'etcd_replicas.c', 'etcd_slabs.c', 'sim_slabs.c', 'etcd_wire.c', 'model_op.c', 'model_rights.c', 'model_store.c', 'sim_etcd.c',
+  features_sim, include_directories: features_sim_rooms,
   dependencies: [sim_dep, etcd_dep], c_args: sim_args)
-sim_etcd_dep = declare_dependency(link_with: sim_etcd_lib, include_directories: include_directories('.'),
+sim_etcd_dep = declare_dependency(link_with: sim_etcd_lib, include_directories: [include_directories('.'), features_sim_rooms],
   dependencies: [sim_dep, etcd_dep])

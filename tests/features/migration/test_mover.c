@@ -1,114 +1,141 @@
 /* SPDX-License-Identifier: MIT */
 /* test_mover.c -- a migration there and back with one fault at each call of the mover's ports, and some stories. */
-#include "mover_world.h"
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "move_world.h"
+
+static struct move_world world;
+
+static void open_world(enum move_fault fault, unsigned fault_at)
+{
+    move_world_init(&world);
+    world.fault = fault;
+    world.fault_at = fault_at;
+}
+
+/* The test fails here if a checker of the world has failed. */
+static void close_world(void)
+{
+    move_world_release(&world);
+    if (world.verdict.failed)
+        fail_msg("fault %d at %u: %s: %s", world.fault, world.fault_at, world.verdict.checker,
+                 world.verdict.text);
+}
 
 /* A new leader finds etcd serving. */
 static void assert_leases_were_renewed(void)
 {
     struct kv_lease lease;
-    struct actor actor;
+    struct move_actor actor;
 
-    actor_init(&actor);
+    move_actor_init(&world, &actor);
     assert_true(mover_step(actor.mover));
-    actor_release(&actor);
+    move_actor_release(&actor);
     for (size_t at = 0; kv_next_lease(world.decree, &at, &lease);)
         assert_true(world.is_renewed[lease.id]);
     assert_int_equal(kv_migration(world.decree)->owes_renewals, 0);
 }
 
 /* Returns the number of calls. */
-static unsigned run(enum fault fault, unsigned fault_at)
+static unsigned run(enum move_fault fault, unsigned fault_at)
 {
     struct kv_user user;
     unsigned calls;
 
-    world_init(fault, fault_at);
-    run_until(true);
+    open_world(fault, fault_at);
+    move_run_until(&world, true);
     world.fault_at *= world.fault_at > world.calls + 20; /* the judges have no faults */
-    assert_one_side_has_all();
-    run_until(false);
+    move_check_one_side_has_all(&world);
+    move_run_until(&world, false);
     calls = world.calls;
     world.fault_at = 0;
     assert_leases_were_renewed();
-    assert_one_side_has_all();
+    move_check_one_side_has_all(&world);
     assert_false(kv_auth_is_enabled(world.backend.kv));
     assert_true(!kv_user_at(world.backend.kv, 0, &user));
-    world_release();
+    close_world();
     return calls;
 }
 
 static void one_side_serves_after_a_fault_at_any_step(void **state)
 {
-    unsigned calls = run(FAULT_NONE, 0);
+    unsigned calls = run(MOVE_FAULT_NONE, 0);
 
     (void)state;
     print_message("%u calls\n", calls);
-    for (enum fault fault = FAULT_KILL; fault < FAULTS; fault++)
+    for (enum move_fault fault = MOVE_FAULT_KILL; fault < MOVE_FAULTS; fault++)
         for (unsigned at = 1; at <= calls; at++)
             (void)run(fault, at);
 }
 
 static void a_silent_watcher_of_etcd_prevents_the_cut_over(void **state)
 {
-    struct actor actor;
+    struct move_actor actor;
 
     (void)state;
-    world_init(FAULT_NONE, 0);
+    open_world(MOVE_FAULT_NONE, 0);
     world.has_other_client = true;
-    actor_init(&actor);
-    assert_true(order(MIGRATION_FOLLOW) == KV_OK && order(MIGRATION_CUT_OVER) == KV_OK);
+    move_actor_init(&world, &actor);
+    assert_true(move_order(&world, MIGRATION_FOLLOW) == KV_OK &&
+                move_order(&world, MIGRATION_CUT_OVER) == KV_OK);
     for (unsigned steps = 0; kv_migration(world.decree)->wants_cut_over != 0; steps++)
-        assert_true(steps < STEPS_MAX && mover_step(actor.mover));
-    assert_int_equal(phase(), MIGRATION_FOLLOWING);
+        assert_true(steps < MOVE_STEPS_MAX && mover_step(actor.mover));
+    assert_int_equal(move_phase(&world), MIGRATION_FOLLOWING);
     assert_int_equal(world.pauses, 0);
     assert_true(migration_relays_streams(kv_migration(world.decree)));
-    actor_release(&actor);
-    assert_one_side_has_all();
-    world_release();
+    move_actor_release(&actor);
+    move_check_one_side_has_all(&world);
+    close_world();
 }
 
 /* etcd counts each call of decree in two places, and a page can show one count without the other. */
 static void a_count_that_passes_is_no_client(void **state)
 {
     (void)state;
-    world_init(FAULT_NONE, 0);
+    open_world(MOVE_FAULT_NONE, 0);
     world.metrics_pages = 1;
-    run_until(true);
-    world_release();
+    move_run_until(&world, true);
+    close_world();
 }
 
 /* An etcd that hashes stops its writers, and on the way back it lets its leases run out. */
 static void etcd_is_not_asked_for_a_hash(void **state)
 {
     (void)state;
-    world_init(FAULT_NONE, 0);
-    run_until(true);
-    run_until(false);
+    open_world(MOVE_FAULT_NONE, 0);
+    move_run_until(&world, true);
+    move_run_until(&world, false);
     assert_int_equal(world.hashes, 0);
-    world_release();
+    close_world();
 }
 
 static void a_cluster_that_is_recovered_in_the_pause_lets_etcd_serve(void **state)
 {
-    struct actor actor;
+    struct move_actor actor;
 
     (void)state;
-    world_init(FAULT_RECOVER, 6);
+    open_world(MOVE_FAULT_RECOVER, 6);
     world.fault_phase = MIGRATION_FENCED;
-    assert_true(order(MIGRATION_FOLLOW) == KV_OK && order(MIGRATION_CUT_OVER) == KV_OK);
-    actor_init(&actor);
+    assert_true(move_order(&world, MIGRATION_FOLLOW) == KV_OK &&
+                move_order(&world, MIGRATION_CUT_OVER) == KV_OK);
+    move_actor_init(&world, &actor);
     for (unsigned steps = 0; mover_step(actor.mover); steps++)
-        assert_in_range(steps, 0, STEPS_MAX);
-    actor_release(&actor);
-    assert_int_equal(phase(), MIGRATION_FENCED);
+        assert_in_range(steps, 0, MOVE_STEPS_MAX);
+    move_actor_release(&actor);
+    assert_int_equal(move_phase(&world), MIGRATION_FENCED);
     world.former_identity = 0; /* It was recovered twice. */
-    actor_init(&actor);
+    move_actor_init(&world, &actor);
     for (unsigned steps = 0; kv_migration(world.decree)->wants_cut_over != 0; steps++)
-        assert_true(steps < STEPS_MAX && mover_step(actor.mover));
-    actor_release(&actor);
-    assert_int_equal(phase(), MIGRATION_FOLLOWING);
-    assert_one_side_has_all();
-    world_release();
+        assert_true(steps < MOVE_STEPS_MAX && mover_step(actor.mover));
+    move_actor_release(&actor);
+    assert_int_equal(move_phase(&world), MIGRATION_FOLLOWING);
+    move_check_one_side_has_all(&world);
+    close_world();
 }
 
 /* ---- what a lock lets through ---- */
@@ -122,25 +149,27 @@ static void take_a_lock_in_etcd(void)
     const struct command grant = {.op = COMMAND_LEASE_GRANT, .u.lease_grant = {99, 600}};
     const struct command put = {.op = COMMAND_PUT, .u.put = {.key = TEXT("held"), .lease = 99}};
 
-    assert_true(apply_to(world.backend.kv, &grant) == KV_OK &&
-                apply_to(world.backend.kv, &put) == KV_OK);
+    assert_true(move_apply(&world, world.backend.kv, &grant) == KV_OK &&
+                move_apply(&world, world.backend.kv, &put) == KV_OK);
 }
 
 /* The end of a lease stands for all that a lock cannot stop, such as a write with root's certificate. */
 static void end_a_lease_in_etcd(void)
 {
-    assert_int_equal(apply_to(world.backend.kv, &(struct command){.op = COMMAND_LEASE_REVOKE,
-                                                                  .caller.kind = CALLER_SERVER,
-                                                                  .u.lease_revoke = 99}),
+    assert_int_equal(move_apply(&world, world.backend.kv,
+                                &(struct command){.op = COMMAND_LEASE_REVOKE,
+                                                  .caller.kind = CALLER_SERVER,
+                                                  .u.lease_revoke = 99}),
                      KV_OK);
     stray_revision = kv_revision(world.backend.kv);
     stray_attempt = kv_migration(world.decree)->attempt;
 }
 
-static void end_the_lease_and_die_after_the_commit(void)
+static void end_the_lease_and_die_after_the_commit(void *owner)
 {
+    (void)owner;
     end_a_lease_in_etcd();
-    world.fault = FAULT_KILL;
+    world.fault = MOVE_FAULT_KILL;
     world.after_fault = NULL;
     world.fault_phase = MIGRATION_SERVING;
     world.fault_at = world.calls + 1;
@@ -149,22 +178,23 @@ static void end_the_lease_and_die_after_the_commit(void)
 static Decree__V1__MigrationProgress *note_of_a_new_leader(void)
 {
     struct kv_bytes note;
-    struct actor actor;
+    struct move_actor actor;
 
-    actor_init(&actor);
+    move_actor_init(&world, &actor);
     assert_true(mover_step(actor.mover));
-    actor_release(&actor);
+    move_actor_release(&actor);
     note = kv_migration(world.decree)->note;
     return decree__v1__migration_progress__unpack(NULL, note.size, note.data);
 }
 
-static void world_init_with_old_etcd(void)
+static void open_world_with_old_etcd(void)
 {
-    world_init(FAULT_NONE, 0);
+    open_world(MOVE_FAULT_NONE, 0);
     world.is_old_etcd = world.is_quiet = true;
     take_a_lock_in_etcd();
-    world_add_users();
-    assert_true(order(MIGRATION_FOLLOW) == KV_OK && order(MIGRATION_CUT_OVER) == KV_OK);
+    move_add_users(&world);
+    assert_true(move_order(&world, MIGRATION_FOLLOW) == KV_OK &&
+                move_order(&world, MIGRATION_CUT_OVER) == KV_OK);
 }
 
 /* decree either has the whole change, or has none of it and reports it. The mover dies just after the commit. */
@@ -177,13 +207,13 @@ static void a_change_that_passes_the_lock_is_copied_or_reported(void **state)
         Decree__V1__MigrationProgress *note;
         struct kv_lease lease;
 
-        world_init_with_old_etcd();
+        open_world_with_old_etcd();
         stray_revision = 0;
-        world.fault = FAULT_OF_TEST;
+        world.fault = MOVE_FAULT_OF_TEST;
         world.after_fault = end_the_lease_and_die_after_the_commit;
         world.fault_phase = MIGRATION_FENCED;
         world.fault_at = world.calls + at;
-        run_until(true);
+        move_run_until(&world, true);
         if (stray_revision == 0)
             break;
         note = note_of_a_new_leader();
@@ -197,9 +227,9 @@ static void a_change_that_passes_the_lock_is_copied_or_reported(void **state)
         }
         assert_int_equal(note->stray_revisions, stray_revision - kv_revision(world.decree));
         remote_free(note);
-        world_release();
+        close_world();
     }
-    world_release();
+    close_world();
     assert_int_not_equal(taken_back, 0);
     assert_in_range(reported, 1, 2); /* Only the last note and the commit follow the last look. */
 }
@@ -218,8 +248,9 @@ static void assert_the_lock_can_end(void)
     world.fault_at = world.calls + 1;
 }
 
-static void end_the_lock(void)
+static void end_the_lock(void *owner)
 {
+    (void)owner;
     assert_the_lock_can_end();
     if (--calls_to_the_end == 0)
         end_a_lease_in_etcd();
@@ -230,24 +261,24 @@ static void a_copied_key_never_has_a_lease_without_an_end(void **state)
 {
     (void)state;
     for (unsigned calls = 1; calls < 40; calls++) {
-        struct actor actor;
+        struct move_actor actor;
 
-        world_init(FAULT_NONE, 0);
+        open_world(MOVE_FAULT_NONE, 0);
         world.is_quiet = true;
-        assert_int_equal(order(MIGRATION_FOLLOW), KV_OK);
-        actor_init(&actor);
+        assert_int_equal(move_order(&world, MIGRATION_FOLLOW), KV_OK);
+        move_actor_init(&world, &actor);
         for (unsigned steps = 0; steps < 2; steps++)
             assert_true(mover_step(actor.mover));
         take_a_lock_in_etcd();
         calls_to_the_end = (int)calls;
-        world.fault = FAULT_OF_TEST;
+        world.fault = MOVE_FAULT_OF_TEST;
         world.fault_at = world.calls + 1;
         world.after_fault = end_the_lock;
         for (unsigned steps = 0; steps < 40; steps++)
             assert_true(mover_step(actor.mover));
         assert_int_equal(kv_revision(world.decree), stray_revision);
-        actor_release(&actor);
-        world_release();
+        move_actor_release(&actor);
+        close_world();
     }
 }
 
@@ -256,19 +287,19 @@ static void a_guard_that_etcd_does_not_let_in_says_so(void **state)
     Decree__V1__MigrationProgress *note;
 
     (void)state;
-    world_init_with_old_etcd();
-    run_until(true);
+    open_world_with_old_etcd();
+    move_run_until(&world, true);
     world.is_stranger = true;
     note = note_of_a_new_leader();
     assert_non_null(strstr(note->trouble, "cannot test the fence"));
     remote_free(note);
-    world_release();
+    close_world();
 }
 
 static enum kv_error enter(uint64_t attempt, enum migration_phase next)
 {
-    return apply_to(
-        world.decree,
+    return move_apply(
+        &world, world.decree,
         &(struct command){.op = COMMAND_EXTENSION,
                           .u.extension = {MIGRATION_ENTER, attempt, {next, 1, 0}, {0}}});
 }
@@ -277,27 +308,28 @@ static enum kv_error enter(uint64_t attempt, enum migration_phase next)
 static void a_commit_of_an_earlier_try_is_void(void **state)
 {
     (void)state;
-    world_init(FAULT_NONE, 0);
-    assert_true(order(MIGRATION_FOLLOW) == KV_OK && order(MIGRATION_CUT_OVER) == KV_OK);
+    open_world(MOVE_FAULT_NONE, 0);
+    assert_true(move_order(&world, MIGRATION_FOLLOW) == KV_OK &&
+                move_order(&world, MIGRATION_CUT_OVER) == KV_OK);
     for (uint64_t attempt = 1; attempt <= 4; attempt++)
         assert_int_equal(enter(attempt, attempt % 2 == 1 ? MIGRATION_FOLLOWING : MIGRATION_FENCED),
                          KV_OK);
     assert_int_equal(enter(3, MIGRATION_SERVING), KV_OUT_OF_TURN);
     assert_int_equal(enter(5, MIGRATION_SERVING), KV_OK);
-    world_release();
+    close_world();
 }
 
 static void write_to_decree(struct command command)
 {
     command.caller.kind = CALLER_SERVER;
-    assert_true(apply_to(world.decree, &command) == KV_OK &&
-                apply_to(world.truth, &command) == KV_OK);
+    assert_true(move_apply(&world, world.decree, &command) == KV_OK &&
+                move_apply(&world, world.truth, &command) == KV_OK);
 }
 
-static void world_init_serving(void)
+static void open_world_serving(void)
 {
-    world_init(FAULT_NONE, 0);
-    run_until(true);
+    open_world(MOVE_FAULT_NONE, 0);
+    move_run_until(&world, true);
     world.is_quiet = true;
 }
 
@@ -318,24 +350,24 @@ static void a_late_call_changes_nothing(void **state)
     static const char *const methods[] = {"/Txn", "/AuthEnable", "/LeaseGrant"};
 
     (void)state;
-    for (unsigned i = 0; i < 3 * (HOLDS - 1); i++) {
+    for (unsigned i = 0; i < 3 * (MOVE_HOLDS - 1); i++) {
         struct kv_lease lease;
 
-        world_init_serving();
+        open_world_serving();
         take_and_release_locks();
         world.held_method = methods[i % 3];
-        world.hold = (enum hold)(1 + i / 3);
-        assert_int_equal(order(MIGRATION_BACK), KV_OK);
-        run_until(false);
-        assert_int_equal(world.hold, HOLD_NONE);
+        world.hold = (enum move_hold)(1 + i / 3);
+        assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
+        move_run_until(&world, false);
+        assert_int_equal(world.hold, MOVE_HOLD_NONE);
         if (world.now_ms < world.late_until_ms)
-            call_model(&world.late, "");
+            move_call_etcd(&world, &world.late, "");
         byte_buffer_release(&world.late.request);
         byte_buffer_release(&world.late.answer);
         assert_false(kv_auth_is_enabled(world.backend.kv) ||
                      kv_lease(world.backend.kv, 99, &lease));
-        assert_one_side_has_all();
-        world_release();
+        move_check_one_side_has_all(&world);
+        close_world();
     }
 }
 
@@ -343,33 +375,33 @@ static void a_late_call_changes_nothing(void **state)
  * Returns false if etcd has dropped it by then. */
 static bool run_with_txn_of_dead_mover(unsigned steps_before)
 {
-    struct actor actor;
+    struct move_actor actor;
     bool arrives = false;
 
-    world_init_serving();
+    open_world_serving();
     take_and_release_locks();
     world.held_method = "/Txn";
-    world.hold = HOLD_IN_NETWORK;
-    assert_int_equal(order(MIGRATION_BACK), KV_OK);
-    actor_init(&actor);
-    for (unsigned steps = 0; world.hold != HOLD_NONE; steps++)
-        assert_true(steps < STEPS_MAX && mover_step(actor.mover));
-    actor_release(&actor);
-    actor_init(&actor);
-    for (unsigned steps = 0; phase() != MIGRATION_PASSING; steps++) {
+    world.hold = MOVE_HOLD_IN_NETWORK;
+    assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
+    move_actor_init(&world, &actor);
+    for (unsigned steps = 0; world.hold != MOVE_HOLD_NONE; steps++)
+        assert_true(steps < MOVE_STEPS_MAX && mover_step(actor.mover));
+    move_actor_release(&actor);
+    move_actor_init(&world, &actor);
+    for (unsigned steps = 0; move_phase(&world) != MIGRATION_PASSING; steps++) {
         if (steps == steps_before && world.now_ms < world.late_until_ms) {
-            call_model(&world.late, world.late_token);
+            move_call_etcd(&world, &world.late, world.late_token);
             assert_int_equal(world.late.status, GRPC_OK);
             arrives = true;
         }
-        assert_true(steps < STEPS_MAX && mover_step(actor.mover));
+        assert_true(steps < MOVE_STEPS_MAX && mover_step(actor.mover));
         assert_int_equal(kv_migration(world.decree)->failure.size, 0);
     }
-    actor_release(&actor);
+    move_actor_release(&actor);
     byte_buffer_release(&world.late.request);
     byte_buffer_release(&world.late.answer);
-    assert_one_side_has_all();
-    world_release();
+    move_check_one_side_has_all(&world);
+    close_world();
     return arrives;
 }
 
@@ -393,35 +425,35 @@ static void grant_many_leases(uint64_t seconds)
 
 static void renewals_that_are_owed_outlast_the_leader(void **state)
 {
-    struct actor actor;
+    struct move_actor actor;
 
     (void)state;
-    world_init_serving();
+    open_world_serving();
     grant_many_leases(600);
-    assert_int_equal(order(MIGRATION_BACK), KV_OK);
-    actor_init(&actor);
-    for (unsigned steps = 0; phase() != MIGRATION_PASSING; steps++)
-        assert_true(steps < STEPS_MAX && mover_step(actor.mover));
-    actor_release(&actor);
+    assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
+    move_actor_init(&world, &actor);
+    for (unsigned steps = 0; move_phase(&world) != MIGRATION_PASSING; steps++)
+        assert_true(steps < MOVE_STEPS_MAX && mover_step(actor.mover));
+    move_actor_release(&actor);
     assert_false(world.is_renewed[100]);
-    restart_from_image();
+    move_restart(&world);
     assert_leases_were_renewed();
-    world_release();
+    close_world();
 }
 
 static void renewals_can_be_owed_with_users(void **state)
 {
     (void)state;
-    world_init(FAULT_NONE, 0);
-    world_add_users();
-    run_until(true);
+    open_world(MOVE_FAULT_NONE, 0);
+    move_add_users(&world);
+    move_run_until(&world, true);
     world.is_quiet = true;
     grant_many_leases(30);
     world.round_ms = 400;
-    run_until(false);
+    move_run_until(&world, false);
     assert_leases_were_renewed();
-    assert_users_are_as_at_first();
-    world_release();
+    move_check_users(&world);
+    close_world();
 }
 
 /* A copy that comes late must not make a revision again. */
@@ -430,7 +462,7 @@ static void a_long_tail_arrives_in_order(void **state)
     char key[8];
 
     (void)state;
-    world_init_serving();
+    open_world_serving();
     for (unsigned i = 0; i < 1500; i++) {
         (void)snprintf(key, sizeof(key), "t%u", (unsigned)prng_below(&world.prng, 300));
         write_to_decree(i % 5 == 0 ? (struct command){.op = COMMAND_DELETE_RANGE,
@@ -439,61 +471,62 @@ static void a_long_tail_arrives_in_order(void **state)
     }
     world.delays_one = true;
     world.round_ms = 30; /* The replay then lasts long enough for an estimate. */
-    run_until(false);
-    assert_one_side_has_all();
-    world_release();
+    move_run_until(&world, false);
+    move_check_one_side_has_all(&world);
+    close_world();
 }
 
 static void a_new_access_remembers_that_etcd_was_changed(void **state)
 {
-    struct actor actor;
+    struct move_actor actor;
 
     (void)state;
     for (unsigned cancels_at_once = 0; cancels_at_once < 2; cancels_at_once++) {
-        world_init_serving();
-        assert_int_equal(order(MIGRATION_BACK), KV_OK);
-        actor_init(&actor);
+        open_world_serving();
+        assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
+        move_actor_init(&world, &actor);
         for (unsigned steps = 0; !kv_auth_is_enabled(world.backend.kv); steps++)
-            assert_true(steps < STEPS_MAX && mover_step(actor.mover));
+            assert_true(steps < MOVE_STEPS_MAX && mover_step(actor.mover));
         world.has_new_access = true;
-        assert_int_equal(order(MIGRATION_BACK), KV_OK);
+        assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
         assert_int_equal(kv_migration(world.decree)->source_id, world.backend.base.cluster_id);
         for (unsigned steps = 0; cancels_at_once == 0 && steps < 3; steps++)
             assert_true(mover_step(actor.mover));
-        assert_int_equal(order(MIGRATION_CANCEL), KV_OK);
-        for (unsigned steps = 0; phase() != MIGRATION_SERVING; steps++)
-            assert_true(steps < STEPS_MAX && mover_step(actor.mover));
-        actor_release(&actor);
+        assert_int_equal(move_order(&world, MIGRATION_CANCEL), KV_OK);
+        for (unsigned steps = 0; move_phase(&world) != MIGRATION_SERVING; steps++)
+            assert_true(steps < MOVE_STEPS_MAX && mover_step(actor.mover));
+        move_actor_release(&actor);
         assert_false(kv_auth_is_enabled(world.backend.kv));
-        assert_one_side_has_all();
-        world_release();
+        move_check_one_side_has_all(&world);
+        close_world();
     }
 }
 
 /* The right etcd is still locked, and has no fence. */
 static void a_refusal_of_another_etcd_ends_no_recall(void **state)
 {
-    struct actor actor;
+    struct move_actor actor;
 
     (void)state;
-    world_init_serving();
-    assert_int_equal(order(MIGRATION_BACK), KV_OK);
-    actor_init(&actor);
+    open_world_serving();
+    assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
+    move_actor_init(&world, &actor);
     for (unsigned steps = 0; !kv_auth_is_enabled(world.backend.kv); steps++)
-        assert_true(steps < STEPS_MAX && mover_step(actor.mover));
+        assert_true(steps < MOVE_STEPS_MAX && mover_step(actor.mover));
     world.has_new_access = world.is_stranger = true;
-    assert_true(order(MIGRATION_BACK) == KV_OK && order(MIGRATION_CANCEL) == KV_OK);
+    assert_true(move_order(&world, MIGRATION_BACK) == KV_OK &&
+                move_order(&world, MIGRATION_CANCEL) == KV_OK);
     for (unsigned steps = 0; steps < 20; steps++)
         assert_true(mover_step(actor.mover));
-    assert_int_equal(phase(), MIGRATION_RECALLING);
-    actor_release(&actor);
-    world_release();
+    assert_int_equal(move_phase(&world), MIGRATION_RECALLING);
+    move_actor_release(&actor);
+    close_world();
 }
 
 static void write_to_model(struct command command)
 {
     command.caller.kind = CALLER_SERVER;
-    assert_int_equal(apply_to(world.backend.kv, &command), KV_OK);
+    assert_int_equal(move_apply(&world, world.backend.kv, &command), KV_OK);
 }
 
 static void add_many_users(void (*apply)(struct command command))
@@ -516,50 +549,52 @@ static void add_many_users(void (*apply)(struct command command))
 
 static void a_return_that_does_not_fit_into_the_pause_is_refused(void **state)
 {
-    struct actor actor;
+    struct move_actor actor;
 
     (void)state;
     for (unsigned has_users = 0; has_users < 2; has_users++) {
         struct kv_bytes failure;
 
-        world_init_serving();
+        open_world_serving();
         if (has_users)
             add_many_users(write_to_decree);
         else
             grant_many_leases(10);
         world.round_ms = 400;
-        assert_int_equal(order(MIGRATION_BACK), KV_OK);
-        actor_init(&actor);
-        for (unsigned steps = 0; phase() != MIGRATION_SERVING && phase() != MIGRATION_PASSING;
+        assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
+        move_actor_init(&world, &actor);
+        for (unsigned steps = 0;
+             move_phase(&world) != MIGRATION_SERVING && move_phase(&world) != MIGRATION_PASSING;
              steps++)
-            assert_true(steps < STEPS_MAX && mover_step(actor.mover));
-        actor_release(&actor);
+            assert_true(steps < MOVE_STEPS_MAX && mover_step(actor.mover));
+        move_actor_release(&actor);
         assert_in_range(world.longest_pause_ms, 0, 1500 + world.round_ms);
         failure = kv_migration(world.decree)->failure;
         assert_true(failure.size > 11 &&
                     memcmp(failure.data + failure.size - 11, "--max-pause", 11) == 0);
-        world_release();
+        close_world();
     }
 }
 
 /* Returns true if decree serves in the end. */
 static bool cut_over_from_slow_etcd(uint64_t hash_ms, uint64_t role_ms)
 {
-    struct actor actor;
+    struct move_actor actor;
     bool serves;
 
-    world_init_with_old_etcd();
+    open_world_with_old_etcd();
     add_many_users(write_to_model);
     world.hash_ms = hash_ms;
     world.role_ms = role_ms;
-    actor_init(&actor);
+    move_actor_init(&world, &actor);
     for (unsigned steps = 0;
-         phase() != MIGRATION_SERVING && kv_migration(world.decree)->wants_cut_over != 0; steps++)
-        assert_true(steps < 4 * STEPS_MAX && mover_step(actor.mover));
-    actor_release(&actor);
+         move_phase(&world) != MIGRATION_SERVING && kv_migration(world.decree)->wants_cut_over != 0;
+         steps++)
+        assert_true(steps < 4 * MOVE_STEPS_MAX && mover_step(actor.mover));
+    move_actor_release(&actor);
     assert_in_range(world.longest_pause_ms, 0, 1500);
-    serves = phase() == MIGRATION_SERVING;
-    world_release();
+    serves = move_phase(&world) == MIGRATION_SERVING;
+    close_world();
     return serves;
 }
 
@@ -579,14 +614,14 @@ static void a_lock_is_opened_again_within_the_pause(void **state)
 static void a_call_without_an_answer_is_waited_for_only_once(void **state)
 {
     (void)state;
-    world_init_with_old_etcd();
+    open_world_with_old_etcd();
     world.held_method = "/UserRevokeRole";
-    world.hold = HOLD_IN_NETWORK;
+    world.hold = MOVE_HOLD_IN_NETWORK;
     world.awaits_timeout = true;
-    run_until(true);
+    move_run_until(&world, true);
     assert_in_range(world.longest_pause_ms, REMOTE_DOUBT_MS, REMOTE_DOUBT_MS + 500);
     byte_buffer_release(&world.late.request);
-    world_release();
+    close_world();
 }
 
 static void the_pause_of_the_way_back_counts_a_new_login(void **state)
@@ -595,30 +630,30 @@ static void the_pause_of_the_way_back_counts_a_new_login(void **state)
     struct kv_bytes bytes;
 
     (void)state;
-    world_init(FAULT_NONE, 0);
-    world_add_users();
-    run_until(true);
+    open_world(MOVE_FAULT_NONE, 0);
+    move_add_users(&world);
+    move_run_until(&world, true);
     world.hash_ms = 300;
     world.longest_pause_ms = 0;
-    run_until(false);
+    move_run_until(&world, false);
     bytes = kv_migration(world.decree)->note;
     note = decree__v1__migration_progress__unpack(NULL, bytes.size, bytes.data);
     assert_in_range(note->paused_ms - world.longest_pause_ms, 300, 350);
     remote_free(note);
-    world_release();
+    close_world();
 }
 
 /* The limit outlasts failed calls, but not an etcd that stays away. */
 static void fast_writers_are_limited_while_decree_waits_for_etcd(void **state)
 {
-    struct actor actor;
+    struct move_actor actor;
     uint64_t began_ms;
 
     (void)state;
-    world_init_serving();
+    open_world_serving();
     world.is_etcd_lost = true;
-    assert_int_equal(order(MIGRATION_BACK), KV_OK);
-    actor_init(&actor);
+    assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
+    move_actor_init(&world, &actor);
     world.writes_in_rest = 200;
     for (unsigned steps = 0; steps < 4; steps++)
         assert_true(mover_step(actor.mover) && kv_migration(world.decree)->delay_ms == 0);
@@ -627,11 +662,11 @@ static void fast_writers_are_limited_while_decree_waits_for_etcd(void **state)
     for (began_ms = world.now_ms; kv_migration(world.decree)->delay_ms != 0;)
         assert_true(world.now_ms < began_ms + 600000 && mover_step(actor.mover));
     assert_true(world.now_ms > began_ms + 60000);
-    actor_release(&actor);
+    move_actor_release(&actor);
     world.is_etcd_lost = false;
-    run_until(false);
-    assert_one_side_has_all();
-    world_release();
+    move_run_until(&world, false);
+    move_check_one_side_has_all(&world);
+    close_world();
 }
 
 /* An argument is a pattern for the names of the tests to run. */

@@ -1,0 +1,304 @@
+/* SPDX-License-Identifier: MIT */
+/* move_ports.c -- the ports of a simulated mover: its link to etcd, and its member of decree; see move_world.h. */
+#include <assert.h>
+
+#include "kv_extension.h"
+#include "move_world.h"
+
+/* ---- the link ---- */
+
+/* Returns false if the calls do not reach etcd, which drops them at their deadline if it has had their headers. */
+static bool calls_arrive(struct move_world *world, struct link_call *const *calls, size_t count,
+                         const struct link_terms *terms)
+{
+    enum move_hold hold = world->hold != MOVE_HOLD_NONE &&
+                                  strstr(calls[0]->path, world->held_method) != NULL
+                              ? world->hold
+                              : MOVE_HOLD_NONE;
+    enum grpc_status status = GRPC_OK;
+    uint64_t until_ms;
+
+    world->hold = hold != MOVE_HOLD_NONE ? MOVE_HOLD_NONE : world->hold;
+    if (hold == MOVE_HOLD_BEFORE_PROOF)
+        move_run_until(world, false);
+    until_ms = terms->may_send != NULL ? world->now_ms + terms->timeout_ms : UINT64_MAX;
+    if (terms->may_send != NULL && !terms->may_send(terms->argument))
+        status = GRPC_ABORTED;
+    if (hold == MOVE_HOLD_AFTER_PROOF)
+        move_run_until(world, false);
+    if (hold == MOVE_HOLD_IN_NETWORK) {
+        memcpy(world->late.path, calls[0]->path, LINK_PATH_BYTES);
+        byte_buffer_append(&world->late.request, calls[0]->request.data, calls[0]->request.size);
+        (void)snprintf(world->late_token, sizeof(world->late_token), "%s", terms->token);
+        world->late_until_ms = until_ms;
+        world->now_ms = world->awaits_timeout ? until_ms : world->now_ms;
+    }
+    if (hold == MOVE_HOLD_IN_NETWORK || world->now_ms >= until_ms)
+        status = GRPC_UNAVAILABLE;
+    for (size_t i = 0; i < count; i++)
+        calls[i]->status = status;
+    return status == GRPC_OK;
+}
+
+/* Calls that are under way together arrive in any order. */
+static void link_exchange(void *context, struct link_call *const *calls, size_t count,
+                          const struct link_terms *terms)
+{
+    struct move_actor *actor = context;
+    struct move_world *world = actor->world;
+    bool is_lost = move_meets_fault(actor, true);
+    size_t early = prng_next(&world->prng) % (2 * count);
+
+    world->now_ms += count > 8 ? world->round_ms : 0;
+    if (!calls_arrive(world, calls, count, terms))
+        return;
+    if (early < count && !actor->is_dead && !world->delays_one)
+        move_call_etcd(world, calls[early], terms->token);
+    for (size_t i = 0; i < count; i++) {
+        if (i != early && !actor->is_dead)
+            move_call_etcd(world, calls[i], terms->token);
+        if (is_lost || actor->is_dead)
+            calls[i]->status = GRPC_UNAVAILABLE;
+    }
+    if (early < count && world->delays_one)
+        move_call_etcd(world, calls[early], terms->token);
+}
+
+static uint64_t link_now_ms(void *context)
+{
+    return ((struct move_actor *)context)->world->now_ms;
+}
+
+static void link_rest(void *context, uint64_t ms)
+{
+    struct move_world *world = ((struct move_actor *)context)->world;
+
+    world->now_ms += ms;
+    for (; world->writes_in_rest > 0; world->writes_in_rest--)
+        move_write(world);
+}
+
+static bool link_connect(void *context, const Decree__V1__MigrationSource *source, const char *url,
+                         uint64_t timeout_ms, char *reason)
+{
+    (void)source, (void)url, (void)timeout_ms;
+    ((struct move_actor *)context)->watch_next = 0;
+    reason[0] = '\0';
+    return true;
+}
+
+static void link_watch_open(void *context, struct kv_bytes bytes, const char *token)
+{
+    Etcdserverpb__WatchRequest *request = etcdserverpb__watch_request__unpack(NULL, bytes.size,
+                                                                              bytes.data);
+    struct move_actor *actor = context;
+    struct move_world *world = actor->world;
+
+    (void)token;
+    actor->watch_next = request->create_request->start_revision;
+    actor->is_watch_compacted = actor->watch_next < kv_compacted(world->backend.kv);
+    etcdserverpb__watch_request__free_unpacked(request, NULL);
+}
+
+static void append_message(struct byte_buffer *buffer, const ProtobufCMessage *message)
+{
+    byte_buffer_grew(buffer, protobuf_c_message_pack(message, byte_buffer_reserve(buffer, 256)));
+}
+
+/* Messages of Protocol Buffers merge when they are joined. */
+static bool append_event(void *context, const struct kv_change *change)
+{
+    const struct kv_pair *from = &change->pair;
+    Mvccpb__KeyValue pair = {PROTOBUF_C_MESSAGE_INIT(&mvccpb__key_value__descriptor),
+                             {from->key.size, (uint8_t *)(uintptr_t)from->key.data},
+                             from->create_revision,
+                             from->mod_revision,
+                             from->version,
+                             {from->value.size, (uint8_t *)(uintptr_t)from->value.data},
+                             from->lease};
+    Etcdserverpb__WatchResponse response = ETCDSERVERPB__WATCH_RESPONSE__INIT;
+    Mvccpb__Event event = MVCCPB__EVENT__INIT, *events = &event;
+
+    event.type = change->deleted ? MVCCPB__EVENT__EVENT_TYPE__DELETE
+                                 : MVCCPB__EVENT__EVENT_TYPE__PUT;
+    event.kv = &pair;
+    response.events = &events;
+    response.n_events = 1;
+    append_message(context, &response.base);
+    return true;
+}
+
+/* The model never frees its history, as if the link had kept the messages. */
+static enum link_news link_watch_next(void *context, uint64_t wait_ms, struct kv_bytes *ret_message,
+                                      char *reason)
+{
+    Etcdserverpb__WatchResponse end = ETCDSERVERPB__WATCH_RESPONSE__INIT;
+    struct move_actor *actor = context;
+    struct move_world *world = actor->world;
+
+    reason[0] = '\0';
+    if (move_meets_fault(actor, true) || actor->is_dead || world->is_etcd_lost ||
+        actor->watch_next == 0)
+        return LINK_END;
+    if (actor->watch_next > kv_revision(world->backend.kv)) {
+        world->now_ms += wait_ms;
+        return LINK_SILENCE;
+    }
+    actor->message.size = 0;
+    end.compact_revision = kv_compacted(world->backend.kv);
+    if (actor->is_watch_compacted)
+        append_message(&actor->message, &end.base);
+    else
+        kv_changes(world->backend.kv, actor->watch_next, actor->watch_next, append_event,
+                   &actor->message);
+    actor->watch_next++;
+    *ret_message = (struct kv_bytes){actor->message.data, actor->message.size};
+    return LINK_MESSAGE;
+}
+
+static void link_watch_close(void *context)
+{
+    ((struct move_actor *)context)->watch_next = 0;
+}
+
+static int read_snapshot(void *context, uint64_t at, uint8_t *data, size_t size)
+{
+    memcpy(data, ((struct move_actor *)context)->snapshot.data + at, size);
+    return 0;
+}
+
+/* etcd does not catch up while it sends a snapshot, so the user must see no time for that. */
+static void check_no_estimate(struct move_world *world)
+{
+    struct kv_bytes bytes = kv_migration(world->decree)->note;
+    Decree__V1__MigrationProgress *note = decree__v1__migration_progress__unpack(NULL, bytes.size,
+                                                                                 bytes.data);
+
+    move_expect(world, note == NULL || note->left_ms == 0, MOVE_REPORTS,
+                "the status has an estimate while etcd sends a snapshot");
+    remote_free(note);
+}
+
+static bool link_snapshot(void *context, const char *token, link_progress *progress, void *argument,
+                          struct bolt_file *ret_file, char *reason)
+{
+    struct link_call call = {.path = "/etcdserverpb.Maintenance/Snapshot"};
+    struct move_actor *actor = context;
+    struct move_world *world = actor->world;
+
+    check_no_estimate(world);
+    move_call_etcd(world, &call, token);
+    actor->snapshot = call.answer;
+    memcpy(reason, call.text, LINK_TEXT_BYTES);
+    *ret_file = (struct bolt_file){actor, call.answer.size - call.answer.size % 512, read_snapshot};
+    return progress(argument, call.answer.size, call.answer.size) && call.status == GRPC_OK;
+}
+
+static void link_snapshot_close(void *context)
+{
+    byte_buffer_release(&((struct move_actor *)context)->snapshot);
+}
+
+static bool link_metrics(void *context, const Decree__V1__MigrationSource *source, const char *url,
+                         uint64_t timeout_ms, struct byte_buffer *page, char *reason)
+{
+    struct move_world *world = ((struct move_actor *)context)->world;
+    char text[400];
+
+    (void)source, (void)url, (void)timeout_ms;
+    reason[0] = '\0';
+    byte_buffer_append(
+        page, text,
+        (size_t)snprintf(
+            text, sizeof(text),
+            "etcd_server_id{server_id=\"%llx\"} 1\n"
+            "grpc_server_started_total{grpc_service=\"etcdserverpb.Watch\",grpc_type=\"bidi_stream\"} 1.00000%de+06\n"
+            "grpc_server_handled_total{grpc_service=\"etcdserverpb.Watch\",grpc_type=\"bidi_stream\"} 1e+06\n",
+            (unsigned long long)world->backend.base.member_id, 1 + world->has_other_client));
+    if (world->metrics_pages != 0 && ++world->metrics_pages % 2 == 0)
+        byte_buffer_append(
+            page, text,
+            (size_t)snprintf(text, sizeof(text),
+                             "etcd_server_client_requests_total{type=\"unary\"} %u\n",
+                             world->metrics_pages));
+    return true;
+}
+
+/* ---- the member; every mover believes that it leads ---- */
+
+static bool look_at_member(void *context, member_look *look, void *argument)
+{
+    struct move_world *world = ((struct move_actor *)context)->world;
+
+    look(argument, &(struct member_view){.kv = world->decree,
+                                         .cluster_id = 1,
+                                         .identity = world->identity,
+                                         .former_identity = world->former_identity,
+                                         .all_are_after_0_3 = true,
+                                         .leads = true,
+                                         .has_leader = true,
+                                         .quota_bytes = -1});
+    return !((struct move_actor *)context)->is_dead;
+}
+
+static int member_confirm(void *context)
+{
+    return ((struct move_actor *)context)->is_dead ? DECREE_LOST : 0;
+}
+
+static int member_propose(void *context, const struct command *command, enum kv_error *ret_error)
+{
+    struct move_actor *actor = context;
+    struct move_world *world = actor->world;
+    bool is_lost = move_meets_fault(actor, false);
+    struct kv *old = world->decree;
+    enum migration_phase before = move_phase(world);
+
+    if (actor->is_dead)
+        return DECREE_LOST;
+    if (migration_serves(kv_migration(old)))
+        memset(world->is_renewed, 0, sizeof(world->is_renewed));
+    if (!migration_pauses(kv_migration(old)))
+        world->closed_ms = world->now_ms;
+    if (world->now_ms > world->closed_ms + world->longest_pause_ms)
+        world->longest_pause_ms = world->now_ms - world->closed_ms;
+    world->pauses += move_phase(world) == MIGRATION_FENCED;
+    *ret_error = move_apply(world, old, command);
+    if (kv_migration(old)->needs_store) {
+        world->decree = kv_new(NULL);
+        kv_extension_pass_on(old, world->decree);
+        kv_free(old);
+    }
+    if (move_phase(world) != before)
+        move_trace(world, SIM_TRACE_EVENTS, "the phase begins");
+    return is_lost ? DECREE_LOST : 0;
+}
+
+struct link_port move_actor_link(struct move_actor *actor)
+{
+    return (struct link_port){actor,         link_now_ms,         link_rest,       link_connect,
+                              link_exchange, link_watch_open,     link_watch_next, link_watch_close,
+                              link_snapshot, link_snapshot_close, link_metrics};
+}
+
+void move_actor_init(struct move_world *world, struct move_actor *actor)
+{
+    const struct link_port link = move_actor_link(actor);
+
+    *actor = (struct move_actor){.world = world};
+    actor->mover = mover_new(
+        &link, &(struct member_port){actor, look_at_member, member_confirm, member_propose}, NULL);
+    assert(actor->mover != NULL);
+}
+
+void move_step(struct move_actor *actor)
+{
+    move_expect(actor->world, mover_step(actor->mover), MOVE_PROGRESS,
+                "a mover stops although its member runs");
+}
+
+void move_actor_release(struct move_actor *actor)
+{
+    mover_free(actor->mover);
+    byte_buffer_release(&actor->message);
+}

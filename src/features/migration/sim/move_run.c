@@ -1,0 +1,285 @@
+/* SPDX-License-Identifier: MIT */
+/* move_run.c -- `decree sim --migration`: a move to decree and back, with faults that a seed chooses, and the loss of a whole side.
+ *
+ * Never may two stores take writes; move_world.c checks that at each write. After the loss, the operator gives the one command
+ * that the manual names. Then one side must serve, and the command must say truly what it has.
+ */
+#include <assert.h>
+#include <stdlib.h>
+
+#include "etcd_rescue.h"
+#include "move_world.h"
+#include "sim_feature.h"
+
+#define GAP_MAX 80u /* At most so many calls lie between two faults. */
+
+#define PHASES MIGRATION_RECALLING         /* NONE is not counted. */
+#define KINDS_OF_ETCD 4u                   /* It is old or new, and has users or none. */
+#define ROUND (KINDS_OF_ETCD * PHASES * 2) /* So many seeds aim at each loss once. */
+
+struct run {
+    struct move_world world;
+    struct remote remote; /* The operator's command reaches etcd with it. */
+    struct prng faults;
+    unsigned faults_left;
+    int64_t first_revision; /* etcd had it before the migration. */
+    /* The last fault of the run is this loss, in this phase. */
+    enum move_fault loss;
+    enum migration_phase loss_phase;
+};
+
+/* Only a cancellation leads to the phases LIFTING and RECALLING. Returns the phase for it, or NONE if none is needed. */
+static enum migration_phase phase_to_cancel(struct run *run)
+{
+    bool is_in_pause = prng_below(&run->faults, 2) == 0;
+
+    if (run->loss_phase == MIGRATION_LIFTING)
+        return is_in_pause ? MIGRATION_FENCED : MIGRATION_FOLLOWING;
+    if (run->loss_phase == MIGRATION_RECALLING)
+        return is_in_pause ? MIGRATION_CLOSED : MIGRATION_RETURNING;
+    return MIGRATION_NONE;
+}
+
+static void choose_fault(void *owner)
+{
+    /* A mover makes about so many calls in each phase. */
+    static const unsigned calls[PHASES + 1] = {GAP_MAX, 8, 32, 20, 4, 60, 8, 12, 2, 6, 12};
+    struct run *run = owner;
+    struct move_world *world = &run->world;
+
+    run->faults_left--;
+    world->fault_phase = run->faults_left == 0   ? run->loss_phase
+                         : run->faults_left == 1 ? phase_to_cancel(run)
+                                                 : MIGRATION_NONE;
+    world->fault_at = world->calls + 1 +
+                      (unsigned)prng_below(&run->faults, calls[world->fault_phase]);
+    if (run->faults_left == 0)
+        world->fault = run->loss;
+    else if (world->fault_phase != MIGRATION_NONE)
+        world->fault = MOVE_FAULT_CANCEL;
+    else
+        world->fault = MOVE_FAULT_KILL +
+                       (enum move_fault)prng_below(&run->faults, MOVE_FAULT_RECOVER);
+    world->after_fault = run->faults_left == 0 ? NULL : choose_fault;
+}
+
+/* The side that is left has every write up to its revision. The client goes on from there. */
+static void check_serves(struct run *run, struct kv *kv)
+{
+    struct command put = {.op = COMMAND_PUT, .u.put.key = TEXT("k0")};
+    struct move_world *world = &run->world;
+    int64_t revision = kv_revision(kv);
+
+    move_expect(world,
+                revision >= run->first_revision && revision <= kv_revision(world->truth) &&
+                    revision < MOVE_REVISIONS_MAX && move_sum_of_keys(kv) == world->sums[revision],
+                MOVE_DATA, "the side that is left has keys that its revision never had");
+    if (world->has_users)
+        put.caller = (struct command_caller){CALLER_USER, TEXT("alice"), kv_auth_revision(kv)};
+    move_expect(world, move_apply(world, kv, &put) == KV_OK, MOVE_WAY_OUT,
+                "the side that is left refuses a write");
+}
+
+static bool run_rescue(struct run *run, struct etcd_rescue *ret_rescue)
+{
+    struct move_world *world = &run->world;
+    struct move_actor command = {.world = world, .is_operator = true};
+    struct kv_bytes source = kv_migration(world->decree)->source;
+    bool is_done;
+
+    move_trace(world, SIM_TRACE_EVENTS, "the operator runs `decree migrate --without decree`");
+    run->remote = (struct remote){.link = move_actor_link(&command)};
+    remote_set_source(&run->remote,
+                      decree__v1__migration_source__unpack(NULL, source.size, source.data));
+    is_done = etcd_rescue_run(&run->remote, ret_rescue);
+    remote_set_source(&run->remote, NULL);
+    return is_done;
+}
+
+/* An answer of etcd may get lost, and then the operator repeats the command. */
+static void go_on_without_decree(struct run *run)
+{
+    struct move_world *world = &run->world;
+    struct etcd_rescue rescue = {0};
+
+    world->fault = MOVE_FAULT_LOSS;
+    world->after_fault = NULL;
+    world->fault_phase = MIGRATION_NONE;
+    world->fault_at = world->calls + 1 + (unsigned)prng_below(&run->faults, 40);
+    if (run_rescue(run, &rescue))
+        move_expect(world, rescue.was_fenced || rescue.revision == kv_revision(world->truth),
+                    MOVE_REPORTS, "the command says that etcd had no fence, but etcd lacks writes");
+    else
+        move_expect(world, run_rescue(run, &rescue), MOVE_WAY_OUT, "--without decree fails twice");
+    move_expect(world, rescue.revision == kv_revision(world->backend.kv), MOVE_REPORTS,
+                "the command names another revision than etcd has");
+    move_expect(world, !rescue.has_other_alarm, MOVE_REPORTS,
+                "the command takes the fence for an alarm of etcd's own");
+    move_check_users(world);
+    check_serves(run, world->backend.kv);
+}
+
+static void let_the_mover_try(struct run *run)
+{
+    struct move_world *world = &run->world;
+    struct move_actor actor;
+
+    move_actor_init(world, &actor);
+    for (uint64_t steps = prng_below(&run->faults, 8); steps > 0; steps--)
+        move_step(&actor);
+    move_actor_release(&actor);
+}
+
+static void check_lease_can_end(void *context, const struct kv_pair *pair)
+{
+    struct move_world *world = context;
+    struct kv_lease lease;
+
+    if (pair->lease != 0 && kv_lease(world->decree, pair->lease, &lease))
+        move_expect(world, lease.granted >= 1 && (int64_t)lease.granted <= 600 + lease.id,
+                    MOVE_DATA, "a key has a lease that never ends");
+}
+
+/* A lock whose lease has no end would never be free again. */
+static void check_leases_can_end(struct move_world *world)
+{
+    const struct kv_range_request keys = {.key = TEXT("k"), .range_end = TEXT("l")};
+    struct kv_range_result result;
+
+    (void)kv_range(world->decree, &keys, check_lease_can_end, world, &result);
+}
+
+static int64_t reported_revisions(struct move_world *world)
+{
+    struct kv_bytes bytes = kv_migration(world->decree)->note;
+    Decree__V1__MigrationProgress *note = decree__v1__migration_progress__unpack(NULL, bytes.size,
+                                                                                 bytes.data);
+    int64_t count = note != NULL ? note->stray_revisions : 0;
+
+    remote_free(note);
+    return count;
+}
+
+/* Only an etcd that is lost during a first copy leaves nothing that could serve. */
+static void go_on_without_etcd(struct run *run)
+{
+    struct move_world *world = &run->world;
+    bool had_data = move_decree_has_data(world);
+    enum migration_phase lost_phase;
+    int64_t lacked;
+
+    let_the_mover_try(run);
+    lost_phase = move_phase(world);
+    if (move_order(world, MIGRATION_ABANDON) != KV_OK) {
+        const struct migration *state = kv_migration(world->decree);
+
+        move_expect(world,
+                    (lost_phase == MIGRATION_COPYING || lost_phase == MIGRATION_LIFTING ||
+                     lost_phase == MIGRATION_PASSING) &&
+                        (state->has_users == 0 || state->holds != 0),
+                    MOVE_WAY_OUT, "--without etcd is refused, although decree has a whole copy");
+        move_expect(world, !migration_serves(state), MOVE_REPORTS,
+                    "--without etcd is refused, but the status says that decree serves");
+        return;
+    }
+    move_expect(world, migration_serves(kv_migration(world->decree)), MOVE_REPORTS,
+                "--without etcd succeeds, but the status does not say that decree serves");
+    move_expect(world, !had_data || kv_revision(world->decree) == kv_revision(world->truth),
+                MOVE_DATA, "decree has served, but lacks writes");
+    check_leases_can_end(world);
+    lacked = kv_revision(world->truth) - kv_revision(world->decree);
+    check_serves(run, world->decree);
+    world->is_etcd_lost = false;
+    move_trace(world, SIM_TRACE_EVENTS, "the lost etcd comes back");
+    move_check_fence(world);
+    move_expect(world, reported_revisions(world) == lacked, MOVE_REPORTS,
+                "the status does not name the revisions that decree lacks");
+}
+
+static bool is_whole(struct move_world *world)
+{
+    return !world->is_decree_lost && !world->is_etcd_lost;
+}
+
+static void lift_the_fence(struct move_world *world)
+{
+    unsigned fault_at = world->fault_at, calls = world->calls;
+
+    move_trace(world, SIM_TRACE_EVENTS, "somebody lifts the fence");
+    world->fault_at = 0;
+    move_disarm(world);
+    (void)move_apply(world, world->backend.kv,
+                     &(struct command){.op = COMMAND_AUTH,
+                                       .caller.kind = CALLER_SERVER,
+                                       .u.auth = {.action = AUTH_USER_GRANT_ROLE,
+                                                  .user = TEXT("alice"),
+                                                  .role = TEXT("staff")}});
+    move_check_fence(world);
+    world->fault_at = fault_at > calls ? fault_at + world->calls - calls : 0;
+}
+
+static void run_seed(struct run *run, uint64_t seed)
+{
+    struct move_world *world = &run->world;
+
+    world->owner = run;
+    run->first_revision = kv_revision(world->truth);
+    prng_init(&run->faults, seed);
+    prng_init(&world->prng, seed);
+    world->is_old_etcd = seed % 2 == 0;
+    if (seed % KINDS_OF_ETCD < 2)
+        move_add_users(world);
+    move_trace(world, SIM_TRACE_EVENTS, "etcd %s runs %s users", world->is_old_etcd ? "3.5" : "3.6",
+               world->has_users ? "with" : "without");
+    run->loss_phase = (enum migration_phase)(1 + seed / KINDS_OF_ETCD % PHASES);
+    run->loss = seed % ROUND < ROUND / 2 ? MOVE_FAULT_DECREE_LOST : MOVE_FAULT_ETCD_LOST;
+    /* After many faults, the early phases would be over. */
+    run->faults_left = (run->loss_phase >= MIGRATION_LIFTING ? 2 : 1) +
+                       (unsigned)prng_below(&run->faults,
+                                            run->loss_phase <= MIGRATION_SERVING ? 2 : 4);
+    choose_fault(run);
+    move_run_until(world, true);
+    if (is_whole(world) && move_phase(world) == MIGRATION_SERVING &&
+        prng_below(&run->faults, 2) == 0)
+        lift_the_fence(world);
+    move_run_until(world, false);
+    world->fault_at = 0;
+    if (world->verdict.failed)
+        return;
+    if (is_whole(world))
+        move_check_one_side_has_all(world);
+    else if (world->is_etcd_lost)
+        go_on_without_etcd(run);
+    else
+        go_on_without_decree(run);
+}
+
+static void simulate(uint64_t seed, FILE *trace, enum sim_trace_detail detail,
+                     struct sim_result *ret_result)
+{
+    struct run *run = calloc(1, sizeof(*run));
+    struct move_world *world;
+
+    assert(run != NULL);
+    world = &run->world;
+    move_world_init(world);
+    world->trace = trace;
+    world->detail = detail;
+    run_seed(run, seed);
+    *ret_result = (struct sim_result){.verdict = world->verdict,
+                                      .digest = move_sum_of_keys(world->truth) ^
+                                                prng_next(&world->prng) ^ world->now_ms,
+                                      .events = world->calls,
+                                      .virtual_ns = move_now_ns(world),
+                                      .crashes = world->faults,
+                                      .operations = world->tried_writes,
+                                      .acknowledged = world->writes};
+    move_world_release(world);
+    free(run);
+}
+
+const struct sim_feature migration_sim = {
+    .option = "migration",
+    .help =
+        "Run a live migration from a model of etcd and back, with faults and the loss of either side. It takes no knobs",
+    .run = simulate};

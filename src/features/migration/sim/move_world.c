@@ -1,0 +1,444 @@
+/* SPDX-License-Identifier: MIT */
+/* move_world.c -- the client, the operator, the faults and the checkers; see move_world.h. */
+#include "move_world.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdlib.h>
+
+#include "checksum.h"
+#include "image.h"
+
+#define FIRST_IDENTITY 77u
+
+/* ---- the verdict and the trace ---- */
+
+bool move_expect(struct move_world *world, bool holds, const char *checker, const char *otherwise)
+{
+    if (!holds)
+        verdict_fail(&world->verdict, checker, move_now_ns(world), "%s (phase %s)", otherwise,
+                     migration_phase_name(kv_migration(world->decree)));
+    return holds;
+}
+
+void move_trace(struct move_world *world, enum sim_trace_detail detail, const char *format, ...)
+{
+    va_list arguments;
+
+    if (world->detail < detail || world->verdict.failed)
+        return;
+    (void)fprintf(world->trace, "%8" PRIu64 " ms  %-9s  ", world->now_ms,
+                  migration_phase_name(kv_migration(world->decree)));
+    va_start(arguments, format);
+    (void)vfprintf(world->trace, format, arguments);
+    va_end(arguments);
+    (void)fputc('\n', world->trace);
+}
+
+/* ---- stores and clients ---- */
+
+enum kv_error move_apply(struct move_world *world, struct kv *kv, const struct command *command)
+{
+    size_t size = command_size(command);
+    uint8_t *data = malloc(size);
+    struct kv_result result;
+
+    assert(data != NULL);
+    command_encode(command, data, size);
+    kv_apply(kv, data, size, &result);
+    if (kv == world->backend.kv)
+        backend_report_leases(&world->backend.base, data, size, &result);
+    free(data);
+    return result.error;
+}
+
+enum migration_phase move_phase(struct move_world *world)
+{
+    return (enum migration_phase)kv_migration(world->decree)->phase;
+}
+
+bool move_decree_has_data(struct move_world *world)
+{
+    return !world->is_decree_lost &&
+           (move_phase(world) == MIGRATION_SERVING || move_phase(world) == MIGRATION_RETURNING ||
+            move_phase(world) == MIGRATION_CLOSED || move_phase(world) == MIGRATION_RECALLING);
+}
+
+static void add_to_sum(void *context, const struct kv_pair *pair)
+{
+    uint64_t *sum = context;
+
+    *sum = checksum(pair->value.data, pair->value.size, *sum + (uint64_t)pair->mod_revision);
+}
+
+uint64_t move_sum_of_keys(const struct kv *kv)
+{
+    struct kv_range_result result;
+    uint64_t sum = 0;
+
+    (void)kv_range(kv, &(struct kv_range_request){.key = TEXT("k"), .range_end = TEXT("l")},
+                   add_to_sum, &sum, &result);
+    return sum;
+}
+
+static bool root_logs_in(struct move_world *world)
+{
+    Etcdserverpb__AuthenticateRequest login = ETCDSERVERPB__AUTHENTICATE_REQUEST__INIT;
+    char name[] = "root", password[] = MOVE_ROOT_PASSWORD;
+
+    login.name = name;
+    login.password = password;
+    return move_etcd_answers(world, "/etcdserverpb.Auth/Authenticate", &login.base, "");
+}
+
+/* A lock does not stop calls for leases. These come only through decree, whose relay repeats what a lock has swallowed. */
+static enum kv_error write_to_etcd(struct move_world *world, struct command command, bool is_root)
+{
+    bool is_for_keys = command.op == COMMAND_PUT || command.op == COMMAND_DELETE_RANGE;
+
+    if (world->is_etcd_lost)
+        return KV_OUT_OF_TURN;
+    if (world->has_users && !is_for_keys) {
+        if (!world->is_decree_lost && move_phase(world) != MIGRATION_NONE &&
+            !migration_relays(kv_migration(world->decree)))
+            return KV_OUT_OF_TURN;
+        command.caller.kind = CALLER_SERVER;
+    } else if (world->has_users) {
+        if (is_root && !root_logs_in(world))
+            return KV_OUT_OF_TURN;
+        command.caller = (struct command_caller){CALLER_USER,
+                                                 is_root ? TEXT("root") : TEXT("alice"),
+                                                 kv_auth_revision(world->backend.kv)};
+    }
+    return move_apply(world, world->backend.kv, &command);
+}
+
+static void acknowledge(struct move_world *world, const struct command *command)
+{
+    move_expect(world, move_apply(world, world->truth, command) == KV_OK, MOVE_DATA,
+                "a side takes a write that the earlier writes forbid");
+    world->writes++;
+    if (move_expect(world, kv_revision(world->truth) < MOVE_REVISIONS_MAX, MOVE_PROGRESS,
+                    "the move does not end"))
+        world->sums[kv_revision(world->truth)] = move_sum_of_keys(world->truth);
+}
+
+void move_write(struct move_world *world)
+{
+    uint64_t draw = prng_next(&world->prng);
+    int64_t lease = (int64_t)world->writes / 12 + 1;
+    struct kv_lease found;
+    char key[8];
+    struct command command = {.op = COMMAND_PUT};
+    enum kv_error error;
+
+    (void)snprintf(key, sizeof(key), "k%u", (unsigned)(draw >> 8) % 4);
+    command.u.put = (struct command_put){.key = TEXT(key),
+                                         .value = {(const uint8_t *)&draw, sizeof(draw)}};
+    if (!kv_lease(world->truth, lease, &found))
+        command = (struct command){.op = COMMAND_LEASE_GRANT,
+                                   .u.lease_grant = {lease, (uint64_t)(600 + lease)}};
+    else if (draw % 8 == 0 && kv_lease(world->truth, lease - 1, &found))
+        command = (struct command){.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = lease - 1};
+    else if (draw % 8 == 1)
+        command = (struct command){.op = COMMAND_DELETE_RANGE, .u.delete_range.key = TEXT(key)};
+    else if (draw % 16 == 2 && kv_compacted(world->truth) < kv_revision(world->truth) - 2)
+        command = (struct command){.op = COMMAND_COMPACT,
+                                   .u.compact = (uint64_t)kv_revision(world->truth) - 1};
+    else if (draw % 8 == 3)
+        command.u.put.lease = lease;
+    error = write_to_etcd(world, command, (draw >> 32) % 2 == 0);
+    world->tried_writes++;
+    move_expect(world, error != KV_OK || !move_decree_has_data(world), MOVE_ONE_WRITER,
+                "etcd takes a write, although decree has the data");
+    command.caller.kind = CALLER_SERVER;
+    if (error != KV_OK && move_phase(world) != MIGRATION_NONE && !world->is_decree_lost) {
+        error = move_apply(world, world->decree, &command);
+        move_expect(world, error != KV_OK || move_decree_has_data(world), MOVE_ONE_WRITER,
+                    "decree takes a write, although etcd has the data");
+    }
+    while (kv_tidy(world->decree)) {}
+    if (error == KV_OK)
+        acknowledge(world, &command);
+}
+
+static const char *option_of(enum migration_kind kind)
+{
+    return kind == MIGRATION_FOLLOW     ? "--from"
+           : kind == MIGRATION_CUT_OVER ? "--cut-over"
+           : kind == MIGRATION_BACK     ? "--back"
+           : kind == MIGRATION_CANCEL   ? "--cancel"
+           : kind == MIGRATION_ABANDON  ? "--without etcd"
+                                        : "...";
+}
+
+enum kv_error move_order(struct move_world *world, enum migration_kind kind)
+{
+    Decree__V1__MigrationSource source = DECREE__V1__MIGRATION_SOURCE__INIT;
+    struct command command = {
+        .op = COMMAND_EXTENSION,
+        .caller.kind = CALLER_SERVER,
+        .u.extension = {(uint8_t)kind, 0, {1500, 300, kind == MIGRATION_BACK}, {0}}};
+    char url[] = "http://etcd:2379", *urls = url, root[] = "root", password[] = MOVE_ROOT_PASSWORD;
+    uint8_t bytes[128];
+    enum kv_error error;
+
+    source.urls = &urls;
+    source.n_urls = 1;
+    source.skip_verify = world->has_new_access;
+    source.fence_identity = FIRST_IDENTITY;
+    if (world->has_users) {
+        source.user = root;
+        source.password = password;
+    }
+    if (kind == MIGRATION_FOLLOW)
+        command.u.extension.numbers[0] = world->backend.base.cluster_id;
+    if (kind == MIGRATION_FOLLOW || (kind == MIGRATION_BACK && world->has_new_access)) {
+        command.u.extension.data = (struct kv_bytes){
+            bytes, decree__v1__migration_source__pack(&source, bytes)};
+    }
+    error = move_apply(world, world->decree, &command);
+    move_trace(world, SIM_TRACE_EVENTS, "the operator runs `decree migrate %s`%s", option_of(kind),
+               error == KV_OK ? "" : ", which is refused");
+    return error;
+}
+
+void move_restart(struct move_world *world)
+{
+    struct image_writer *writer = image_writer_new(world->decree);
+    struct image_loader *loader = image_loader_new(NULL);
+    struct kv *loaded = NULL;
+    uint8_t bytes[1 << 16];
+    bool is_fine = true;
+    size_t size;
+
+    while (is_fine && !image_writer_is_done(writer))
+        is_fine = image_writer_read(writer, bytes, sizeof(bytes), &size) &&
+                  image_loader_add(loader, bytes, size) == SNAPSHOT_OK;
+    image_writer_free(writer);
+    if (move_expect(world, is_fine && image_loader_finish(loader, &loaded) == SNAPSHOT_OK,
+                    MOVE_DATA, "decree cannot load its own image")) {
+        kv_free(world->decree);
+        world->decree = loaded;
+    }
+    image_loader_free(loader);
+}
+
+/* ---- faults ---- */
+
+void move_disarm(struct move_world *world)
+{
+    size_t count;
+
+    for (const struct kv_alarm *alarms; (alarms = kv_alarms(world->backend.kv, &count)), count > 0;)
+        (void)move_apply(world, world->backend.kv,
+                         &(struct command){.op = COMMAND_ALARM,
+                                           .caller.kind = CALLER_SERVER,
+                                           .u.alarm = {alarms[0].member, alarms[0].type, false}});
+}
+
+static const char *const TEXTS[] = {[MOVE_FAULT_KILL] = "the leader dies",
+                                    [MOVE_FAULT_LOSS] = "an answer is lost",
+                                    [MOVE_FAULT_CANCEL] = "the move is called off",
+                                    [MOVE_FAULT_STALL] = "the leader freezes, and another goes on",
+                                    [MOVE_FAULT_DISARM] = "somebody tries to disarm etcd",
+                                    [MOVE_FAULT_RECOVER] = "decree is recovered",
+                                    [MOVE_FAULT_DECREE_LOST] = "decree is lost",
+                                    [MOVE_FAULT_ETCD_LOST] = "etcd is lost",
+                                    [MOVE_FAULT_OF_TEST] = "a test acts"};
+
+bool move_meets_fault(struct move_actor *actor, bool is_at_etcd)
+{
+    struct move_world *world = actor->world;
+    enum move_fault fault;
+
+    world->fault_at += world->fault_at != 0 && world->fault_phase != MIGRATION_NONE &&
+                       move_phase(world) != world->fault_phase;
+    fault = ++world->calls == world->fault_at ? world->fault : MOVE_FAULT_NONE;
+
+    world->now_ms++;
+    if (fault != MOVE_FAULT_NONE) {
+        world->faults++;
+        move_trace(world, SIM_TRACE_EVENTS, "%s", TEXTS[fault]);
+        if (world->after_fault != NULL)
+            world->after_fault(world->owner);
+    }
+    if (fault == MOVE_FAULT_DISARM && move_phase(world) == MIGRATION_FENCED && is_at_etcd)
+        move_disarm(world);
+    if (fault == MOVE_FAULT_CANCEL)
+        (void)move_order(world, MIGRATION_CANCEL);
+    if (fault == MOVE_FAULT_STALL)
+        move_run_until(world, !world->has_served);
+    if (fault == MOVE_FAULT_RECOVER) {
+        /* After two recoveries in a row, the cluster does not know its first identity. */
+        world->former_identity = world->identity + world->calls % 2;
+        world->identity += 2;
+    }
+    world->is_decree_lost |= fault == MOVE_FAULT_DECREE_LOST;
+    world->is_etcd_lost |= fault == MOVE_FAULT_ETCD_LOST;
+    actor->is_dead |= world->verdict.failed || fault == MOVE_FAULT_KILL ||
+                      fault == MOVE_FAULT_RECOVER || (world->is_decree_lost && !actor->is_operator);
+    if (!world->is_quiet && !world->is_decree_lost &&
+        (fault != MOVE_FAULT_NONE || world->calls % 4 == 0))
+        move_write(world);
+    return fault == MOVE_FAULT_LOSS;
+}
+
+/* ---- runs ---- */
+
+void move_world_init(struct move_world *world)
+{
+    *world = (struct move_world){.now_ms = 1000,
+                                 .identity = FIRST_IDENTITY,
+
+                                 .decree = kv_new(NULL),
+                                 .truth = kv_new(NULL)};
+    prng_init(&world->prng, 1);
+    move_etcd_open(world);
+    assert(world->decree != NULL && world->truth != NULL);
+    for (unsigned i = 0; i < 30; i++)
+        move_write(world);
+}
+
+void move_add_users(struct move_world *world)
+{
+    Etcdserverpb__AuthUserAddRequest root = ETCDSERVERPB__AUTH_USER_ADD_REQUEST__INIT;
+    char name[] = "root", password[] = MOVE_ROOT_PASSWORD;
+    const struct command_auth changes[] = {
+        {.action = AUTH_USER_GRANT_ROLE, .user = TEXT("root"), .role = TEXT("root")},
+        {.action = AUTH_USER_ADD, .user = TEXT("alice"), .no_password = true},
+        {.action = AUTH_ROLE_ADD, .role = TEXT("staff")},
+        {.action = AUTH_ROLE_GRANT,
+         .role = TEXT("staff"),
+         .permission = {AUTH_READ_WRITE, TEXT("k"), TEXT("l")}},
+        {.action = AUTH_USER_GRANT_ROLE, .user = TEXT("alice"), .role = TEXT("staff")},
+        {.action = AUTH_ENABLE}};
+    bool is_done;
+
+    root.name = name;
+    root.password = password;
+    is_done = move_etcd_answers(world, "/etcdserverpb.Auth/UserAdd", &root.base, "");
+    for (size_t i = 0; i < sizeof(changes) / sizeof(changes[0]); i++)
+        is_done &= move_apply(world, world->backend.kv,
+                              &(struct command){.op = COMMAND_AUTH, .u.auth = changes[i]}) == KV_OK;
+    assert(is_done);
+    world->has_users = true;
+}
+
+void move_check_users(struct move_world *world)
+{
+    const struct kv *kv = world->backend.kv;
+    struct kv_user user;
+    struct kv_role role;
+
+    move_expect(world, kv_auth_is_enabled(kv) == world->has_users, MOVE_RIGHTS,
+                "etcd's authentication is not as at first");
+    move_expect(world, !kv_user_at(kv, world->has_users ? 2 : 0, &user), MOVE_RIGHTS,
+                "etcd keeps a user of the migration");
+    for (size_t i = 0; kv_role_at(kv, i, &role); i++)
+        move_expect(world, role.name.size == strlen("root") || role.name.size == strlen("staff"),
+                    MOVE_RIGHTS, "etcd keeps a role of the migration");
+    move_expect(world, !world->has_users || root_logs_in(world), MOVE_RIGHTS,
+                "root cannot log in at etcd");
+    move_expect(world,
+                !world->has_users || (kv_user(kv, TEXT("alice"), &user) && user.role_count == 1),
+                MOVE_RIGHTS, "a user of etcd lacks its role");
+}
+
+/* The client rests while the guard has its turn. Each later write checks that etcd refuses it. */
+void move_check_fence(struct move_world *world)
+{
+    struct move_actor actor;
+
+    move_actor_init(world, &actor);
+    world->is_quiet = true;
+    move_step(&actor);
+    world->is_quiet = false;
+    move_actor_release(&actor);
+    for (unsigned i = 0; i < 8; i++)
+        move_write(world);
+}
+
+void move_world_release(struct move_world *world)
+{
+    move_etcd_close(world);
+    kv_free(world->decree);
+    kv_free(world->truth);
+}
+
+/* Some member lifts the fences that came late. Then one side takes writes, and has all earlier ones. */
+void move_check_one_side_has_all(struct move_world *world)
+{
+    const struct kv *kv = move_decree_has_data(world) ? world->decree : world->backend.kv;
+    struct kv_lease lease, twin;
+    uint64_t hashes[2];
+    struct move_actor tender;
+    unsigned writes;
+
+    move_actor_init(world, &tender);
+    world->is_quiet = true;
+    (void)mover_tend(tender.mover);
+    (void)mover_tend(tender.mover);
+    world->is_quiet = false;
+    move_actor_release(&tender);
+    writes = world->writes;
+    move_write(world);
+    move_expect(world, world->writes == writes + 1, MOVE_WAY_OUT,
+                "no side takes a write after the move");
+    move_expect(world,
+                kv_revision(kv) == kv_revision(world->truth) &&
+                    kv_compacted(kv) == kv_compacted(world->truth),
+                MOVE_DATA, "the side that serves has other revisions than the client has made");
+    move_expect(world,
+                kv_hash(kv, 0, &hashes[0]) == KV_OK &&
+                    kv_hash(world->truth, 0, &hashes[1]) == KV_OK && hashes[0] == hashes[1],
+                MOVE_DATA, "the side that serves has another history than the client has made");
+    for (size_t at = 0; kv_next_lease(world->truth, &at, &lease);)
+        move_expect(world, kv_lease(kv, lease.id, &twin) && twin.granted == lease.granted,
+                    MOVE_DATA, "a lease is missing, or has another time");
+}
+
+static void insist(struct move_world *world, enum migration_kind kind)
+{
+    move_expect(world, move_order(world, kind) == KV_OK, MOVE_WAY_OUT,
+                "decree refuses the command that the manual names");
+}
+
+/* The operator repeats the order whenever the migration rests at the wrong end. No mover may give up. */
+void move_run_until(struct move_world *world, bool has_served)
+{
+    struct move_actor actor;
+    unsigned steps = 0;
+
+    move_actor_init(world, &actor);
+    for (; world->has_served != has_served && !world->is_decree_lost && !world->is_etcd_lost &&
+           !world->verdict.failed;
+         steps++) {
+        move_expect(world, steps <= MOVE_STEPS_MAX, MOVE_PROGRESS, "the move does not end");
+        if (move_phase(world) == (has_served ? MIGRATION_SERVING : MIGRATION_PASSING)) {
+            world->has_served = has_served;
+        } else if (move_phase(world) == MIGRATION_SERVING ||
+                   move_phase(world) == MIGRATION_PASSING || move_phase(world) == MIGRATION_NONE) {
+            for (unsigned i = 0; i < 20; i++)
+                move_write(world);
+            insist(world, has_served ? MIGRATION_FOLLOW : MIGRATION_BACK);
+            if (has_served)
+                insist(world, MIGRATION_CUT_OVER);
+        }
+        if (!mover_step(actor.mover)) {
+            move_actor_release(&actor);
+            move_actor_init(world, &actor);
+            move_restart(world);
+        }
+        if (world->former_identity != 0 && move_phase(world) == MIGRATION_FOLLOWING &&
+            kv_migration(world->decree)->failure.size > 20 &&
+            memcmp(kv_migration(world->decree)->failure.data, "decree was recovered", 20) == 0)
+            insist(world, MIGRATION_CUT_OVER);
+        if (kv_migration(world->decree)->failure.size > 0)
+            verdict_fail(&world->verdict, MOVE_PROGRESS, move_now_ns(world),
+                         "decree gives up: %.*s", (int)kv_migration(world->decree)->failure.size,
+                         (const char *)kv_migration(world->decree)->failure.data);
+    }
+    move_actor_release(&actor);
+}

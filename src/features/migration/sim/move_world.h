@@ -1,0 +1,179 @@
+/* SPDX-License-Identifier: MIT */
+/* move_world.h -- the shipped mover between a model of etcd and a model of its cluster, with faults at the calls of its ports.
+ *
+ * The model of etcd is decree's own services on a store in memory, and the cluster is a bare store. Between two calls a client
+ * writes to whichever side takes it, and never may both. A third store, the truth, gets each acknowledged write.
+ * `decree sim --migration` draws the faults from a seed (move_run.c), and the tests of the mover set them one by one.
+ */
+#ifndef DECREE_MIGRATION_MOVE_WORLD_H
+#define DECREE_MIGRATION_MOVE_WORLD_H
+
+#include <stdio.h>
+
+#include "etcd.h"
+#include "kv_auth.h"
+#include "migration.h"
+#include "move_backend.h"
+#include "mover.h"
+#include "prng.h"
+#include "remote.h"
+#include "rpc.pb-c.h"
+#include "sim_trace.h"
+#include "verdict.h"
+
+/* These are the names of the checkers. docs/internals/simulator.md says what each demands. */
+#define MOVE_ONE_WRITER "one_writer"
+#define MOVE_WAY_OUT "way_out"
+#define MOVE_REPORTS "reports"
+#define MOVE_DATA "data"
+#define MOVE_RIGHTS "rights"
+#define MOVE_PROGRESS "progress"
+
+#define TEXT(text) ((struct kv_bytes){(const uint8_t *)(text), strlen(text)})
+#define MOVE_STEPS_MAX 400u
+#define MOVE_LEASES_MAX 1024
+#define MOVE_REVISIONS_MAX 4096
+#define MOVE_ROOT_PASSWORD "secret"
+
+enum move_fault {
+    MOVE_FAULT_NONE = 0,
+    MOVE_FAULT_KILL,   /* The mover dies, and the store comes back from an image. */
+    MOVE_FAULT_LOSS,   /* The call has its effect, but its answer is lost. */
+    MOVE_FAULT_CANCEL, /* The operator calls the move off, and begins again later. */
+    MOVE_FAULT_STALL,  /* The mover freezes until another has ended the move. */
+    MOVE_FAULT_DISARM, /* A person disarms etcd's alarms before the commit. */
+    MOVE_FAULTS,
+    /* Only the runs with seeds have these: */
+    MOVE_FAULT_RECOVER = MOVE_FAULTS, /* The mover dies, and the cluster gets a new identity. */
+    MOVE_FAULT_DECREE_LOST,
+    MOVE_FAULT_ETCD_LOST,
+    MOVE_FAULT_OF_TEST /* Only after_fault() acts. */
+};
+
+/* Where the first call of one method is held up, until the way back has ended. */
+enum move_hold {
+    MOVE_HOLD_NONE = 0,
+    MOVE_HOLD_BEFORE_PROOF,
+    MOVE_HOLD_AFTER_PROOF,
+    MOVE_HOLD_IN_NETWORK,
+    MOVE_HOLDS
+};
+
+/* An actor is one life of a mover, or the operator's command. */
+struct move_actor {
+    struct move_world *world;
+    struct mover *mover;
+    bool is_dead, is_operator;
+    int64_t watch_next; /* 0: no watch */
+    bool is_watch_compacted;
+    struct byte_buffer message, snapshot;
+};
+
+struct move_world {
+    struct verdict verdict; /* After a failure, all movers stop. */
+    FILE *trace;
+    enum sim_trace_detail detail;
+    struct move_backend backend;
+    struct etcd *etcd;
+    struct kv *decree, *truth;
+    struct prng prng;
+    uint64_t now_ms;
+    enum move_fault fault;
+    /* These count the steps in the phase FENCED, and the calls of HashKV. */
+    unsigned pauses, hashes;
+    unsigned calls, fault_at; /* The fault comes when `calls` reaches fault_at. */
+    unsigned faults, tried_writes, writes;
+    bool has_served, is_quiet;
+    bool has_other_client, has_new_access, is_stranger;
+    bool is_old_etcd; /* It calls itself 3.5, so an alarm must never meet its users. */
+    bool delays_one;  /* One call of each exchange comes last instead of first. */
+    /* Unless this is 0, it counts the pages, and every second one counts too many calls. */
+    unsigned metrics_pages;
+    bool has_users, is_decree_lost, is_etcd_lost;
+    uint64_t identity, former_identity;
+    /* Unless this is NONE, only its calls bring the next fault nearer. */
+    enum migration_phase fault_phase;
+    void (*after_fault)(void *owner); /* It may choose the next fault. */
+    void *owner;
+    uint64_t sums[MOVE_REVISIONS_MAX]; /* The keys had this sum at each revision. */
+    enum move_hold hold;
+    const char *held_method;
+    bool awaits_timeout; /* A call that is held in the network fails only when its time is over. */
+    struct link_call late; /* in the network */
+    char late_token[REMOTE_TOKEN_BYTES];
+    uint64_t late_until_ms;
+    uint64_t round_ms; /* of each exchange that has many calls */
+    /* etcd takes so long to hash a password, and to give or take a role. */
+    uint64_t hash_ms, role_ms;
+    unsigned writes_in_rest; /* The client makes so many writes during the mover's next rest. */
+    uint64_t closed_ms, longest_pause_ms;
+    bool is_renewed[MOVE_LEASES_MAX]; /* in etcd, since decree has last served */
+};
+
+static inline uint64_t move_now_ns(const struct move_world *world)
+{
+    return world->now_ms * 1000000;
+}
+
+/* ---- move_world.c ---- */
+
+/* The new world has an etcd with some keys and leases, an empty decree, and no fault. */
+void move_world_init(struct move_world *world);
+void move_world_release(struct move_world *world);
+
+/* Gives etcd the users root and alice, and turns its authentication on. */
+void move_add_users(struct move_world *world);
+
+/* Fails the run in the name of the checker unless `holds` is true. Returns `holds`. */
+bool move_expect(struct move_world *world, bool holds, const char *checker, const char *otherwise);
+
+/* Prints a line if the world's trace has at least this detail. */
+__attribute__((format(printf, 3, 4))) void move_trace(struct move_world *world,
+                                                      enum sim_trace_detail detail,
+                                                      const char *format, ...);
+
+enum migration_phase move_phase(struct move_world *world);
+bool move_decree_has_data(struct move_world *world);
+uint64_t move_sum_of_keys(const struct kv *kv);
+enum kv_error move_apply(struct move_world *world, struct kv *kv, const struct command *command);
+
+/* The client offers a random write to etcd, and to decree if etcd refuses it. */
+void move_write(struct move_world *world);
+
+/* Gives decree an order of the operator. */
+enum kv_error move_order(struct move_world *world, enum migration_kind kind);
+
+/* Replaces decree's store by one that is loaded from its image. */
+void move_restart(struct move_world *world);
+
+/* Lifts all alarms of etcd. */
+void move_disarm(struct move_world *world);
+
+/* Runs before each call of a port, and brings about the fault that is due. Returns true if the answer to this call is lost. */
+bool move_meets_fault(struct move_actor *actor, bool is_at_etcd);
+
+/* Runs movers until decree serves, or with `false` until etcd serves again. The loss of a side ends it early. */
+void move_run_until(struct move_world *world, bool has_served);
+
+void move_check_one_side_has_all(struct move_world *world);
+void move_check_users(struct move_world *world); /* etcd's users must be as at first. */
+void move_check_fence(struct move_world *world); /* A new leader must fence an open etcd. */
+
+/* ---- move_etcd.c ---- */
+
+void move_etcd_open(struct move_world *world);
+void move_etcd_close(struct move_world *world);
+void move_call_etcd(struct move_world *world, struct link_call *call, const char *token);
+bool move_etcd_answers(struct move_world *world, const char *path, const ProtobufCMessage *request,
+                       const char *token);
+
+/* ---- move_ports.c ---- */
+
+void move_actor_init(struct move_world *world, struct move_actor *actor);
+void move_actor_release(struct move_actor *actor);
+struct link_port move_actor_link(struct move_actor *actor);
+
+/* Lets the mover make one step, in which it must not die. */
+void move_step(struct move_actor *actor);
+
+#endif
