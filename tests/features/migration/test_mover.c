@@ -669,6 +669,55 @@ static void fast_writers_are_limited_while_decree_waits_for_etcd(void **state)
     close_world();
 }
 
+/* A write that the limit holds when the hand-over begins waits for the pause too, which may take all of --max-pause. */
+static void no_limited_write_waits_two_seconds(void **state)
+{
+    (void)state;
+    open_world_serving();
+    world.writes_in_rest = 600;
+    assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
+    move_run_until(&world, false);
+    assert_in_range(world.held_at_pause_ms, 1, 1900 - kv_migration(world.decree)->pause_ms);
+    move_check_one_side_has_all(&world);
+    close_world();
+}
+
+static unsigned renamed_roots;
+
+static void rename_root(struct byte_buffer *snapshot)
+{
+    for (size_t at = 0; at + 4 <= snapshot->size; at++)
+        if (memcmp(snapshot->data + at, "root", 4) == 0) {
+            snapshot->data[at + 3] = 'z';
+            renamed_roots++;
+        }
+}
+
+/* A locked etcd may have users and roles that no store of decree would take. Here they lack root. */
+static void the_hash_of_a_snapshot_ignores_its_users(void **state)
+{
+    (void)state;
+    open_world_serving();
+    world.on_snapshot = rename_root;
+    move_run_until(&world, false);
+    close_world();
+    assert_int_not_equal(renamed_roots, 0);
+}
+
+/* etcd hashes a password before it proposes the change, so the wait begins only when the call has failed. */
+static void a_password_without_an_answer_is_waited_for_longer(void **state)
+{
+    (void)state;
+    open_world_with_old_etcd();
+    world.held_method = "/UserChangePassword";
+    world.hold = MOVE_HOLD_IN_NETWORK;
+    world.awaits_timeout = true;
+    move_run_until(&world, true);
+    assert_in_range(world.longest_pause_ms, REMOTE_DOUBT_MS + 1000, 2 * REMOTE_DOUBT_MS);
+    byte_buffer_release(&world.late.request);
+    close_world();
+}
+
 /* An argument is a pattern for the names of the tests to run. */
 int main(int argc, char **argv)
 {
@@ -679,6 +728,9 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_copied_key_never_has_a_lease_without_an_end),
         cmocka_unit_test(a_guard_that_etcd_does_not_let_in_says_so),
         cmocka_unit_test(a_late_call_changes_nothing),
+        cmocka_unit_test(no_limited_write_waits_two_seconds),
+        cmocka_unit_test(the_hash_of_a_snapshot_ignores_its_users),
+        cmocka_unit_test(a_password_without_an_answer_is_waited_for_longer),
         cmocka_unit_test(a_call_without_an_answer_is_waited_for_only_once),
         cmocka_unit_test(a_lock_is_opened_again_within_the_pause),
         cmocka_unit_test(the_pause_of_the_way_back_counts_a_new_login),

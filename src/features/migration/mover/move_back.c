@@ -459,7 +459,8 @@ static bool hand_over(struct mover *mover)
 
 /* Sends etcd one round of changes, and hands over to etcd if the round was short. The last round,
  * for which clients are paused, takes about as long as the one before it. The limit for "short"
- * rises with each round, so that a hand-over is tried in the end. */
+ * rises with each round, so that a hand-over is tried in the end. Limited writers first get a short
+ * delay, because a write that is held when the pause begins waits for both. */
 static bool go_back(struct mover *mover)
 {
     struct mover_work *work = &mover->work;
@@ -482,9 +483,11 @@ static bool go_back(struct mover *mover)
         mover_rest(mover, 50);
         return true;
     }
-    return mover_now_ms(mover) - began_ms >
-               mover->state.pause_ms / 3 + (uint64_t)work->rounds++ * 10 ||
-           hand_over(mover);
+    if (work->has_last_delay)
+        return hand_over(mover);
+    if (mover_now_ms(mover) - began_ms > mover->state.pause_ms / 3 + (uint64_t)work->rounds++ * 10)
+        return true;
+    return mover->state.delay_ms > 0 ? replay_shorten_delay(mover) : hand_over(mover);
 }
 
 /* Begins a new attempt, so that no earlier mover gets permission to change etcd any more. Calls
@@ -537,5 +540,6 @@ bool move_back_step(struct mover *mover)
                mover_enter(mover, MIGRATION_SERVING, 0) && mover_note(mover, "");
     is_fine = go_back(mover);
     mover->work.knows_position = mover->work.knows_position && is_fine;
+    mover->work.has_last_delay = mover->work.has_last_delay && is_fine;
     return is_fine;
 }

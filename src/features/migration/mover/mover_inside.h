@@ -123,6 +123,8 @@ struct mover_work {
     /* Until this time, decree's writers stay slowed even if the mover meets an error. At full speed
      * they would undo minutes of etcd's catching up in a few seconds. */
     uint64_t limited_until_ms;
+    /* The writers have the short delay that comes before a hand-over, and `pace` does not change it. */
+    bool has_last_delay;
     /* replay.c may send this many revisions more than CHAIN_REVISIONS at once. */
     size_t extra_revisions;
     unsigned resting_windows;
@@ -306,6 +308,9 @@ bool move_back_renew_the_rest(struct mover *mover);
 /* Slows decree's writers at the start of the way back if they are very fast, before etcd's own
  * speed is known. */
 bool replay_limit_ahead(struct mover *mover);
+/* Gives limited writers the delay of pace_last_delay_ms(). It sets next_try_ms to the time at which no write with an earlier,
+ * longer delay is held any more. */
+bool replay_shorten_delay(struct mover *mover);
 bool replay_up_to(struct mover *mover, int64_t revision);
 
 enum users_goal { USERS_LOCKED = 1, USERS_OPEN, USERS_AS_BEFORE };

@@ -32,4 +32,11 @@ struct pace {
  * decree's. */
 void pace_update(struct pace *pace, uint64_t now_ms, int64_t position, int64_t revision);
 
+/* Returns how long each limited write waits just before a hand-over, whose pause may take pause_ms. Such a write may wait for
+ * the pause too, so with the default of 1.5 s the sum stays below 2 s. */
+static inline uint64_t pace_last_delay_ms(uint64_t pause_ms)
+{
+    return pause_ms / 4;
+}
+
 #endif

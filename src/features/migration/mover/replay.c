@@ -720,6 +720,19 @@ bool replay_limit_ahead(struct mover *mover)
                          (struct kv_bytes){0});
 }
 
+bool replay_shorten_delay(struct mover *mover)
+{
+    uint64_t longest_ms = migration_longest_delay_ms(&mover->state);
+
+    if (!mover_propose(mover, MIGRATION_HOLD, mover->state.floor,
+                       pace_last_delay_ms(mover->state.pause_ms), 0, (struct kv_bytes){0}))
+        return false;
+    mover->work.has_last_delay = true;
+    mover->work.next_try_ms = mover_now_ms(mover) +
+                              (longest_ms > DELAY_MS_MAX ? longest_ms : DELAY_MS_MAX);
+    return true;
+}
+
 /* Slows decree's writers down if etcd cannot keep up with them. It also lets compactions free the history that etcd has
  * received. */
 static bool keep_pace(struct mover *mover)
@@ -728,7 +741,8 @@ static bool keep_pace(struct mover *mover)
     int64_t position = mover->work.position;
 
     mover->progress.etcd_revision = position;
-    if (mover->state.phase != MIGRATION_RETURNING || mover_now_ms(mover) < pace->at_ms + PACE_MS)
+    if (mover->state.phase != MIGRATION_RETURNING || mover->work.has_last_delay ||
+        mover_now_ms(mover) < pace->at_ms + PACE_MS)
         return true;
     pace_update(pace, mover_now_ms(mover), position, mover->revision);
     if (pace->is_hopeless)

@@ -188,6 +188,8 @@ static bool link_snapshot(void *context, const char *token, link_progress *progr
 
     check_no_estimate(world);
     move_call_etcd(world, &call, token);
+    if (world->on_snapshot != NULL)
+        world->on_snapshot(&call.answer);
     actor->snapshot = call.answer;
     memcpy(reason, call.text, LINK_TEXT_BYTES);
     *ret_file = (struct bolt_file){actor, call.answer.size - call.answer.size % 512, read_snapshot};
@@ -246,6 +248,18 @@ static int member_confirm(void *context)
     return ((struct move_actor *)context)->is_dead ? DECREE_LOST : 0;
 }
 
+/* Notes how long a write that arrives now may be held. A write keeps its delay unless the limit ends. */
+static void note_limit(struct move_world *world, const struct migration *state)
+{
+    uint64_t delay_ms = (state->delay_ms & MIGRATION_GAP) != 0 ? migration_longest_delay_ms(state)
+                                                               : state->delay_ms;
+
+    if (delay_ms == 0 || world->now_ms + delay_ms >= world->due_ms) {
+        world->due_ms = world->now_ms + delay_ms;
+        world->held_ms = delay_ms;
+    }
+}
+
 static int member_propose(void *context, const struct command *command, enum kv_error *ret_error)
 {
     struct move_actor *actor = context;
@@ -263,7 +277,10 @@ static int member_propose(void *context, const struct command *command, enum kv_
     if (world->now_ms > world->closed_ms + world->longest_pause_ms)
         world->longest_pause_ms = world->now_ms - world->closed_ms;
     world->pauses += move_phase(world) == MIGRATION_FENCED;
+    note_limit(world, kv_migration(old));
     *ret_error = move_apply(world, old, command);
+    if (move_phase(world) == MIGRATION_CLOSED && world->held_ms > world->held_at_pause_ms)
+        world->held_at_pause_ms = world->held_ms;
     if (kv_migration(old)->needs_store) {
         world->decree = kv_new(NULL);
         kv_extension_pass_on(old, world->decree);

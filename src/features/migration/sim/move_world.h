@@ -107,7 +107,11 @@ struct move_world {
     uint64_t hash_ms, role_ms;
     unsigned writes_in_rest; /* The client makes so many writes during the mover's next rest. */
     uint64_t closed_ms, longest_pause_ms;
-    bool is_renewed[MOVE_LEASES_MAX]; /* in etcd, since decree has last served */
+    /* The limit of the way back may hold a write until due_ms, and that write has then waited for held_ms. */
+    uint64_t due_ms, held_ms;
+    uint64_t held_at_pause_ms; /* A write may have waited so long when a hand-over began. */
+    void (*on_snapshot)(struct byte_buffer *snapshot); /* It may change the file that etcd sends. */
+    bool is_renewed[MOVE_LEASES_MAX];                  /* in etcd, since decree has last served */
 };
 
 static inline uint64_t move_now_ns(const struct move_world *world)
