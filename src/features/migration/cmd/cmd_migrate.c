@@ -96,7 +96,7 @@ static int show(const struct run *run)
     if (run->arguments.client.format == OUTPUT_JSON)
         migrate_print_json(run->report);
     else
-        migrate_print_status(run->report);
+        migrate_print_status(run->report, true);
     return output_finish();
 }
 
@@ -111,7 +111,7 @@ static int refuse(const struct run *run, const char *text)
     if (run->arguments.client.format == OUTPUT_JSON)
         migrate_print_json(run->report);
     else
-        migrate_print_status(&report);
+        migrate_print_status(&report, false);
     (void)output_finish();
     migrate_print_line(stderr, "decree migrate: ", text);
     return EXIT_FAILED;

@@ -44,9 +44,11 @@ static const struct argp_option options[] = {
      2},
     {0, 0, 0, 0, "Limits:", 3},
     {"max-pause", KEY_PAUSE, "TIME", 0,
-     "Take a try back that stops writers for longer (default 1500ms)", 3},
+     "Longest time for which a cut-over or --back may stop all writes. If the switch needs longer, decree undoes it and "
+     "tries again (default 1500ms)",
+     3},
     {"quiet-time", KEY_QUIET, "TIME", 0,
-     "So long no client may have called etcd directly (default 10s)", 3},
+     "Cut over only after no client has called etcd directly for this time (default 10s)", 3},
     {"ignore-clients", FIELD(ignores_clients), 0, 0,
      "Cut over although etcd has clients. They read old data until you stop etcd", 3},
     {"force", FIELD(is_forced), 0, 0,

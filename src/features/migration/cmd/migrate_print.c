@@ -166,7 +166,7 @@ bool migrate_etcd_is_away(const Decree__V1__MigrationReport *report)
            strcmp(report->relay_trouble, RELAY_USERS_TROUBLE) != 0;
 }
 
-void migrate_print_status(const Decree__V1__MigrationReport *report)
+void migrate_print_status(const Decree__V1__MigrationReport *report, bool names_next_step)
 {
     const Decree__V1__MigrationProgress *progress = progress_of(report);
     char line[MIGRATE_LINE_BYTES];
@@ -206,8 +206,8 @@ void migrate_print_status(const Decree__V1__MigrationReport *report)
     if (migrate_etcd_is_away(report))
         printf(
             "Start or mend etcd. If it is lost for good, run `decree migrate --without etcd`.\n");
-    else if (at < sizeof(PHASES) / sizeof(PHASES[0]) && PHASES[at].next != NULL &&
-             !report->wants_cut_over)
+    else if (names_next_step && at < sizeof(PHASES) / sizeof(PHASES[0]) &&
+             PHASES[at].next != NULL && !report->wants_cut_over)
         printf("%s\n", PHASES[at].next);
 }
 

@@ -21,8 +21,8 @@ void migrate_describe_progress(const Decree__V1__MigrationReport *report, char *
  * copying are ignored, because many of them occur while etcd serves its clients. */
 bool migrate_etcd_is_away(const Decree__V1__MigrationReport *report);
 
-/* Prints which side serves, and what the operator does next. */
-void migrate_print_status(const Decree__V1__MigrationReport *report);
+/* Prints which side serves. With names_next_step it also prints what usually comes next, which does not fit after a refusal. */
+void migrate_print_status(const Decree__V1__MigrationReport *report, bool names_next_step);
 void migrate_print_json(const Decree__V1__MigrationReport *report);
 
 /* Prints to standard error how to go back to a new etcd that is restored from a snapshot. endpoint is an address of decree. */
