@@ -83,11 +83,24 @@ static void it_gives_up_early_if_no_limit_helps(void **state)
     assert_true(pace.is_hopeless);
 }
 
+static void the_last_delay_and_the_pause_stay_below_two_seconds(void **state)
+{
+    (void)state;
+    for (uint64_t pause_ms = 1; pause_ms <= 1800; pause_ms++) {
+        uint64_t longest_ms = pause_ms / 3 * 2, last_ms = pace_last_delay_ms(pause_ms, longest_ms);
+
+        assert_in_range(last_ms, 0, longest_ms);
+        assert_in_range((last_ms > 0 ? last_ms : longest_ms) + pause_ms, 0, 1900);
+    }
+    assert_int_equal(pace_last_delay_ms(60000, 40000), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(many_writers_are_limited_until_etcd_has_caught_up),
         cmocka_unit_test(every_estimate_is_about_right), cmocka_unit_test(slow_writers_stay_free),
+        cmocka_unit_test(the_last_delay_and_the_pause_stay_below_two_seconds),
         cmocka_unit_test(it_gives_up_early_if_no_limit_helps)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -457,10 +457,26 @@ static bool hand_over(struct mover *mover)
     return mover_fail(mover, verdict, "the hand-over was taken back: %s", trouble);
 }
 
+/* Hands over, unless limited writers first need the shorter delay of pace_last_delay_ms(). The hand-over then waits until no
+ * write with an earlier, longer delay is held any more. */
+static bool approach_hand_over(struct mover *mover)
+{
+    uint64_t longest_ms = migration_longest_delay_ms(&mover->state);
+    uint64_t delay_ms = pace_last_delay_ms(mover->state.pause_ms, longest_ms);
+
+    if (mover->state.delay_ms == 0 || delay_ms == 0)
+        return hand_over(mover);
+    if (!mover_propose(mover, MIGRATION_HOLD, mover->state.floor, delay_ms, 0,
+                       (struct kv_bytes){0}))
+        return false;
+    mover->work.has_last_delay = true;
+    mover->work.next_try_ms = mover_now_ms(mover) + longest_ms;
+    return true;
+}
+
 /* Sends etcd one round of changes, and hands over to etcd if the round was short. The last round,
  * for which clients are paused, takes about as long as the one before it. The limit for "short"
- * rises with each round, so that a hand-over is tried in the end. Limited writers first get a short
- * delay, because a write that is held when the pause begins waits for both. */
+ * rises with each round, so that a hand-over is tried in the end. */
 static bool go_back(struct mover *mover)
 {
     struct mover_work *work = &mover->work;
@@ -487,7 +503,7 @@ static bool go_back(struct mover *mover)
         return hand_over(mover);
     if (mover_now_ms(mover) - began_ms > mover->state.pause_ms / 3 + (uint64_t)work->rounds++ * 10)
         return true;
-    return mover->state.delay_ms > 0 ? replay_shorten_delay(mover) : hand_over(mover);
+    return approach_hand_over(mover);
 }
 
 /* Begins a new attempt, so that no earlier mover gets permission to change etcd any more. Calls

@@ -308,9 +308,6 @@ bool move_back_renew_the_rest(struct mover *mover);
 /* Slows decree's writers at the start of the way back if they are very fast, before etcd's own
  * speed is known. */
 bool replay_limit_ahead(struct mover *mover);
-/* Gives limited writers the delay of pace_last_delay_ms(). It sets next_try_ms to the time at which no write with an earlier,
- * longer delay is held any more. */
-bool replay_shorten_delay(struct mover *mover);
 bool replay_up_to(struct mover *mover, int64_t revision);
 
 enum users_goal { USERS_LOCKED = 1, USERS_OPEN, USERS_AS_BEFORE };

@@ -12,6 +12,9 @@
 #define FAILED_TRIALS_MAX 2u
 #define GAP_US_MIN 20u
 #define GAP_US_MAX 200000u
+/* The delay and the pause together may take this long. That leaves 100 ms of 2 s for the write itself. */
+#define HELD_MS_MAX 1900u
+#define LAST_DELAY_MS_MIN 100u
 
 static uint64_t next_gap_us(const struct pace *pace)
 {
@@ -70,4 +73,11 @@ void pace_update(struct pace *pace, uint64_t now_ms, int64_t position, int64_t r
     pace->at_ms = now_ms;
     pace->position = position;
     pace->revision = revision;
+}
+
+uint64_t pace_last_delay_ms(uint64_t pause_ms, uint64_t longest_delay_ms)
+{
+    if (pause_ms + longest_delay_ms <= HELD_MS_MAX || pause_ms + LAST_DELAY_MS_MIN > HELD_MS_MAX)
+        return 0;
+    return pause_ms / 4 < HELD_MS_MAX - pause_ms ? pause_ms / 4 : HELD_MS_MAX - pause_ms;
 }

@@ -32,11 +32,9 @@ struct pace {
  * decree's. */
 void pace_update(struct pace *pace, uint64_t now_ms, int64_t position, int64_t revision);
 
-/* Returns how long each limited write waits just before a hand-over, whose pause may take pause_ms. Such a write may wait for
- * the pause too, so with the default of 1.5 s the sum stays below 2 s. */
-static inline uint64_t pace_last_delay_ms(uint64_t pause_ms)
-{
-    return pause_ms / 4;
-}
+/* A write that is held when a hand-over begins waits for the pause too. This returns the delay that limited writes get before a
+ * hand-over, so that the sum stays below 2 s. It returns 0 if their longest delay is short enough already, or if the operator
+ * allows so long a pause that no useful delay is left. */
+uint64_t pace_last_delay_ms(uint64_t pause_ms, uint64_t longest_delay_ms);
 
 #endif

@@ -720,19 +720,6 @@ bool replay_limit_ahead(struct mover *mover)
                          (struct kv_bytes){0});
 }
 
-bool replay_shorten_delay(struct mover *mover)
-{
-    uint64_t longest_ms = migration_longest_delay_ms(&mover->state);
-
-    if (!mover_propose(mover, MIGRATION_HOLD, mover->state.floor,
-                       pace_last_delay_ms(mover->state.pause_ms), 0, (struct kv_bytes){0}))
-        return false;
-    mover->work.has_last_delay = true;
-    mover->work.next_try_ms = mover_now_ms(mover) +
-                              (longest_ms > DELAY_MS_MAX ? longest_ms : DELAY_MS_MAX);
-    return true;
-}
-
 /* Slows decree's writers down if etcd cannot keep up with them. It also lets compactions free the history that etcd has
  * received. */
 static bool keep_pace(struct mover *mover)
