@@ -241,7 +241,7 @@ void move_disarm(struct move_world *world)
 static const char *const TEXTS[] = {[MOVE_FAULT_KILL] = "the leader dies",
                                     [MOVE_FAULT_LOSS] = "an answer is lost",
                                     [MOVE_FAULT_CANCEL] = "the move is called off",
-                                    [MOVE_FAULT_STALL] = "the leader freezes, and another goes on",
+                                    [MOVE_FAULT_STALL] = "the leader freezes, and another continues",
                                     [MOVE_FAULT_DISARM] = "somebody tries to disarm etcd",
                                     [MOVE_FAULT_RECOVER] = "decree is recovered",
                                     [MOVE_FAULT_DECREE_LOST] = "decree is lost",
