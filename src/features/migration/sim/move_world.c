@@ -238,15 +238,16 @@ void move_disarm(struct move_world *world)
                                            .u.alarm = {alarms[0].member, alarms[0].type, false}});
 }
 
-static const char *const TEXTS[] = {[MOVE_FAULT_KILL] = "the leader dies",
-                                    [MOVE_FAULT_LOSS] = "an answer is lost",
-                                    [MOVE_FAULT_CANCEL] = "the move is called off",
-                                    [MOVE_FAULT_STALL] = "the leader freezes, and another continues",
-                                    [MOVE_FAULT_DISARM] = "somebody tries to disarm etcd",
-                                    [MOVE_FAULT_RECOVER] = "decree is recovered",
-                                    [MOVE_FAULT_DECREE_LOST] = "decree is lost",
-                                    [MOVE_FAULT_ETCD_LOST] = "etcd is lost",
-                                    [MOVE_FAULT_OF_TEST] = "a test acts"};
+static const char *const TEXTS[] = {
+    [MOVE_FAULT_KILL] = "the leader dies",
+    [MOVE_FAULT_LOSS] = "an answer is lost",
+    [MOVE_FAULT_CANCEL] = "the move is called off",
+    [MOVE_FAULT_STALL] = "the leader freezes, and another continues",
+    [MOVE_FAULT_DISARM] = "somebody tries to disarm etcd",
+    [MOVE_FAULT_RECOVER] = "decree is recovered",
+    [MOVE_FAULT_DECREE_LOST] = "decree is lost",
+    [MOVE_FAULT_ETCD_LOST] = "etcd is lost",
+    [MOVE_FAULT_OF_TEST] = "a test acts"};
 
 bool move_meets_fault(struct move_actor *actor, bool is_at_etcd)
 {
