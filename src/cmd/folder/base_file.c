@@ -160,7 +160,7 @@ static void note_event(void *context, const struct slab_event *event)
 {
     if (event->kind == SLAB_WRITE_FAILED || event->kind == SLAB_WRITES_AGAIN)
         unfinished->disk_error = event->error;
-    /* The store would call the file damaged, but the kernel drops what it has failed to write. */
+    /* Report a failed sync instead of damage, because the kernel drops what it has failed to write. */
     if (event->kind == SLAB_TABLE_NEEDED && finish_syncs(unfinished) != 0) {
         remove_own_slab_files(unfinished);
         sudden_end(exit_status(DECREE_IO), "%s", unfinished->sentence);
@@ -460,7 +460,8 @@ int base_file_write(struct base_file *file, const uint8_t sum[static SHA256_BYTE
     if (error != 0)
         return error;
     remove_slab_files((struct removal){file->folder, slabs->first_number, slabs->next_number});
-    if (!image_should_be_list(file->kv) && !kv_build_skipped_index(file->kv))
+    if (slab_folder_spoiled_reads(slabs) > 0 ||
+        (!image_should_be_list(file->kv) && !kv_build_skipped_index(file->kv)))
         return fail_in_store(file);
     finish_compaction(file->kv);
     error = make_image(file, &bytes);

@@ -2,8 +2,10 @@
 /* late_syncs.c -- postpones the syncs of new files; see late_syncs.h. */
 #include "late_syncs.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include "thread_util.h"
 
@@ -41,6 +43,19 @@ static void sync_oldest(struct late_syncs *late)
     late->fs->ops->close(late->fs, file);
 }
 
+/* Returns a second descriptor of the file, or -1. A network file system may report a failed write
+ * only to the first close(). So that close() is made here, where its error is kept. */
+static int keep_open(struct late_syncs *late, int file)
+{
+    int trial = fcntl(file, F_DUPFD_CLOEXEC, 0);
+
+    if (trial < 0)
+        return -1;
+    if (close(trial) != 0 && late->error == 0)
+        late->error = errno;
+    return fcntl(file, F_DUPFD_CLOEXEC, 0);
+}
+
 bool late_syncs_add(struct late_syncs *late, int file)
 {
     int copy = -1;
@@ -49,7 +64,7 @@ bool late_syncs_add(struct late_syncs *late, int file)
     if (late->is_open && late->capacity > 0) {
         if (late->added - late->synced == late->capacity)
             sync_oldest(late);
-        copy = fcntl(file, F_DUPFD_CLOEXEC, 0);
+        copy = keep_open(late, file);
     }
     if (copy >= 0)
         late->files[late->added++ % LATE_SYNCS_MAX] = copy;

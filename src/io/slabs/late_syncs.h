@@ -15,8 +15,8 @@
 
 #include "fs_util.h"
 
-/* At most this many files wait. They hold about 10 GB, which is more than Linux usually leaves
- * unwritten. */
+/* At most this many files wait. Slab files of the largest size then hold 16 GiB, which is more than
+ * Linux usually leaves unwritten. */
 #define LATE_SYNCS_MAX 256u
 
 struct late_syncs {
@@ -35,8 +35,7 @@ struct late_syncs {
 /* The arguments are borrowed until late_syncs_release(). */
 void late_syncs_init(struct late_syncs *late, struct fs *fs, const char *directory);
 
-/* Returns true until late_syncs_begin(). The files that the directory has at that moment need no
- * sync of the directory by the caller. */
+/* Returns true until late_syncs_begin(). Until then, the caller need not sync the directory. */
 bool late_syncs_are_open(struct late_syncs *late);
 
 /* Promises to sync the file, whose descriptor the caller may then close. If too many files wait, it

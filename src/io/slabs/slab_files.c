@@ -165,8 +165,8 @@ static bool syncs_late(const struct slab_files *files)
     return files->late != NULL && late_syncs_are_open(files->late);
 }
 
-/* Writes the bytes, and starts their write-back at once. Otherwise all pages would go out with the
- * sync, and delay the journal's syncs. Waiting for the write-back consumes the error of a failed
+/* Writes the bytes, and starts their write-back at once, unless the syncs are postponed. If all pages went out with the
+ * sync, they would delay the journal's syncs. Waiting for the write-back consumes the error of a failed
  * write, which the sync would then miss, so the error is returned here.
  *
  * The values of a state that is being loaded are dropped from the cache, so that the next values

@@ -55,8 +55,8 @@ void slab_files_note_write(struct slab_files *files);
  * that do not stay in the page cache. */
 void slab_files_note_load(struct slab_files *files);
 
-/* Leaves the syncs of new files to `late` while that takes them, and the time of their writing to
- * the kernel. The store then reads files that may not be durable. Call this before the first job.
+/* Postpones the syncs of new files with `late`, until late_syncs_begin(). Meanwhile the kernel decides when it
+ * writes them. The store then reads files that may not be durable. Call this before the first job.
  * `late` is borrowed until slab_files_close(). */
 void slab_files_sync_late(struct slab_files *files, struct late_syncs *late);
 

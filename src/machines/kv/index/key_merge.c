@@ -26,7 +26,7 @@
 #define ENTRY_LEASED 2u
 #define ENTRY_SHIFT 2u
 #define ENTRY_BYTES_MAX (18u + KEY_COPY_BYTES)
-#define KEYS_AHEAD 8u /* The merge prefetches this many keys ahead. */
+#define KEYS_AHEAD 8u /* A key's bytes are prefetched this many keys ahead. */
 #define BYTES_AHEAD 128u
 /* The open batch reserves this many bytes per record for copies of keys. */
 #define NEAR_BYTES 80u
@@ -44,7 +44,7 @@ struct block {
 struct batch {
     struct block *block; /* the first block that is not used up */
     /* The merge has read `at` of that block's `size` bytes. The size is copied here, because the
-     * block's head is no longer in the cache. */
+     * block's header is no longer in the cache. */
     uint32_t at, size;
     struct merged_record head;
 };

@@ -287,7 +287,7 @@ static void write_each(struct file_out *out,
 }
 
 /* Writes and syncs the file. A member's store may read it only after the sync, because the kernel
- * drops pages that it has failed to write. */
+ * drops pages that it has failed to write. A restore's disk postpones the sync, and fails as a whole. */
 static void fill_file(struct file_out *out)
 {
     const struct slab_disk *disk = out->disk;
