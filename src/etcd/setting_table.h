@@ -59,18 +59,17 @@
               "lost its data, joins when a quorum agrees") \
     X(replicas, NUMBER, 0, .own = "replicas", .word = "N", .least = 1, .most = DECREE_MEMBERS_MAX, .group = GROUP_MEMBER, \
       .help = "Number of replicas for --auto-join. Raise it for all when you add some") \
-    X(awaited_replicas, NUMBER, 0, .own = "wait-for-replicas", .variable = "DECREE_WAIT_FOR_REPLICAS", .word = "N", .least = 1, \
-      .most = DECREE_MEMBERS_MAX, .group = GROUP_MEMBER, \
-      .help = "With --auto-join: a new, restored or recovered store waits until N replicas, and at least --replicas, have " \
-              "answered that they have no other store (variable DECREE_WAIT_FOR_REPLICAS)") \
     X(founds_on_request, SWITCH, false, .own = "found-on-request", .variable = "DECREE_FOUND_ON_REQUEST", .group = GROUP_MEMBER, \
       .help = "With --auto-join: found an empty cluster only while --request-founding runs, so that none replaces a store " \
               "whose volumes are lost (variable DECREE_FOUND_ON_REQUEST)") \
     X(requests_founding, SWITCH, false, .own = "request-founding", .group = GROUP_MEMBER, \
       .help = "With --auto-join: run no member, but ask the replicas to found a cluster, and end when they have one") \
-    X(store_traces, TEXT, NULL, .own = "store-traces", .word = "DIR/PREFIX", .group = GROUP_MEMBER, \
-      .help = "With --request-founding: request nothing if a file in DIR begins with PREFIX, such as a backup. When the " \
+    X(founds_once, TEXT, NULL, .own = "once", .word = "DIR/PREFIX", .group = GROUP_MEMBER, \
+      .help = "With --request-founding: do nothing if a file in DIR begins with PREFIX, such as a backup. When the " \
               "replicas have a cluster, make such a file") \
+    X(kept_backups, TEXT, NULL, .own = "keep-backups", .word = "DIR/PREFIX", .group = GROUP_MEMBER, \
+      .help = "With --request-founding: before an empty store begins, protect the files in DIR that begin with PREFIX " \
+              "from `snapshot save --rotate`") \
     X(cluster_state, TEXT, NULL, .etcd = "initial-cluster-state", .word = "STATE", .choices = "new or existing", \
       .help = "new; or existing, for a member that was added to a running cluster. It has no effect on a member that has data") \
     X(force_new_cluster, SWITCH, false, .etcd = "force-new-cluster", \

@@ -4,6 +4,7 @@
 Town.sync() does the work of the controllers of StatefulSets and jobs, of the kubelet, and of DNS. Pods are not objects of the
 API, but claims, jobs and the status of the StatefulSet are, because the chart reads them.
 """
+import base64
 import http.client
 import json
 import shutil
@@ -18,7 +19,7 @@ from wait import wait_until
 SPACE = "town"
 SETS, JOBS, CRON_JOBS = (f"/apis/{kind}".replace("*", f"v1/namespaces/{SPACE}")
                          for kind in ("apps/*/statefulsets", "batch/*/jobs", "batch/*/cronjobs"))
-CLAIMS, MAPS = (f"/api/v1/namespaces/{SPACE}/{kind}" for kind in ("persistentvolumeclaims", "configmaps"))
+CLAIMS, MAPS, SECRETS = (f"/api/v1/namespaces/{SPACE}/{kind}" for kind in ("persistentvolumeclaims", "configmaps", "secrets"))
 RESTART_SECONDS = 1
 
 
@@ -108,22 +109,16 @@ class Pod:
         return self.container and self.container.process.poll()
 
     def run(self):
-        """Starts the container unless it runs, or lacks a claim or a ConfigMap. Each start reads the ConfigMaps anew."""
+        """Starts the container unless it runs, or lacks a claim or a ConfigMap. Each start reads the variables anew."""
         if (self.container and self.status() is None) or time.monotonic() < self.started + RESTART_SECONDS:
             return
         spec, variables = self.spec["containers"][0], {"POD_NAME": self.name}
-        for source in (it["configMapRef"] for it in spec.get("envFrom", [])):
-            found = self.town.api.call("GET", f"{MAPS}/{source['name']}")
+        for (kind, source), in (it.items() for it in spec.get("envFrom", [])):
+            found = self.town.api.call("GET", f"{SECRETS if kind == 'secretRef' else MAPS}/{source['name']}")
             if not found and not source.get("optional"):
                 return
-            variables.update((found or {}).get("data", {}))
-        for variable in spec.get("env", []):
-            if source := variable.get("valueFrom", {}).get("configMapKeyRef"):
-                value = (self.town.api.call("GET", f"{MAPS}/{source['name']}") or {}).get("data", {}).get(source["key"])
-                if value is not None:
-                    variables[variable["name"]] = value
-                elif not source.get("optional"):
-                    return
+            for name, value in (found or {}).get("data", {}).items():
+                variables[name] = base64.b64decode(value).decode() if kind == "secretRef" else value
         if set(self.claims.values()) <= set(self.town.api.names(CLAIMS)):
             volumes = {name: self.town.volume(claim) for name, claim in self.claims.items()}
             image = {"decree": self.town.images.get(spec["image"], DECREE)}
@@ -252,7 +247,7 @@ class Town:
 
     def clear(self):
         """Leaves an empty namespace to the next test."""
-        for path in (SETS, JOBS, CRON_JOBS, CLAIMS, MAPS, f"/apis/policy/v1/namespaces/{SPACE}/poddisruptionbudgets",
+        for path in (SETS, JOBS, CRON_JOBS, CLAIMS, MAPS, SECRETS, f"/apis/policy/v1/namespaces/{SPACE}/poddisruptionbudgets",
                      f"/apis/networking.k8s.io/v1/namespaces/{SPACE}/networkpolicies",
-                     *(f"/api/v1/namespaces/{SPACE}/{kind}" for kind in ("secrets", "services"))):
+                     f"/api/v1/namespaces/{SPACE}/services"):
             self.api.call("DELETE", path + "?propagationPolicy=Background")

@@ -63,14 +63,12 @@ class Release:
         volumes = {it["name"]: self.store(it.get("secret", {}).get("secretName") or it["persistentVolumeClaim"]["claimName"])
                    for it in pod.get("volumes", [])}
         variables = {}
-        for source in (it["configMapRef"] for it in spec.get("envFrom", [])):
+        for source in (it.get("configMapRef") or it["secretRef"] for it in spec.get("envFrom", [])):
             variables.update(self.data_of(source))
         for variable in spec.get("env", []):
             source = variable.get("valueFrom", {})
             if source.get("fieldRef") == {"fieldPath": "metadata.name"}:
                 variables[variable["name"]] = name
-            elif entry := source.get("configMapKeyRef"):
-                assert entry["optional"] and not self.data_of(entry)  # `helm template` renders no hooks
             elif source:
                 secret = source["secretKeyRef"]
                 variables[variable["name"]] = (self.store(secret["name"]) / secret["key"]).read_text()
@@ -121,6 +119,9 @@ class Release:
         name, = (name for kind, name in self.objects if kind == "Job" and name.startswith(f"db-{task}"))
         self.job(name, self.objects["Job", name]["spec"])
 
+    def cron_job(self, task, name):
+        self.job(name, self.objects["CronJob", f"db-{task}"]["spec"]["jobTemplate"]["spec"])
+
     def decree(self, number, line):
         return self.pods[number].execute("decree", *line.split(), "--timeout=60s")
 
@@ -162,9 +163,8 @@ def back_up(release):
     """Returns the name of the new file."""
     release.job_of("bind")
     for name in ("by-hand", "db-backup-1-old", "db-backup-2-young", "db-backup-3-new"):
-        release.job(name, release.objects["CronJob", "db-backup"]["spec"]["jobTemplate"]["spec"])
-    assert set(os.listdir(release.store("db-backups"))) == {"by-hand.db", "db-backup-2-young.db", "db-backup-3-new.db",
-                                                            "db-backup-mark"}
+        release.cron_job("backup", name)
+    assert set(os.listdir(release.store("db-backups"))) == {"by-hand.db", "db-backup-2-young.db", "db-backup-3-new.db"}
     return "db-backup-3-new.db"
 
 
@@ -178,7 +178,7 @@ def test_the_life_of_a_release_with_tls_and_users(network):
     release.delete(1)  # process 1 ends on SIGTERM also while it waits
     release.hidden = set()
     release.create(1)
-    release.job_of("found")
+    release.cron_job("found", "db-found-1")
     release.wait()
     assert release.decree(0, "put city Paris") and release.decree(1, "user add root:secret") and release.decree(2, "auth enable")
     check_alerts(release)
@@ -216,7 +216,7 @@ def test_a_lost_majority_without_tls(network):
     release = Release(network, "rootPasswordSecret=db-password,auth.enabled=true,backup.enabled=true,backup.keep=2")
     (release.store("db-password") / "password").write_text("secret")
     release.create(0, 1, 2)
-    release.job_of("found")
+    release.cron_job("found", "db-found-1")
     release.wait()
     assert release.decree(2, "user add root:early")
     release.job_of("auth")
@@ -242,7 +242,7 @@ def test_a_lost_majority_without_tls(network):
     ("tls.certManager=true", "needs tls.enabled"), ("recoverPod=2x", "one of db-0, db-1, db-2."),
     ("recoverPod=db-3", "Keep the number"), ("recoverPod=db-02", "must be one of"), ("backup.keep=0", "keep"),
     ("recoverPod=db-1,restoreFile=x", "not both"), ("auth.enabled=true", "needs rootPasswordSecret"),
-    ("image.digest=1", "digest"),
+    ("image.digest=1", "digest"), ("newStoreRevision=-1", "newStoreRevision"),
     ("extraArgs={--force-new-cluster}", "Use recoverPod"), ("extraEnv[0].name=ETCD_FORCE_NEW_CLUSTER", "Use recoverPod")])
 def test_wrong_values(values, complaint):
     done = helm_template(values)
@@ -269,15 +269,12 @@ def test_a_job_binds_the_claim_of_the_backups_at_once():
     assert name not in jobs("backup.enabled=true,image.tag=next") and not jobs("backup.enabled=true,backup.claim=mine")
 
 
-def test_the_request_to_found_under_helm_template():
-    def founders(values):
-        done = helm_template(values, CHART, "--api-versions=apps/v1/StatefulSet")  # as Argo CD does
-        assert "helm.sh/hook" not in done.stdout
-        return [name for _, name in objects_of(done) if name.startswith("db-found-")]
-
-    assert founders("") == founders("historyRetention=2h,podLabels.a=b") != []
-    assert founders("") != founders("image.tag=next") and founders("") != founders("newStoreRevision=2")
-    assert founders("newStoreRevision=-1") == []
+@pytest.mark.parametrize("values", ["", "newStoreRevision=1"])
+def test_helm_template_requests_no_store(values):
+    done = helm_template(values, CHART, "--api-versions=apps/v1/StatefulSet")  # as Argo CD does
+    objects = objects_of(done)
+    assert "helm.sh/hook" not in done.stdout and [name for kind, name in objects if kind == "Job"] == []
+    assert objects["CronJob", "db-found"]["spec"]["suspend"]
 
 
 @pytest.mark.parametrize("has_backups", [False, True])

@@ -8,7 +8,7 @@ At every look of the controllers, Operator.check() demands:
 - A store keeps its last acknowledged write, and the backups of an empty store never delete those of another.
 
 DECREE_TEST_SEEDS=7,8 chooses the random sequences. A seed repeats the choices, but with real timing. Its remainder
-by three chooses the way: with all hooks, with `--no-hooks` at many steps, or with `helm template` and `kubectl apply`.
+by three chooses the way: with all hooks, with `--no-hooks`, or with `helm template` and `kubectl apply`. Even seeds have no backups.
 """
 import base64
 import itertools
@@ -23,16 +23,15 @@ import time
 import pytest
 import yaml
 
-from controllers import CLAIMS, JOBS, MAPS, ApiServer, Town, fetch
+from controllers import CLAIMS, JOBS, MAPS, SECRETS, ApiServer, Town, fetch
 from pods import CHART, kubernetes_program
 
 SEEDS = [int(seed) for seed in os.environ.get("DECREE_TEST_SEEDS", "3,4,5").split(",")]
 STEPS = int(os.environ.get("DECREE_TEST_STEPS", "10"))
-VALUES = "backup.enabled=true,backup.keep=1,extraArgs={--heartbeat-ms=50,--election-ms=500,--spin-us=0}"
+VALUES = "backup.keep=1,extraArgs={--heartbeat-ms=50,--election-ms=500,--spin-us=0}"
 WEIGHTS = {"resize": 3, "upgrade": 1, "rollback": 4, "uninstall": 2, "scale": 2, "lose": 4, "recover": 3, "restore": 2,
            "empty": 1, "back up": 2, "mend": 1, "shrink back": 2}
 NO_REPAIR = "restoreFile=,recoverPod="
-RELEASES = "/api/v1/namespaces/town/secrets"  # helm keeps the last ten revisions there
 RELEASE_0_3 = "29becf36"
 
 
@@ -79,14 +78,15 @@ class Operator:
     """Each store has one key, with its name and the number of its last write. A restore and a recovery keep the name."""
     weights = WEIGHTS
 
-    def __init__(self, town):
+    def __init__(self, town, has_backups=True):
+        self.has_backups, self.values = has_backups, f"{VALUES},backup.enabled={str(has_backups).lower()}"
         self.town, town.on_sync, town.on_job = town, self.check, self.check_job
         self.permitted = None  # restore or recover
         self.may_found = False  # from the request until its job ends
         self.beginnings, self.founders = 0, set()  # the count of foundings, restores and recoveries; the containers that founded
         self.identities, self.name, self.writes, self.was_restored = [], None, 0, False
         self.backups, self.numbers = {}, itertools.count(1)  # the name of the store in each file
-        self.revision, self.chart, self.flags = 0, CHART, []  # the flags are for installations and upgrades
+        self.revision, self.chart, self.flags = 0, CHART, []  # the flags are for installations, upgrades and rollbacks
 
     # ---- what must hold ----
 
@@ -145,9 +145,10 @@ class Operator:
         """A request counts from the start of the command, because a job may act before helm ends."""
         before = self.permitted, self.may_found
         self.permitted, self.may_found = request, self.may_found or request == "found"
-        words = ["--reuse-values", "--set", values] if verb == "upgrade" else ["--set", f"{VALUES},{values}"]
+        words = ["--reuse-values", "--set", values] if verb == "upgrade" else ["--set", f"{self.values},{values}"]
         has_succeeded = self.run("helm", verb, "db", self.chart, *words, *self.flags)
-        revision = max((int(it.rpartition(".v")[2]) for it in self.town.api.names(RELEASES)), default=0)
+        revisions = [it.rpartition(".v")[2] for it in self.town.api.names(SECRETS) if it.startswith("sh.helm.release.")]
+        revision = max(map(int, revisions), default=0)
         if revision == self.revision:  # the chart has refused
             self.permitted, self.may_found = before
         self.revision = revision
@@ -173,7 +174,7 @@ class Operator:
         return self.beginnings > beginnings and self.permitted is None
 
     def rollback(self, revision):
-        has_succeeded = self.run("helm", "rollback", "db", revision)
+        has_succeeded = self.run("helm", "rollback", "db", revision, *self.flags)
         self.revision, self.permitted = self.revision + 1, None
         self.wait_for_jobs()
         return has_succeeded
@@ -199,8 +200,10 @@ class Operator:
 
     def back_up(self):
         """Returns true if a file was saved."""
+        if not self.has_backups:
+            return False
         pod = self.town.back_up(f"db-backup-{next(self.numbers)}")
-        files = {name for name in os.listdir(self.town.volume("db-backups")) if not name.endswith("-mark")}
+        files = {name for name in os.listdir(self.town.volume("db-backups")) if name.endswith(".db")}
         print("back up:", *sorted(files))
         for file in self.backups.keys() - files:
             assert self.backups.pop(file) == self.name or self.was_restored, f"the backup {file} of another store is deleted"
@@ -224,6 +227,10 @@ class Operator:
 
     def wait_for_log(self, number, text):
         self.town.until(lambda: text in self.town.members[number].log(), f"db-{number} logs: {text}")
+
+    def wait_until_nobody_asks(self):
+        self.town.until(lambda: not self.town.jobs, "the jobs end")
+        self.wait_for_log(0, "nobody requests an empty cluster")
 
     def watch(self, seconds):
         """Lets things happen for a while, or until all is well."""
@@ -302,12 +309,26 @@ class Operator:
 
 
 class HookSkipper(Operator):
-    """Never runs the hooks of an installation. An upgrade runs them if it repairs or shrinks, and otherwise every third time."""
+    """Runs hooks only where the manual demands them: to remove members, and to return to a request that no upgrade has followed."""
+
+    def __init__(self, town, has_backups=True):
+        super().__init__(town, has_backups)
+        self.open_requests = set()  # their revisions
 
     def deploy(self, verb, values, request):
-        has_hooks = verb == "upgrade" and ("replicas=" in values or self.revision % 3 == 0)
-        self.flags = [] if has_hooks or request in ("restore", "recover") else ["--no-hooks"]
-        return super().deploy(verb, values, request)
+        self.flags, before = [] if verb == "upgrade" and "replicas=" in values else ["--no-hooks"], self.revision
+        has_succeeded = super().deploy(verb, values, request)
+        if has_succeeded and (verb == "install" or request not in ("restore", "recover")):  # a repair may keep its job
+            self.open_requests = set()
+        if self.revision > max(before, 1) and any("-bind-" not in job for job in self.town.api.names(JOBS)):
+            self.open_requests.add(self.revision)
+        return has_succeeded
+
+    def rollback(self, revision):
+        self.flags = [] if revision in self.open_requests else ["--no-hooks"]
+        if revision in self.open_requests:
+            self.open_requests.add(self.revision + 1)
+        return super().rollback(revision)
 
 
 class Applier(Operator):
@@ -315,23 +336,24 @@ class Applier(Operator):
     so it repairs only in mend(), where all claims have pods."""
     weights = {step: WEIGHTS[step] for step in ("resize", "upgrade", "uninstall", "scale", "lose", "back up", "mend")}
 
-    def __init__(self, town):
-        super().__init__(town)
-        self.values, self.file, self.empty_stores = [VALUES], town.network.folder / "objects.yaml", 0
+    def __init__(self, town, has_backups=True):
+        super().__init__(town, has_backups)
+        self.file = town.network.folder / "objects.yaml"
 
     def deploy(self, verb, values, request):
-        self.values.append(values.rstrip(","))
-        self.permitted, self.may_found, self.revision = request, self.may_found or request == "found", self.revision + 1
+        """Each sync has another image, so it makes all jobs anew. None asks for an empty store."""
+        self.values += "," + values.rstrip(",")
+        self.permitted, self.revision = request, self.revision + 1
         assert self.run("helm", "template", "db", self.chart, "--api-versions=apps/v1/StatefulSet",
-                        "--set", ",".join(self.values))
+                        "--set", f"{self.values},image.tag=sync{next(self.numbers)}")
         self.file.write_text(self.output)
         for job in set(self.town.api.names(JOBS)) - {it["metadata"]["name"] for it in yaml.safe_load_all(self.output) if it}:
             self.town.api.call("DELETE", f"{JOBS}/{job}?propagationPolicy=Background")
         return self.run("kubectl", "apply", "-f", self.file)
 
     def begin_empty(self):
-        self.empty_stores += 1
-        return self.upgrade(f"newStoreRevision={self.empty_stores}", "found")
+        self.may_found = True
+        return self.run("kubectl", "create", "job", f"db-found-{next(self.numbers)}", "--from=cronjob/db-found")
 
     def uninstall(self):
         assert self.run("kubectl", "delete", "statefulsets,jobs,cronjobs,configmaps", "--all")
@@ -340,16 +362,18 @@ class Applier(Operator):
 
 @pytest.mark.parametrize("seed", SEEDS)
 def test_random_steps(town, seed):
-    choices, operator = random.Random(seed), (Operator, HookSkipper, Applier)[seed % 3](town)
-    assert operator.install(choices.choice((1, 3, 3)))
+    choices, operator = random.Random(seed), (Operator, HookSkipper, Applier)[seed % 3](town, seed % 2 == 1)
+    assert operator.install(choices.choice((1, 3, 3))) and (type(operator) is not Applier or operator.begin_empty())
     operator.wait_until_whole()
-    assert operator.back_up()
+    assert operator.back_up() == operator.has_backups
     for _ in range(STEPS):
         operator.take_random_step(choices)
     operator.mend()
 
 
-def test_story_of_a_recovery_and_rollbacks(operator):
+@pytest.mark.parametrize("flags", [[], ["--no-hooks"]], ids=["hooks", "no_hooks"])
+def test_story_of_a_recovery_and_rollbacks(operator, flags):
+    operator.flags = flags
     assert operator.install(1) and operator.upgrade("replicas=3")
     operator.wait_until_whole()
     operator.lose(1, 2)
@@ -367,7 +391,7 @@ def test_story_of_a_recovery_and_rollbacks(operator):
     # The operator recovers a cluster that has its majority, keeps the other claims, and goes back to one replica.
     assert operator.repair("recover", "db-0") and operator.rollback(1)
     operator.wait_for_log(0, "no answer from db-1, db-2")
-    assert not operator.upgrade() and "no pod would use data-db-1, data-db-2" in operator.output
+    assert not operator.begin_empty() and "no pod would use data-db-1, data-db-2" in operator.output
     assert operator.rollback(4)
     operator.wait_for_log(0, "another store than that of this replica is at db-1, db-2")
     operator.lose(0)
@@ -394,8 +418,7 @@ def test_story_of_lost_volumes(operator):
 
     operator.lose(0)
     assert operator.rollback(1) and operator.rollback(2)
-    operator.town.until(lambda: not operator.town.jobs, "the job ends, and does nothing")
-    operator.wait_for_log(0, "nobody requests an empty cluster")
+    operator.wait_until_nobody_asks()
     assert operator.repair("restore", file) and operator.upgrade()
     operator.wait_until_whole()
     assert operator.name == "store1"
@@ -409,46 +432,111 @@ def test_story_of_a_recovered_cluster_that_shrinks_by_a_rollback(operator, count
     operator.shrink_back()
 
 
-def test_story_without_hooks(operator):
+@pytest.mark.parametrize("flags", [[], ["--server-side=false"]], ids=["applied", "patched"])
+def test_story_of_a_rollback_to_the_installation_without_hooks_and_backups(town, flags):
+    if flags and subprocess.check_output([kubernetes_program("helm"), "version", "--short"]).startswith(b"v3"):
+        pytest.skip("Helm 3 always patches")
+    operator = Operator(town, has_backups=False)
     assert not operator.deploy("install", "newStoreRevision=2", None) and "left over" in operator.output
+    operator.flags = ["--no-hooks", *flags]
+    assert operator.install(1)
+    operator.wait_until_whole()
+    assert operator.upgrade()
+    operator.lose(0)
+    for revision in (1, 2, 3):
+        assert operator.rollback(revision)
+        operator.wait_until_nobody_asks()
+
+
+def test_story_of_rollbacks_from_and_to_requests_without_hooks(operator):
+    """No upgrade follows these requests, so only the volumes know that they have acted."""
     operator.flags = ["--no-hooks"]
     assert operator.install(1)
     operator.wait_until_whole()
-    assert operator.back_up() and list(operator.backups)[0].startswith("db-backup-")
-    assert operator.repair("recover", "db-0") and operator.upgrade()
+    assert operator.back_up()
+    file, = operator.backups
+    assert operator.repair("recover", "db-0") and operator.rollback(1)
+    operator.wait_until_whole()
+    assert operator.rollback(2)
+    assert not operator.repair("recover", "db-0") and "is from a rollback" in operator.output
+    assert operator.rollback(1)
+
+    operator.lose(0)
+    assert operator.repair("restore", file) and operator.rollback(1)
     operator.wait_until_whole()
     operator.lose(0)
-    assert operator.run("helm", "rollback", "db", 1, "--no-hooks")
-    operator.town.until(lambda: any("a store has existed" in it.log() for it in operator.town.jobs.values()), "the job refuses")
+    assert operator.rollback(6) and operator.rollback(1)
+    operator.wait_until_nobody_asks()
 
-    # What hooks have left does not hinder a later installation without them.
-    operator.flags = []
-    assert operator.upgrade("replicas=2") and operator.rollback(1)
-    operator.uninstall()
-    operator.lose(0, 1)
-    operator.flags = ["--no-hooks"]
-    assert operator.install(1)
-    operator.wait_for_log(0, "nobody requests an empty cluster")
+    # The first revision knows nothing of the second store, whose backups must not replace that of the first.
     assert operator.begin_empty()
     operator.wait_until_whole()
-    operator.uninstall()
-    assert operator.install(1)
-    operator.wait_until_whole()
-    assert operator.back_up() and operator.back_up()
-    assert sorted(name.startswith("db-") for name in operator.backups) == [False, True]
+    assert operator.rollback(1)
+    operator.town.until(lambda: operator.writes > 2 * int(file[10:-3]) + 10, "its revision passes that of the backup")
+    assert operator.back_up() and operator.back_up() and len(operator.backups) == 2
+    operator.lose(0)
+    assert operator.rollback(10)
+    operator.wait_until_nobody_asks()
 
 
-def test_story_of_helm_template(town):
-    operator = Applier(town)
-    assert operator.install(1)
+@pytest.mark.parametrize("task", ["recover", "restore"])
+def test_story_of_a_repair_without_hooks_and_a_rollback_to_fewer_replicas(operator, task):
+    operator.flags = ["--no-hooks"]
+    assert operator.install(1) and operator.upgrade("replicas=3")
     operator.wait_until_whole()
-    for stores in (1, 2):  # at first only the mark tells of the store
+    assert operator.back_up()
+    if task == "restore":
+        operator.scale(0)
         operator.lose(0)
-        assert operator.upgrade(f"image.tag=next{stores}")
-        town.until(lambda: any("a store has existed" in it.log() for it in town.jobs.values()), "the job refuses")
+    assert operator.repair(task, "db-0" if task == "recover" else max(operator.backups)) and operator.rollback(1)
+    operator.wait_for_log(0, "no answer from db-1, db-2")
+
+
+def test_a_rollback_restarts_no_pod_without_need(operator):
+    assert operator.install(2)
+    operator.wait_until_whole()
+    assert operator.upgrade("replicas=1")
+    template = operator.town.set["spec"]["template"]
+    operator.lose(1)
+    for step in (lambda: operator.upgrade("backup.keep=2"), lambda: operator.rollback(2), lambda: operator.rollback(3)):
+        assert step() and operator.town.set["spec"]["template"] == template
+    assert operator.upgrade("replicas=2")
+    template = operator.town.set["spec"]["template"]
+    assert operator.rollback(1) and operator.town.set["spec"]["template"] == template
+
+
+@pytest.mark.parametrize("has_backups", [False, True])
+def test_story_of_helm_template(town, has_backups):
+    operator = Applier(town, has_backups)
+    assert operator.install(1)
+    for stores in (1, 2):
+        operator.wait_until_nobody_asks()
         assert operator.begin_empty()
         operator.wait_until_whole()
-        assert operator.back_up() and len(operator.backups) == stores
+        town.until(lambda: operator.writes > 10 * stores, "its revision passes that of the earlier backup")
+        assert operator.upgrade()
+        operator.wait_until_whole()
+        assert operator.back_up() == has_backups and len(operator.backups) == stores * has_backups
+        operator.lose(0)
+        assert operator.upgrade()
+    town.delete_claims(*town.api.names(CLAIMS))
+    assert operator.upgrade()
+    operator.wait_until_nobody_asks()
+
+
+def test_story_of_an_empty_store_beside_claims_that_no_pod_uses(town):
+    operator = Applier(town, has_backups=False)
+    assert operator.install(3) and operator.begin_empty()
+    operator.wait_until_whole()
+    assert operator.upgrade("replicas=1")
+    operator.lose(0)
+    assert operator.begin_empty()
+    town.until(lambda: len(operator.identities) == 2, "the second store serves")
+    assert operator.upgrade("replicas=3")
+    for number in (1, 2):
+        operator.wait_for_log(number, "another store than that of this replica is at db-0")
+    operator.lose(1, 2)
+    operator.wait_until_whole()
 
 
 def test_story_of_a_parent_chart_and_of_jobs_that_do_not_succeed(operator, api, tmp_path):
@@ -461,9 +549,9 @@ def test_story_of_a_parent_chart_and_of_jobs_that_do_not_succeed(operator, api, 
     (tmp_path / "Chart.yaml").write_text("{apiVersion: v2, name: parent, version: 1.0.0}")
     assert helm() == []
     shutil.copytree(CHART, tmp_path / "charts/decree")
-    api.call("POST", MAPS, {"metadata": {"name": "db-store"}})
+    api.call("POST", MAPS, {"metadata": {"name": "db-rollback"}})
     assert "which is not its own" in helm()
-    api.call("DELETE", MAPS + "/db-store")
+    api.call("DELETE", MAPS + "/db-rollback")
     first, = helm()
     second, = helm()
     assert first != second

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 """test_auto_join.py -- replicas found, join and mend their cluster by --auto-join."""
+import os
 import subprocess
 import urllib.request
 
@@ -7,7 +8,7 @@ import pytest
 
 from etcd_files import program
 from nodes import DECREE, WITH_PARENT
-from replicas import SECONDS
+from replicas import QUICK, SECONDS
 from wait import wait_until
 
 
@@ -112,46 +113,95 @@ def test_an_empty_cluster_begins_only_on_request(replicas):
     replicas.stay_empty(0, 1)
 
 
-def test_a_request_with_traces_acts_once(replicas):
-    def request(traces):
-        return subprocess.run([DECREE, "serve", "--request-founding", f"--auto-join=db-{{n}}=127.0.0.1{{n}}:{replicas.port}",
-                               "--replicas=1", f"--store-traces={traces}"], cwd=replicas.folder, capture_output=True, text=True,
-                              timeout=SECONDS)
+def request(replicas, *flags):
+    return subprocess.run([DECREE, "serve", "--request-founding", f"--auto-join=db-{{n}}=127.0.0.1{{n}}:{replicas.port}",
+                           "--replicas=1", *flags], cwd=replicas.folder, capture_output=True, text=True, timeout=SECONDS)
 
+
+def repair(replicas, *words, **variables):
+    replicas.nodes[0].kill()
+    return subprocess.run([DECREE, *words, "--data", replicas.nodes[0].data], cwd=replicas.folder, capture_output=True, text=True,
+                          env={**os.environ, **variables}, timeout=SECONDS)
+
+
+def test_a_request_with_a_trace_acts_once(replicas):
     replicas.count = 1
     replicas.arguments.append("--found-on-request")
     replicas.run(0)
-    assert "needs a folder" in request("one-").stderr and "missing" in request("missing/one-").stderr
-    assert request("./one-").returncode == request("./one-").returncode == 0
+    assert "must be a folder" in request(replicas, "--once=one-").stderr
+    assert "missing" in request(replicas, "--once=missing/one-").stderr
+    assert request(replicas, "--once=./one-").returncode == 0
     replicas.lose(0)
     replicas.run(0)
-    done = request("./one-")
-    assert done.returncode == 78 and "a store has existed" in done.stderr
+    done = request(replicas, "--once=./one-")
+    assert done.returncode == 0 and "was done before" in done.stderr
     replicas.stay_empty(0)
-    assert request("./two-").returncode == 0
+    assert request(replicas, "--once=./two-").returncode == 0
+    replicas.put_city()
+
+
+def test_a_request_does_not_fail_while_a_restored_replica_waits(replicas):
+    replicas.count = 1
+    replicas.run(0)
+    replicas.put_city()
+    assert replicas.ask(0, "snapshot", "save", replicas.folder / "old-1")
+    replicas.lose(0)
+    assert repair(replicas, "snapshot", "restore", "old-1", DECREE_WAIT_FOR_REPLICAS="2").returncode == 0
+    replicas.run(0)
+    replicas.logs(0, "no answer from db-1 (")
+    assert request(replicas, "--once=./old-").returncode == 0
+
+
+def test_an_empty_store_leaves_the_backups_of_the_one_before(replicas):
+    def save(number):
+        replicas.put_city()
+        assert replicas.ask(0, "snapshot", "save", replicas.folder / f"{stem}{number}", f"--rotate={stem}*", "--keep=1")
+        return [name[len(stem):] for name in sorted(os.listdir(replicas.folder)) if name.startswith(stem)]
+
+    stem = "long" * 20
+    replicas.count = 1
+    replicas.arguments.append("--found-on-request")
+    replicas.run(0)
+    for number in (1, 2):  # the second request finds a store
+        assert request(replicas, f"--keep-backups=./{stem}").returncode == 0 and save(number) == [str(number)]
+    replicas.lose(0)
+    replicas.run(0)
+    assert "missing" in request(replicas, "--keep-backups=missing/db-").stderr
+    replicas.stay_empty(0)
+    assert request(replicas, f"--keep-backups=./{stem}").returncode == 0
+    assert [save(number) for number in range(3, 8)][-1] == ["2", "2.keep", "7"]
+
+
+def test_a_repair_with_a_trace_acts_once(replicas):
+    replicas.count = 1
+    replicas.run(0)
+    replicas.put_city()
+    assert replicas.ask(0, "snapshot", "save", replicas.folder / "file")
+    for words in (["recover"], ["snapshot", "restore", "file"]):
+        once = f"./{words[0]}-"
+        assert "from 1 to 31" in repair(replicas, *words, DECREE_ONCE=once, DECREE_WAIT_FOR_REPLICAS="32").stderr
+        assert repair(replicas, *words, DECREE_ONCE="missing/x").returncode != 0
+        assert repair(replicas, *words, DECREE_ONCE=once).returncode == 0 and os.path.exists(replicas.nodes[0].data)
+        replicas.lose(0)
+        assert repair(replicas, *words, DECREE_ONCE=once).returncode == 0 and not os.path.exists(replicas.nodes[0].data)
 
 
 def test_a_recovered_store_waits_only_for_its_first_start(replicas):
-    def recover():
-        replicas.nodes[0].kill()
-        subprocess.run([DECREE, "recover", "--data", replicas.nodes[0].data], check=True, capture_output=True)
-
-    def restart(awaited):
-        replicas.nodes[0].kill()
-        replicas.arguments[-1] = f"--wait-for-replicas={awaited}"
-        replicas.run(0)
-
     replicas.count = 1
-    replicas.arguments.append("--wait-for-replicas=1")
     replicas.run(0)
     replicas.put_city()
     for _ in range(2):
-        recover()
-        restart(3)
-        replicas.logs(0, "no answer from db-1, db-2")
-        for awaited in (1, 3):
-            restart(awaited)
-            assert replicas.has_city(0)
+        assert repair(replicas, "recover", DECREE_WAIT_FOR_REPLICAS="2").returncode == 0
+        replicas.run(0)
+        replicas.logs(0, "no answer from db-1 (")
+        replicas.nodes[1].serve("--name=db-1", f"--auto-join=db-{{n}}=127.0.0.1{{n}}:{replicas.port}", "--replicas=3", *QUICK)
+        assert replicas.has_city(0)
+        replicas.voters(0, 1)
+        assert replicas.ask(0, "member", "set", "db-0")
+        replicas.lose(1)
+        replicas.nodes[0].kill()
+        replicas.run(0)
+        assert replicas.has_city(0)
 
 
 def test_a_query_alone_changes_nothing(replicas):
@@ -263,7 +313,8 @@ def test_a_replica_on_the_folder_of_etcd_admits_others(replicas):
 
 @pytest.mark.parametrize("line, complaint", [
     ("--replicas=3", "need each other"), ("--auto-join=a{n}=127.0.0.1:1{n}", "need each other"),
-    ("--request-founding", "needs --auto-join"), ("--store-traces=a/b", "needs --request-founding"),
+    ("--request-founding", "needs --auto-join"), ("--once=a/b", "need --request-founding"),
+    ("--keep-backups=a/b", "need --request-founding"),
     ("--replicas=3 --auto-join=a{n}=127.0.0.1:1", "in both name and address"),
     ("--replicas=3 --auto-join=a{n}=127.0.0.1:1{n} --name=b1", "such as a0, not 'b1'"),
     ("--replicas=3 --auto-join=a{n}=127.0.0.1:1{n} --name=a3", "beyond --replicas 3"),

@@ -90,8 +90,7 @@ restoreFile: ""
 recoverPod: ""
 
 # The revision whose upgrade may begin an empty store after all volumes are lost. `helm status` names the number.
-# Under `helm template`, raise the number by one for that, and leave it so. With -1, nothing begins an empty store.
-# Do not go from a positive number to -1: the store would then delete the backups of the first one.
+# It has no effect under `helm template`.
 newStoreRevision: 0
 # The revision whose upgrade may endanger the cluster. A refused upgrade names the number, and later ones are checked again.
 forceRevision: 0

@@ -33,6 +33,7 @@
 #include "given_snapshot.h"
 #include "kv_build.h"
 #include "output_finish.h"
+#include "replica_marks.h"
 #include "restore_arguments.h"
 #include "segment.h"
 #include "serve_settings.h"
@@ -517,11 +518,16 @@ int snapshot_restore(int argc, char **argv)
 {
     static struct restoring restoring;
     static struct restore_arguments arguments;
+    struct repair_marks repair = {0};
     int64_t revision = 0;
     int error;
 
     restore_arguments_parse(&arguments, argc, argv);
-    error = restore_read_settings(&restoring, &arguments);
+    error = repair_marks_read(&repair, restoring.sentence);
+    if (repair.is_done)
+        return output_finish();
+    if (error == 0)
+        error = restore_read_settings(&restoring, &arguments);
     if (error == 0)
         error = restore(&restoring, &revision);
     if (restoring.may_unmark)
@@ -532,6 +538,7 @@ int snapshot_restore(int argc, char **argv)
                                                            : decree_error_text(error));
         return etcdctl_status(exit_status(error), EXIT_FAILED);
     }
+    repair_marks_write(&repair, data_dir(&restoring));
     fprintf(arguments.client.native ? stdout : stderr,
             "Restored '%s' to '%s' at revision %" PRId64 "\n", arguments.serve.snapshot,
             restoring.settings.layout.given, revision);

@@ -77,6 +77,17 @@ static int series_add(struct series *series, const struct series_file *file)
     return EXIT_OK;
 }
 
+/* A file also stays if it cannot be told whether NAME.keep exists. */
+static bool series_keeps(const struct series *series, const char *name)
+{
+    char keeper[NAME_MAX + sizeof(SERIES_KEEP_ENDING)];
+    struct stat found;
+
+    (void)snprintf(keeper, sizeof(keeper), "%s" SERIES_KEEP_ENDING, name);
+    return fstatat(dirfd(series->directory), keeper, &found, AT_SYMLINK_NOFOLLOW) == 0 ||
+           (errno != ENOENT && errno != ENAMETOOLONG);
+}
+
 static int series_visit(struct series *series, const char *name)
 {
     const char *ending = strrchr(name, '.');
@@ -95,7 +106,8 @@ static int series_visit(struct series *series, const char *name)
     (void)snprintf(file.name, sizeof(file.name), "%s", name);
     if (is_part)
         return found.st_mtime < time(NULL) - PART_SECONDS ? series_delete(series, &file) : EXIT_OK;
-    return file.bytes > BLOCK_BYTES && file.bytes % BLOCK_BYTES == SHA256_BYTES
+    return file.bytes > BLOCK_BYTES && file.bytes % BLOCK_BYTES == SHA256_BYTES &&
+                   !series_keeps(series, name)
                ? series_add(series, &file)
                : EXIT_OK;
 }

@@ -6,6 +6,7 @@
  * nor an emptied cluster displaces the good ones.
  *
  * Only a plain file with the size of a whole snapshot counts, so that other files stay.
+ * NAME stays, and does not count, while a file NAME.keep exists.
  * NAME.part is deleted when no save has written to it for ten minutes.
  *
  * Both functions print what they delete on stderr, and return 0, or an exit status after an error text.
@@ -15,6 +16,8 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+
+#define SERIES_KEEP_ENDING ".keep"
 
 /* Deletes all snapshots but `file`, which has just been saved, and the newest count - 1 others. */
 int snapshot_series_trim(const char *file, const char *pattern, uint64_t count);

@@ -19,6 +19,7 @@
 #include "message_json.h"
 #include "output_finish.h"
 #include "recovery_trial.h"
+#include "replica_marks.h"
 #include "segment.h"
 #include "sentence.h"
 
@@ -315,10 +316,16 @@ int cmd_recover(int argc, char **argv)
                                      NULL};
     static struct recover recover;
     char error_text[SENTENCE_BYTES];
+    struct repair_marks marks;
     struct logger_stderr logger;
     int error;
 
     command_line_parse(&argp, "decree recover", argc, argv, &recover);
+    error = repair_marks_read(&marks, error_text);
+    if (error != 0)
+        return command_fail(exit_status(error), "decree recover: %s\n", error_text);
+    if (marks.is_done)
+        return output_finish();
     logger_stderr_init(&logger, DECREE_LOG_ERROR, LOG_FORMAT_TEXT);
     error = recover_folder(&recover, &logger.logger, error_text);
     if (error != 0) {
@@ -336,6 +343,7 @@ int cmd_recover(int argc, char **argv)
             fprintf(stderr, "Only a stopped member can be recovered. Nothing has changed.\n");
         return exit_status(error);
     }
+    repair_marks_write(&marks, recover.layout.home);
     recover.is_log = recover_is_of_log(recover.data);
     recover.has_kept_files = recover.result.log.damaged &&
                              folder_has_ending(recover.layout.home, KEPT_ENDING);

@@ -2,34 +2,56 @@
 /* replica_marks.c -- see replica_marks.h. */
 #include "replica_marks.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "directory.h"
+#include "environment.h"
 #include "sentence.h"
+#include "snapshot_series.h"
+#include "text_number.h"
 
 #define STARTED_NAME "started"
 #define STARTED_BYTES 17u
+#define AWAITED_NAME "awaited"
 #define TRACE_ENDING "mark"
 #define PREFIX_BYTES_MAX 200u
 
-uint64_t started_store_read(const char *folder)
+/* Returns the number in a file of at most STARTED_BYTES, or 0 unless a line end follows it. */
+static uint64_t mark_read(const char *folder, const char *name, int base)
 {
     struct store_error failure = {0};
     const struct directory directory = {fs_system(), folder, &failure};
-    char text[STARTED_BYTES + 1] = "";
+    char text[STARTED_BYTES + 1] = "", *end;
+    uint64_t number;
     uint8_t *data;
     size_t size;
 
-    if (directory_read(&directory, STARTED_NAME, STARTED_BYTES, &data, &size) != 0)
+    if (directory_read(&directory, name, STARTED_BYTES, &data, &size) != 0)
         return 0;
-    if (size == STARTED_BYTES)
+    if (size > 0)
         memcpy(text, data, size);
     free(data);
-    return strtoull(text, NULL, 16);
+    number = strtoull(text, &end, base);
+    return *end == '\n' ? number : 0;
+}
+
+uint64_t started_store_read(const char *folder)
+{
+    return mark_read(folder, STARTED_NAME, 16);
+}
+
+uint32_t awaited_replicas_read(const char *folder)
+{
+    uint64_t count = mark_read(folder, AWAITED_NAME, 10);
+
+    return count <= DECREE_MEMBERS_MAX ? (uint32_t)count : 0;
 }
 
 void started_store_write(const char *folder, uint64_t identity, const struct logger *logger)
@@ -44,67 +66,160 @@ void started_store_write(const char *folder, uint64_t identity, const struct log
                  "error=\"%s\" hint=\"the next start waits for all replicas again\"", failure.text);
 }
 
-/* ---- traces ---- */
+/* ---- files with a given beginning ---- */
 
-struct trace_place {
+struct place {
     char folder[PATH_MAX];
     const char *prefix;
     struct store_error failure;
     struct directory directory;
     bool has_trace;
+    int error; /* of place_make() */
+    char *error_text;
 };
 
-static int trace_place_init(struct trace_place *place, const char *traces, char *error_text)
+static int place_init(struct place *place, const char *beginning, char *error_text)
 {
-    const char *slash = strrchr(traces, '/');
+    const char *slash = strrchr(beginning, '/');
 
     if (slash == NULL || slash[1] == '\0' || strlen(slash + 1) > PREFIX_BYTES_MAX ||
-        strlen(traces) >= sizeof(place->folder))
+        strlen(beginning) >= sizeof(place->folder))
         return sentence_fail(
             error_text, DECREE_INVALID,
-            "--store-traces needs a folder and the beginning of a name, such as /backups/db-, not '%.200s'",
-            traces);
-    *place = (struct trace_place){.prefix = slash + 1,
-                                  .directory = {fs_system(), place->folder, &place->failure}};
-    memcpy(place->folder, traces, slash == traces ? 1 : (size_t)(slash - traces));
+            "'%.200s' must be a folder and the beginning of a name, such as /backups/db-",
+            beginning);
+    *place = (struct place){.prefix = slash + 1,
+                            .error_text = error_text,
+                            .directory = {fs_system(), place->folder, &place->failure}};
+    memcpy(place->folder, beginning, slash == beginning ? 1 : (size_t)(slash - beginning));
     if (directory_check_path(&place->directory) != 0)
-        return sentence_fail(error_text, DECREE_INVALID, "--store-traces: %s", place->failure.text);
+        return sentence_fail(error_text, DECREE_INVALID, "%s", place->failure.text);
     return 0;
 }
 
-static int trace_place_visit(void *context, const char *name)
+/* Calls `visit` with each name in the folder, until it fails. */
+static int place_list(struct place *place, int (*visit)(void *context, const char *name))
 {
-    struct trace_place *place = context;
+    int error = directory_list(&place->directory, visit, place);
 
-    if (strncmp(name, place->prefix, strlen(place->prefix)) == 0)
-        place->has_trace = true;
+    if (place->error != 0 || error == 0)
+        return place->error;
+    return sentence_fail(place->error_text, error, "%s", place->failure.text);
+}
+
+/* Makes an empty file durably, and changes none that exists. The functions of directory.h do not
+ * take names as long as those of backups. */
+static int place_make(struct place *place, const char *stem, const char *ending)
+{
+    char name[NAME_MAX + sizeof(SERIES_KEEP_ENDING)];
+    int folder = open(place->folder, O_RDONLY | O_CLOEXEC), file;
+
+    (void)snprintf(name, sizeof(name), "%s%s", stem, ending);
+    file = folder < 0 ? -1 : openat(folder, name, O_RDONLY | O_CREAT | O_CLOEXEC, 0640);
+    if (file < 0 || fsync(file) != 0 || (fsync(folder) != 0 && errno != EINVAL))
+        place->error = sentence_fail(place->error_text, DECREE_IO, "cannot make %.500s/%s: %s",
+                                     place->folder, name, strerror(errno));
+    if (file >= 0)
+        close(file);
+    if (folder >= 0)
+        close(folder);
+    return place->error;
+}
+
+static bool place_has(const struct place *place, const char *name)
+{
+    return strncmp(name, place->prefix, strlen(place->prefix)) == 0;
+}
+
+static int place_note_trace(void *context, const char *name)
+{
+    struct place *place = context;
+
+    place->has_trace = place->has_trace || place_has(place, name);
     return 0;
 }
 
-int store_trace_find(const char *traces, bool *ret_exists, char *error_text)
+int request_trace_find(const char *beginning, bool *ret_exists, char *error_text)
 {
-    struct trace_place place = {.prefix = ""};
-    int error = trace_place_init(&place, traces, error_text);
+    struct place place = {.prefix = ""};
+    int error = place_init(&place, beginning, error_text);
 
+    if (error == 0)
+        error = place_list(&place, place_note_trace);
     if (error != 0)
         return error;
-    error = directory_list(&place.directory, trace_place_visit, &place);
-    if (error != 0)
-        return sentence_fail(error_text, error, "--store-traces: %s", place.failure.text);
+    if (place.has_trace)
+        fprintf(stderr, "Nothing is done, because the files %s* show that it was done before.\n",
+                beginning);
     *ret_exists = place.has_trace;
     return 0;
 }
 
-int store_trace_make(const char *traces, char *error_text)
+int request_trace_make(const char *beginning, char *error_text)
 {
-    char name[PREFIX_BYTES_MAX + sizeof(TRACE_ENDING)];
-    struct trace_place place = {.prefix = ""};
-    int error = trace_place_init(&place, traces, error_text);
+    struct place place = {.prefix = ""};
+    int error = place_init(&place, beginning, error_text);
 
-    if (error != 0)
-        return error;
-    (void)snprintf(name, sizeof(name), "%s" TRACE_ENDING, place.prefix);
-    error = directory_replace(&place.directory, name, "", 0);
-    return error == 0 ? 0
-                      : sentence_fail(error_text, error, "--store-traces: %s", place.failure.text);
+    return error != 0 ? error : place_make(&place, place.prefix, TRACE_ENDING);
+}
+
+static bool name_ends_with(const char *name, const char *ending)
+{
+    size_t size = strlen(name);
+
+    return size >= strlen(ending) && strcmp(name + size - strlen(ending), ending) == 0;
+}
+
+static int place_keep(void *context, const char *name)
+{
+    struct place *place = context;
+
+    if (!place_has(place, name) || name_ends_with(name, SERIES_KEEP_ENDING) ||
+        name_ends_with(name, TRACE_ENDING))
+        return 0;
+    fprintf(stderr, "%s/%s is of an earlier store, and stays.\n", place->folder, name);
+    return place_make(place, name, SERIES_KEEP_ENDING);
+}
+
+int backups_keep(const char *beginning, char *error_text)
+{
+    struct place place = {.prefix = ""};
+    int error = place_init(&place, beginning, error_text);
+
+    return error != 0 ? error : place_list(&place, place_keep);
+}
+
+/* ---- repairs ---- */
+
+int repair_marks_read(struct repair_marks *ret_marks, char *error_text)
+{
+    const char *once = environment_setting("DECREE_ONCE");
+    const char *awaited = environment_setting("DECREE_WAIT_FOR_REPLICAS");
+    bool is_done = false;
+    int64_t count = 0;
+    int error;
+
+    if (awaited != NULL &&
+        (!text_number_parse(awaited, &count) || count < 1 || count > DECREE_MEMBERS_MAX))
+        return sentence_fail(error_text, DECREE_INVALID,
+                             "DECREE_WAIT_FOR_REPLICAS must be a number from 1 to %u, not '%.100s'",
+                             (unsigned)DECREE_MEMBERS_MAX, awaited);
+    error = once != NULL ? request_trace_find(once, &is_done, error_text) : 0;
+    if (error == 0)
+        *ret_marks = (struct repair_marks){once, (uint32_t)count, is_done};
+    return error;
+}
+
+void repair_marks_write(const struct repair_marks *marks, const char *folder)
+{
+    struct store_error failure = {0};
+    const struct directory directory = {fs_system(), folder, &failure};
+    char text[SENTENCE_BYTES];
+    size_t size = (size_t)snprintf(text, sizeof(text), "%" PRIu32 "\n", marks->awaited);
+
+    if (marks->awaited != 0 && directory_replace(&directory, AWAITED_NAME, text, size) != 0)
+        fprintf(stderr, "warning: %s, so do not lower --replicas before the store has begun\n",
+                failure.text);
+    if (marks->once != NULL && request_trace_make(marks->once, text) != 0)
+        fprintf(stderr, "warning: %s, so the same command would act again\n", text);
 }

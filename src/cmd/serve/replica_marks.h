@@ -5,8 +5,11 @@
  * digits and a line end. It needs no checksum: with any other content, the replica only asks the others again. Earlier
  * releases ignore it. Commit 13f13093 is the first that writes it.
  *
- * A trace is any file whose path begins with the value of --store-traces. The trace that decree makes is empty, and its name
- * ends with "mark".
+ * The file "awaited" in a data folder has a decimal number and a line end. A restore or recovery writes it, and its store begins
+ * only when so many replicas have answered, even if --replicas is lower by then. Earlier releases ignore it.
+ *
+ * A trace shows that a request has acted. It is any file whose path begins with the value of --once or $DECREE_ONCE. The trace that
+ * decree makes is empty, and its name ends with "mark".
  */
 #ifndef DECREE_CMD_REPLICA_MARKS_H
 #define DECREE_CMD_REPLICA_MARKS_H
@@ -22,8 +25,28 @@ uint64_t started_store_read(const char *folder);
 /* A failure is only logged, because a member must also start on a full disk. */
 void started_store_write(const char *folder, uint64_t identity, const struct logger *logger);
 
-/* Both take DIR/PREFIX. Errors, with a text of SENTENCE_BYTES: INVALID, IO, NOMEM. */
-int store_trace_find(const char *traces, bool *ret_exists, char *error_text);
-int store_trace_make(const char *traces, char *error_text);
+/* Returns the number in the file "awaited", or 0. */
+uint32_t awaited_replicas_read(const char *folder);
+
+/* These take DIR/PREFIX. Errors, with a text of SENTENCE_BYTES: INVALID, IO, NOMEM.
+ * request_trace_find() says on stderr that it has found a trace. backups_keep() protects the files
+ * with that beginning from rotation; see snapshot_series.h. */
+int request_trace_find(const char *beginning, bool *ret_exists, char *error_text);
+int request_trace_make(const char *beginning, char *error_text);
+int backups_keep(const char *beginning, char *error_text);
+
+/* This is what the environment asks of a restore or a recovery. The Helm chart uses variables,
+ * because an image of 0.3.0 would refuse flags. */
+struct repair_marks {
+    const char *once; /* $DECREE_ONCE, or NULL */
+    uint32_t awaited; /* $DECREE_WAIT_FOR_REPLICAS, or 0 */
+    bool is_done;     /* A trace exists, so the command must do nothing. */
+};
+
+int repair_marks_read(struct repair_marks *ret_marks, char *error_text);
+
+/* Writes the marks after the repair of this data folder. A failure is only a warning on stderr,
+ * because the repair cannot be undone. */
+void repair_marks_write(const struct repair_marks *marks, const char *folder);
 
 #endif

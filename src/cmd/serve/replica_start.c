@@ -69,8 +69,10 @@ int replica_flags_read(struct serve_options *options, const struct serve_flags *
     if (settings->auto_join == NULL && settings->requests_founding)
         return sentence_fail(sentence, DECREE_INVALID,
                              "--request-founding needs --auto-join and --replicas");
-    if (settings->store_traces != NULL && !settings->requests_founding)
-        return sentence_fail(sentence, DECREE_INVALID, "--store-traces needs --request-founding");
+    if ((settings->founds_once != NULL || settings->kept_backups != NULL) &&
+        !settings->requests_founding)
+        return sentence_fail(sentence, DECREE_INVALID,
+                             "--once and --keep-backups need --request-founding");
     if (settings->auto_join == NULL && settings->replicas == 0)
         return 0;
     if (settings->auto_join == NULL || settings->replicas == 0)
@@ -120,7 +122,6 @@ static void replica_prepare_round(struct replica_round *round, const struct serv
     memset(round, 0, sizeof(*round));
     round->replicas = &options->replicas;
     round->self = options->self - 1;
-    round->awaited = options->settings.awaited_replicas;
     round->needs_request = options->settings.founds_on_request;
     round->is_requester = options->settings.requests_founding;
 }
@@ -210,6 +211,8 @@ static int replica_serve_once(struct serve_options *options, enum replica_folder
     int error = 0;
 
     replica_prepare_round(&start->round, options);
+    if (folder != FOLDER_EMPTY)
+        start->round.awaited = awaited_replicas_read(options->data_dir);
     if (folder == FOLDER_RESTORED)
         error = replica_check_restore(options, &folder, token, error_text);
     start->round.is_restored = folder == FOLDER_RESTORED;
@@ -255,26 +258,31 @@ int replica_serve(const struct serve_options *options, char *error_text)
     return error;
 }
 
+/* The backups are protected only when a store is about to begin, so that a needless request leaves
+ * their rotation alone. */
 static int replica_request(const struct serve_options *options, struct replica_round *round,
                            char *error_text)
 {
-    const char *traces = options->settings.store_traces;
+    const char *once = options->settings.founds_once, *backups = options->settings.kept_backups;
     enum replica_step step = REPLICA_WAIT;
-    int error = traces != NULL ? store_trace_find(traces, &round->has_trace, error_text) : 0;
+    bool is_done = false;
+    int error = once != NULL ? request_trace_find(once, &is_done, error_text) : 0;
 
-    if (error == 0)
-        error = replica_await(options, round, &step, error_text);
+    if (error != 0 || is_done)
+        return error;
+    round->only_looks = backups != NULL;
+    error = replica_await(options, round, &step, error_text);
+    if (error == 0 && step == REPLICA_ALL_EMPTY) {
+        round->only_looks = false;
+        error = backups_keep(backups, error_text);
+        if (error == 0)
+            error = replica_await(options, round, &step, error_text);
+    }
     if (error != 0)
         return error;
     if (step == REPLICA_WAIT)
         return sentence_fail(error_text, DECREE_IO, "stopped before the replicas had a cluster");
-    if (step == REPLICA_REFUSE)
-        return sentence_fail(
-            error_text, DECREE_IDENTITY,
-            "no replica has data, but the files %.400s* show that a store has existed. Restore a backup. To begin "
-            "empty, give --store-traces another prefix, or set the value newStoreRevision of the Helm chart",
-            traces);
-    return traces != NULL && !round->has_trace ? store_trace_make(traces, error_text) : 0;
+    return once != NULL ? request_trace_make(once, error_text) : 0;
 }
 
 int replica_request_founding(const struct serve_options *options, char *error_text)

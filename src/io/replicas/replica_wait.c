@@ -130,7 +130,7 @@ static void waiting_ask(struct waiting *waiting)
     const struct replica_round *round = waiting->round;
     char path[32] = "/roster";
 
-    if (round->is_requester && !round->has_trace)
+    if (round->is_requester && !round->only_looks)
         (void)snprintf(path, sizeof(path), "/roster?" REPLICA_FOUND_QUERY);
     else if (!round->is_requester && !round->is_restored && round->own == NULL)
         (void)snprintf(path, sizeof(path), "/roster?" REPLICA_QUERY "%u", round->self);

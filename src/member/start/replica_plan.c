@@ -176,20 +176,33 @@ static uint32_t round_own_replicas(const struct replica_round *round)
     return listed;
 }
 
-/* Returns the replicas that must all answer before a store begins. */
+/* Returns true for a replica with data whose roster has most replicas. */
+static bool round_has_majority(const struct replica_round *round)
+{
+    uint32_t everyone = round_everyone(round);
+
+    return round->own != NULL &&
+           2 * membership_size(round_own_replicas(round) & everyone) > membership_size(everyone);
+}
+
+/* Returns the replicas whose answers this one waits for. */
 static uint32_t round_needed(const struct replica_round *round)
 {
+    bool asks_first = round->needs_request && round->self != 0 && round->own != NULL &&
+                      round->own->identity != 0;
+    uint32_t first = asks_first ? 1u : 0;
+
     if (round->is_requester)
         return round_everyone(round);
-    return (round_everyone(round) | round->known) & ~round_own_replicas(round);
+    if (round_has_majority(round))
+        return first;
+    return first | ((round_everyone(round) | round->known) & ~round_own_replicas(round));
 }
 
 bool replica_round_is_due(const struct replica_round *round)
 {
-    uint32_t everyone = round_everyone(round);
-
     assert(round->own != NULL);
-    return 2 * membership_size(round_own_replicas(round) & everyone) <= membership_size(everyone);
+    return round_needed(round) != 0;
 }
 
 void replica_round_hear_query(struct replica_round *round, const char *query, size_t size)
@@ -253,6 +266,12 @@ void replica_round_hear(struct replica_round *round, uint32_t number, const uint
         replica_round_miss(round, number, "the program at its address is not this replica");
         return;
     }
+    /* This may be the founder of the asker's own cluster, which has not stored the identity yet. */
+    if (round->own != NULL && round->answer.identity == 0 &&
+        (round_own_replicas(round) >> number & 1) != 0) {
+        replica_round_miss(round, number, "its store has no identity yet");
+        return;
+    }
     round->known |= listed;
     round->members |= 1u << number;
     if (round->own != NULL && !round_answer_is_own(round))
@@ -300,7 +319,8 @@ static enum replica_step round_without_cluster(const struct replica_round *round
         (void)snprintf(
             reason, SENTENCE_BYTES,
             "no replica has data, and nobody requests an empty cluster. If the data are lost, restore a backup. To "
-            "begin empty, use --request-founding, or the value newStoreRevision of the Helm chart");
+            "begin empty, use --request-founding. In the Helm chart, set newStoreRevision; with Argo CD or `helm "
+            "template`, run `kubectl create job NAME-found-1 --from=cronjob/NAME-found`");
         return REPLICA_WAIT;
     }
     (void)snprintf(reason, SENTENCE_BYTES, "no replica has data, so %s will found the cluster%s",
@@ -363,6 +383,8 @@ static enum replica_step round_with_data(const struct replica_round *round, char
     }
     if (silent == 0 || (!needs_all && round->waited_ms >= REPLICA_PATIENCE_MS))
         return REPLICA_JOIN;
+    if (round_has_majority(round))
+        return round_wait_for(round, silent, "the first replica may have another store", reason);
     return round_wait_for(
         round, silent,
         "most replicas are no members of this one's cluster, so they must answer that they have no other store",
@@ -379,8 +401,8 @@ static enum replica_step round_of_requester(const struct replica_round *round, c
         return REPLICA_JOIN;
     if (silent != 0)
         return round_wait_for(round, silent, "the founding needs all replicas", reason);
-    if (round->has_trace && round->members == 0)
-        return REPLICA_REFUSE;
+    if (round->only_looks && round->members == 0)
+        return REPLICA_ALL_EMPTY;
     (void)snprintf(reason, SENTENCE_BYTES, "%s is asked to found the cluster",
                    round->replicas->all.members[0].name);
     return REPLICA_WAIT;

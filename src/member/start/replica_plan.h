@@ -20,10 +20,14 @@
  * cluster may just be growing, so it waits for silent replicas only briefly. With `awaited` or `needs_request`, a recovered
  * store waits for them without a limit, but only until it has started once. Later it is a store like any other, and may shrink.
  *
+ * A store may also begin while the replicas are too few to use all volumes. Replica 0 belongs to every such store, and the earlier
+ * one returns when the replicas grow. So with `needs_request`, every replica with data first asks replica 0, and waits while that
+ * has another store. A member must be able to start while replica 0 is down, so it waits for that answer only briefly.
+ *
  * NO EMPTY SUCCESSOR. Replicas that have all lost their data look like new ones. With `needs_request`, replica 0 founds an
  * empty cluster only while another program sends it GET /roster?found. That program ends when a cluster exists, and nothing
  * stores its request, so the request acts once. If the program itself may be started again, it leaves a trace in a folder that
- * outlives the replicas' data, and requests nothing when it finds one.
+ * outlives the replicas' data, and ends at once when it finds one.
  *
  * NO FORGOTTEN VOTE. A replica takes only the id of a learner that has never started. A learner gets its vote after the
  * log has its folder, and from then on every member that counts the vote refuses another folder (peers.h).
@@ -94,9 +98,7 @@ struct replica_round { /* In each set below, bit i stands for replica i. */
     uint32_t awaited;
     bool needs_request; /* an empty cluster is founded only on request */
     bool is_requester;  /* This program is not a replica; it requests a founding. */
-    /* The requester has found a trace of an earlier store. So it only asks the replicas, and
-     * requests no founding. */
-    bool has_trace;
+    bool only_looks;    /* The requester asks the replicas for data, and requests nothing yet. */
     uint64_t waited_ms; /* the time since the first round; the caller updates it */
 
     /* This is the set of replicas that any answer has listed as members, in this round or an
@@ -116,14 +118,13 @@ struct replica_round { /* In each set below, bit i stands for replica i. */
     char failures[DECREE_MEMBERS_MAX][REPLICA_FAILURE_BYTES];
 };
 
-enum replica_step { REPLICA_WAIT = 1, REPLICA_FOUND, REPLICA_JOIN, REPLICA_REFUSE };
+enum replica_step { REPLICA_WAIT = 1, REPLICA_FOUND, REPLICA_JOIN, REPLICA_ALL_EMPTY };
 
 /* Returns true if the replica has the data of a recovered store that has never started. When the
  * replica starts, the caller stores own->identity durably, and passes it as started_store later. */
 bool replica_round_has_new_store(const struct replica_round *round);
 
-/* Returns true if a replica with data must ask the others before it starts, because its roster
- * lacks a majority of the replicas. */
+/* Returns true if a replica with data must ask others before it starts. */
 bool replica_round_is_due(const struct replica_round *round);
 
 /* Notes a request to found the cluster, if the query of a received GET /roster is one. The query is
@@ -141,7 +142,7 @@ void replica_round_miss(struct replica_round *round, uint32_t number, const char
 /* Decides the next step from the answers of this round. After REPLICA_JOIN, a replica with data
  * starts, and a requester exits. A replica without data then finds its place in
  * round->peers.latest. After REPLICA_WAIT, `reason` (SENTENCE_BYTES) says what the replica waits
- * for. REPLICA_REFUSE ends a requester with has_trace when no replica has data. */
+ * for. REPLICA_ALL_EMPTY tells a requester with only_looks that no replica has a cluster. */
 enum replica_step replica_round_decide(const struct replica_round *round, char *reason);
 
 /* ---- the leader ---- */

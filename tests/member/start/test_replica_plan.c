@@ -219,12 +219,12 @@ static void a_requester_ends_when_a_cluster_exists(void **state)
     assert_int_equal(replica_round_decide(&asker, reason), REPLICA_WAIT);
 }
 
-static void a_requester_with_a_trace_refuses_empty_replicas(void **state)
+static void a_requester_looks_before_it_requests(void **state)
 {
     (void)state;
     begin(3, 0, false);
-    asker.is_requester = asker.has_trace = true;
-    assert_int_equal(play("eee", "", ""), REPLICA_REFUSE);
+    asker.is_requester = asker.only_looks = true;
+    assert_int_equal(play("eee", "", ""), REPLICA_ALL_EMPTY);
     assert_int_equal(play("ee.", "", ""), REPLICA_WAIT);
     assert_int_equal(play("eem", "0v1v2v", ""), REPLICA_JOIN);
 }
@@ -271,6 +271,40 @@ static void a_replica_with_data_starts_beside_no_other_store(void **state)
         if (cases[i].reason == NULL ? !starts : starts || strstr(reason, cases[i].reason) == NULL)
             fail_msg("case %zu: %s", i, reason);
     }
+}
+
+/* The asker is replica 1 of the store 9. Replica 3 always has another store. */
+static void a_majority_does_not_start_beside_another_store_of_the_first_replica(void **state)
+{
+    static struct roster own;
+
+    (void)state;
+    begin(4, 1, false);
+    own = *make_roster("0v1v2v", 9);
+    own.identity = 9;
+    asker.own = &own;
+    assert_false(replica_round_is_due(&asker));
+    asker.needs_request = true;
+    assert_true(replica_round_is_due(&asker));
+    assert_int_equal(play("e..m", "3v", ""), REPLICA_JOIN);
+    assert_int_equal(play("...m", "3v", ""), REPLICA_WAIT);
+    asker.waited_ms = REPLICA_PATIENCE_MS;
+    assert_int_equal(play("...m", "3v", ""), REPLICA_JOIN);
+    assert_int_equal(play("m...", "0v", ""), REPLICA_WAIT);
+    assert_non_null(strstr(reason, "another store than that of this replica is at db-0;"));
+
+    /* Its own founder may have stopped before it has stored the identity. */
+    (void)replica_round_begin(&asker);
+    make_roster("0v", 0);
+    roster.identity = 0;
+    hear_roster(0);
+    assert_int_equal(replica_round_decide(&asker, reason), REPLICA_JOIN);
+
+    own.identity = 7;
+    asker.waited_ms = 0;
+    assert_int_equal(play("m...", "0v1v2v", ""), REPLICA_JOIN);
+    asker.self = 0;
+    assert_false(replica_round_is_due(&asker));
 }
 
 /* Five replicas were awaited, and only replica 0 is left. */
@@ -406,7 +440,8 @@ int main(void)
         cmocka_unit_test(a_request_founds_only_while_it_lasts),
         cmocka_unit_test(a_requester_ends_when_a_cluster_exists),
         cmocka_unit_test(a_replica_with_data_starts_beside_no_other_store),
-        cmocka_unit_test(a_requester_with_a_trace_refuses_empty_replicas),
+        cmocka_unit_test(a_requester_looks_before_it_requests),
+        cmocka_unit_test(a_majority_does_not_start_beside_another_store_of_the_first_replica),
         cmocka_unit_test(a_recovered_store_waits_only_for_its_first_start),
         cmocka_unit_test(the_leader_plans),
         cmocka_unit_test(a_late_change_spares_the_successor),

@@ -6,16 +6,13 @@ What an installation or upgrade finds in the cluster, and what follows from it, 
   sees            helm can look at the cluster. Under `helm template` it cannot, and each revision is the first
   running, ready  the pods that the StatefulSet wants, and those that are ready
   members         the value `replicas` of those pods, which `kubectl scale` does not change
-  awaited         that value at the last installation or upgrade, which a rollback does not change
-  awaitedKey      the key of NAME-store from which the pods read that number
   shrinks         members must leave before their pods go
   task            found, restore or recover, if this revision has a job that begins a store
   act             the variable that has the first word of that job's command
-  isSpent         that job exists already, and a rollback has switched it off
-  series          the beginning of the names of backups
-  seriesKey       the variable that has it
-  traces          the founding job requests nothing if the claim of the backups has files of this series
-  keys            the keys that the ConfigMaps have now
+  isSpent         that job exists already, and a rollback has brought it back
+  once            the job does nothing if its volume has a file that begins like this
+  hasBackups      the claim of the backups exists, or will exist
+  earlier         the variables of all earlier requests
 */}}
 {{- define "decree.state" -}}
 {{- /* All templates must get the same answer, so it is kept in their common context. */}}
@@ -30,16 +27,9 @@ What an installation or upgrade finds in the cluster, and what follows from it, 
 {{- $space := .Release.Namespace }}
 {{- $sees := not (empty (lookup "v1" "PersistentVolumeClaim" $space "")) }}
 {{- $set := lookup "apps/v1" "StatefulSet" $space $name | default dict }}
-{{- $maps := dict }}
-{{- $versions := dict }}
-{{- range list "request" "store" "rollback" }}
-{{- $map := lookup "v1" "ConfigMap" $space (print $name "-" .) }}
-{{- $_ := set $maps . (dig "data" dict $map) }}
-{{- $_ := set $versions . (dig "metadata" "resourceVersion" "" $map) }}
-{{- end }}
-{{- $request := $maps.request }}
-{{- $store := $maps.store }}
-{{- $spent := merge dict $store $maps.rollback }}
+{{- $request := dig "data" dict (lookup "v1" "ConfigMap" $space (print $name "-request")) }}
+{{- $secret := dig "data" dict (lookup "v1" "Secret" $space (print $name "-spent")) }}
+{{- $spent := merge dict $secret (dig "data" dict (lookup "v1" "ConfigMap" $space (print $name "-rollback"))) }}
 {{- $running := dig "spec" "replicas" 0 $set | int }}
 {{- $ready := dig "status" "readyReplicas" 0 $set | int }}
 {{- $members := dig "spec" dict $set | toJson | regexFind "--replicas=[0-9]+" | trimPrefix "--replicas=" | int }}
@@ -48,10 +38,9 @@ What an installation or upgrade finds in the cluster, and what follows from it, 
 {{- /* The claim of the backups shows that a store has existed, unless the user has made it before the first installation. */}}
 {{- $backups := lookup "v1" "PersistentVolumeClaim" $space (include "decree.backupClaim" .) }}
 {{- /* An upgrade of a parent chart may bring this one in. */}}
-{{- $arrives := or .Release.IsInstall (not (or $set $store $request)) }}
-{{- $isNew := and $arrives (not (and $backups (or $store (not .Values.backup.claim)))) }}
-{{- $asked := int .Values.newStoreRevision }}
-{{- $isAsked := ternary (eq $asked .Release.Revision) (gt $asked 0) $sees }}
+{{- $arrives := or .Release.IsInstall (not (or $set $request)) }}
+{{- $isNew := and $arrives (not (and $backups (not .Values.backup.claim))) }}
+{{- $isAsked := eq (int .Values.newStoreRevision) .Release.Revision }}
 {{- /* An upgrade may mend what has kept the first pods from starting. It replaces the job that still waits for them. */}}
 {{- $waits := false }}
 {{- if and $request.founder (not (hasKey $spent (get $request "act"))) (eq $ready 0) }}
@@ -66,49 +55,43 @@ What an installation or upgrade finds in the cluster, and what follows from it, 
 {{- end }}
 {{- end }}
 {{- end }}
-{{- $founds := and (not $repairs) (ge $asked 0) (not (empty (or $isNew $isAsked $waits))) }}
+{{- /* The output of `helm template` is applied again and again, so it must not ask for an empty store. */}}
+{{- $founds := and $sees (not $repairs) (not (empty (or $isNew $isAsked $waits))) }}
 
 {{- /* Each request has a variable of its own. The job of a repair cannot change, so it keeps its variable while it exists. */}}
 {{- $task := ternary (ternary "recover" "restore" (empty .Values.restoreFile)) (ternary "found" "" $founds) $repairs }}
-{{- $act := print "ACT_" (list $task $sees .Release.Revision $asked $versions | toJson | sha256sum | trunc 10) }}
+{{- $act := ternary (print "ACT_" (randNumeric 12)) "ACT" $sees }}
+{{- $isSpent := false }}
 {{- if $repairs }}
-{{- $act = lookup "batch/v1" "Job" $space (print $name "-" $task) | toJson | regexFind "ACT_[0-9a-f]{10}" | default $act }}
+{{- with lookup "batch/v1" "Job" $space (print $name "-" $task) | toJson | regexFind "ACT_[0-9]{12}" }}
+{{- $act = . }}
+{{- $isSpent = ne (add1 $request.revision | int) $.Release.Revision }}
+{{- end }}
 {{- end }}
 
-{{- /* An empty store begins a series of its own, so that it never rotates the backups of another store. The latest one counts. */}}
-{{- $noted := dig "metadata" "annotations" "decree/series" "" $backups }}
-{{- $series := list (get $store "series") (get $request "series") $noted | sortAlpha | last }}
-{{- $traces := ternary $request.traces $series (not (empty $waits)) }}
-{{- if and $isAsked (not $sees) }}
-{{- $series = printf "%03d-" $asked }}
-{{- else if and $founds (or $store $backups) }}
-{{- $series = print (dateInZone "20060102-150405" now "UTC") "-" }}
-{{- end }}
-
-{{- /* Without hooks NAME-store stays as it is, and its higher number must not hold up fewer replicas. */}}
-{{- $awaitedKey := $request.awaitedKey | default "replicas" }}
-{{- if gt (int $store.replicas) (int .Values.replicas) }}
-{{- $awaitedKey = print "replicas-" $versions.store }}
+{{- /* An installation does not know a claim that the user has made, so any backup in it counts as a trace. */}}
+{{- $once := print $act "-" }}
+{{- if and $founds (not $isAsked) }}
+{{- $once = ternary $request.once (print $name "-backup-") (not (empty $waits)) }}
 {{- end }}
 
 {{- dict "sees" $sees "set" $set "running" $running "ready" $ready "members" $members "repairs" $repairs
-  "awaited" (int $store.replicas) "awaitedKey" $awaitedKey
   "shrinks" (and (not $repairs) (gt $running 0) (gt $members (int .Values.replicas)))
-  "task" $task "act" (ternary $act "" (ne $task "")) "isSpent" (hasKey $spent $act)
-  "series" $series "seriesKey" (print "SERIES_" (replace "-" "" $series)) "traces" (ternary $series $traces $isAsked)
-  "keys" (concat (keys $spent $request) (list $store.act $request.awaitedKey) | compact) | toJson }}
+  "task" $task "act" (ternary $act "" (ne $task "")) "isSpent" $isSpent "once" $once
+  "hasBackups" (not (empty (or .Values.backup.enabled $backups)))
+  "earlier" (without (regexFindAll "ACT_[0-9]{12}" (keys $secret | toJson) -1 | default list | uniq) $act) | toJson }}
 {{- end }}
 
-{{/* The variables of a job; see store.yaml. A later ConfigMap overrides an earlier one. */}}
+{{/* The variables of a job; see store.yaml. A later source overrides an earlier one. */}}
 {{- define "decree.requestEnv" -}}
 {{- $name := include "decree.name" . -}}
 envFrom:
   - configMapRef: {name: {{ $name }}-request}
-  - configMapRef: {name: {{ $name }}-store, optional: true}
+  - secretRef: {name: {{ $name }}-spent, optional: true}
   - configMapRef: {name: {{ $name }}-rollback, optional: true}
 {{- end }}
 
-{{/* The pod of the job that requests an empty store. */}}
+{{/* The pod of a job that requests an empty store. */}}
 {{- define "decree.founder" -}}
 {{- $state := include "decree.state" . | fromJson -}}
 metadata:
@@ -122,21 +105,26 @@ spec:
       {{- include "decree.smallResources" . | nindent 6 }}
       command:
         - decree
-        - $({{ $state.act }})
+        - {{ ternary (print "$(" $state.act ")") "serve" $state.sees }}
         - --request-founding
-        {{- if .Values.backup.enabled }}
-        - --store-traces=/backups/{{ $state.traces }}{{ include "decree.name" . }}-backup-
+        {{- if $state.hasBackups }}
+        - --keep-backups=/backups/{{ include "decree.name" . }}-backup-
+        {{- if $state.sees }}
+        - --once=/backups/{{ $state.once }}
+        {{- end }}
         {{- end }}
         {{- include "decree.peerFlags" . | nindent 8 }}
+      {{- if $state.sees }}
       {{- include "decree.requestEnv" . | nindent 6 }}
-  {{- if or .Values.tls.enabled .Values.backup.enabled }}
+      {{- end }}
+  {{- if or .Values.tls.enabled $state.hasBackups }}
       volumeMounts:
-        {{- if .Values.backup.enabled }}
+        {{- if $state.hasBackups }}
         - {name: backups, mountPath: /backups}
         {{- end }}
         {{- include "decree.tlsMounts" (list . "peer") | indent 8 }}
   volumes:
-    {{- if .Values.backup.enabled }}
+    {{- if $state.hasBackups }}
     - name: backups
       persistentVolumeClaim: {claimName: {{ include "decree.backupClaim" . | quote }}}
     {{- end }}

@@ -1,7 +1,6 @@
 {{- /* SPDX-License-Identifier: MIT */}}
 {{- if .Values.backup.enabled }}
 {{- $name := include "decree.name" . }}
-{{- $state := include "decree.state" . | fromJson }}
 {{- $pods := list }}
 {{- range until (int .Values.replicas) }}
 {{- $pods = append $pods (printf "%s://%s-%d.%s:2379" (include "decree.scheme" $) $name . (include "decree.domain" $)) }}
@@ -29,9 +28,8 @@ spec:
             - name: save
               {{- include "decree.container" . | nindent 14 }}
               {{- include "decree.smallResources" . | nindent 14 }}
-              command: [decree, snapshot, save, /backups/$({{ $state.seriesKey }})$(POD_NAME).db,
-                        "--rotate=$({{ $state.seriesKey }}){{ $name }}-backup-[0-9]*.db", --keep={{ int .Values.backup.keep }}]
-              {{- include "decree.requestEnv" . | nindent 14 }}
+              command: [decree, snapshot, save, /backups/$(POD_NAME).db,
+                        "--rotate={{ $name }}-backup-[0-9]*.db", --keep={{ int .Values.backup.keep }}]
               env:
                 {{- include "decree.clientEnv" (list . (include "decree.service" .)) | nindent 16 }}
                 # The Service has no pods while there is no quorum.
@@ -51,8 +49,6 @@ metadata:
   {{- include "decree.metadata" (list . "backup" (include "decree.backupClaim" .)) | nindent 2 }}
   annotations:
     helm.sh/resource-policy: keep
-    # Without hooks, only this remembers the series after an uninstallation.
-    decree/series: {{ $state.series | quote }}
 spec:
   {{- include "decree.claim" .Values.backup | nindent 2 }}
 ---

@@ -34,13 +34,11 @@
 {{- fail "newStoreRevision is left over from an earlier release, and would act again at a later upgrade. Remove it" }}
 {{- end }}
 
-{{- /* The hooks replace these without asking. */}}
-{{- range list (print $name "-store") (print $name "-rollback") }}
-{{- $map := lookup "v1" "ConfigMap" $space . }}
+{{- /* The hooks replace this without asking. */}}
+{{- $map := lookup "v1" "ConfigMap" $space (print $name "-rollback") }}
 {{- $labels := dig "metadata" "labels" dict $map }}
 {{- if and $map (ne (print (get $labels "app.kubernetes.io/name") "/" (get $labels "app.kubernetes.io/component")) "decree/store") }}
-{{- fail (print "the chart needs the name of the ConfigMap " . ", which is not its own. Rename that one") }}
-{{- end }}
+{{- fail (print "the chart needs the name of the ConfigMap " $name "-rollback, which is not its own. Rename that one") }}
 {{- end }}
 
 {{- /* The job that a rollback has brought back has succeeded without doing anything, and would not run again. */}}
@@ -59,7 +57,7 @@
 {{- end }}
 
 {{- /* A store that begins can ask only the replicas that run, so no other volume may exist. */}}
-{{- $forgets := and (eq $ready 0) (not $state.shrinks) (lt $replicas (max $state.members $state.awaited)) }}
+{{- $forgets := and (eq $ready 0) (not $state.shrinks) (lt $replicas (int $state.members)) }}
 {{- if or $state.task (not $state.set) $forgets }}
 {{- $others := list }}
 {{- range untilStep $replicas 31 1 }}

@@ -28,10 +28,15 @@ spec:
           command: [decree, $({{ $state.act }}), --data=/var/lib/decree/data]
           {{- end }}
           {{- include "decree.requestEnv" . | nindent 10 }}
+          env:
+            - {name: DECREE_WAIT_FOR_REPLICAS, value: {{ int .Values.replicas | quote }}}
+            {{- if $state.sees }}
+            - {name: DECREE_ONCE, value: {{ ternary "/backups" "/var/lib/decree" (eq $task "restore") }}/{{ $state.once }}}
+            {{- end }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/decree}
             {{- if .Values.restoreFile }}
-            - {name: backups, mountPath: /backups, readOnly: true}
+            - {name: backups, mountPath: /backups}
             {{- end }}
       volumes:
         - name: data

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: MIT
 {{- $name := include "decree.name" . }}
 {{- $scheme := include "decree.scheme" . }}
-{{- $state := include "decree.state" . | fromJson }}
 {{- $domain := include "decree.domain" . }}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -76,10 +75,8 @@ spec:
             {{- end }}
           env:
             {{- include "decree.clientEnv" (list . (print "$(POD_NAME)." $domain)) | nindent 12 }}
-            # These are variables and not flags, because an image of 0.3.0 would refuse the flags.
+            # This is a variable and not a flag, because an image of 0.3.0 would refuse the flag.
             - {name: DECREE_FOUND_ON_REQUEST, value: "true"}
-            - name: DECREE_WAIT_FOR_REPLICAS
-              valueFrom: {configMapKeyRef: {name: {{ $name }}-store, key: {{ $state.awaitedKey }}, optional: true}}
             {{- range .Values.extraEnv }}
             - {{ toJson . }}
             {{- end }}

@@ -3,57 +3,67 @@
 A store begins only by a job, which founds, restores or recovers it. decree then lets it start only when all other replicas are
 empty. So the volumes never have two stores that serve.
 
-The jobs get their variables from three ConfigMaps. The first is an ordinary object, and is all that a release without hooks needs.
-A rollback brings back an earlier version of it, with the jobs of that revision. So the other two are hooks, which neither a
-rollback nor an uninstallation restores or deletes, and they override the variables of earlier revisions.
+A rollback brings back the job of an earlier revision, which must not act again. So the job leaves a trace on the volume that it
+has, and does nothing when it finds that trace. Volumes can be lost, so the first word of its command is also a variable, ACT_x.
+With the value --version, the job succeeds and does nothing. Three objects set that variable:
 
-  NAME-request   ACT_x is the first word of the job's command, and SERIES_y is the series of the backups
-  NAME-store     each installation or upgrade sets all earlier ACT_x to --version, so that those jobs succeed and do nothing.
-                 It also sets all SERIES_y, and the number of replicas that must be empty, to their present values
-  NAME-rollback  a rollback sets the ACT_x of the revision to which it returns to --version
-
-The hooks override only names that they have seen, so they do not hinder a later installation or upgrade with --no-hooks.
+  NAME-request   has the real command
+  NAME-spent     notes each request, and each upgrade sets the variables of all earlier ones to --version. Kubernetes adds
+                 stringData to the data of a Secret and never removes a key for it, so a rollback does not undo this
+  NAME-rollback  a hook of the rollback sets the variable of its revision to --version, also if no upgrade has followed that one
 */}}
 {{- $name := include "decree.name" . }}
 {{- $state := include "decree.state" . | fromJson }}
-{{- $request := dict "series" $state.series $state.seriesKey $state.series "awaitedKey" $state.awaitedKey "act" $state.act }}
+{{- $request := dict "act" $state.act "revision" (toString .Release.Revision) }}
+{{- $spent := dict }}
 {{- $rollback := dict }}
+{{- range $state.earlier }}
+{{- $_ := set $spent . "--version" }}
+{{- end }}
 {{- with $state.task }}
 {{- $_ := set $request $state.act (get (dict "found" "serve" "restore" "snapshot" "recover" "recover") .) }}
+{{- $_ := set $spent (print "SEEN_" $state.act) . }}
 {{- $_ := set $rollback $state.act "--version" }}
 {{- end }}
 
-{{- $store := dict "series" $state.series "act" $state.act }}
-{{- range concat $state.keys (list "replicas" $state.awaitedKey "SERIES_" $state.seriesKey) }}
-{{- if hasPrefix "replicas" . }}
-{{- $_ := set $store . (toString (int $.Values.replicas)) }}
-{{- else if hasPrefix "SERIES_" . }}
-{{- $_ := set $store . $state.series }}
-{{- else if and (hasPrefix "ACT_" .) (ne . $state.act) }}
-{{- $_ := set $store . "--version" }}
-{{- end }}
-{{- end }}
-
 {{- if eq $state.task "found" }}
-{{- $pod := include "decree.founder" . }}
-{{- /* Under `helm template` a job with a new name is a new request, so the name changes only when the job must. */}}
-{{- $_ := set $request "founder" (print $name "-found-" .Release.Revision "-" (sha256sum $pod | trunc 5)) }}
-{{- $_ := set $request "traces" $state.traces }}
+{{- $_ := set $request "founder" (print $name "-found-" .Release.Revision "-" (trunc -5 $state.act)) }}
+{{- $_ := set $request "once" $state.once }}
 apiVersion: batch/v1
 kind: Job
 metadata:
   {{- include "decree.metadata" (list . "found" $request.founder) | nindent 2 }}
 spec:
   template:
-    {{- $pod | nindent 4 }}
+    {{- include "decree.founder" . | nindent 4 }}
 {{- end }}
 
-{{- /* The output of `helm template` is applied as it is, so it has no hooks. */}}
 {{- $maps := list (list "request" "" $request) }}
 {{- if $state.sees }}
 {{- /* The last hook empties NAME-rollback. It also undoes the one before it for a tool that applies all hooks as objects. */}}
-{{- $maps = concat $maps (list (list "store" "pre-install,pre-upgrade" $store) (list "rollback" "pre-rollback" $rollback)
-  (list "rollback" "pre-install,pre-upgrade" dict)) }}
+{{- $maps = concat $maps (list (list "rollback" "pre-rollback" $rollback) (list "rollback" "pre-install,pre-upgrade" dict)) }}
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  {{- include "decree.metadata" (list . "store" (print $name "-spent")) | nindent 2 }}
+stringData: {{ toJson $spent }}
+{{- else }}
+---
+# This never runs by itself. To begin the first store, or an empty one after all volumes are lost:
+#   kubectl -n {{ .Release.Namespace }} create job {{ $name }}-found-1 --from=cronjob/{{ $name }}-found
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  {{- include "decree.metadata" (list . "found" (print $name "-found")) | nindent 2 }}
+spec:
+  suspend: true
+  # February has no such day, so it also does no harm to resume this.
+  schedule: "0 0 31 2 *"
+  jobTemplate:
+    spec:
+      template:
+        {{- include "decree.founder" . | nindent 8 }}
 {{- end }}
 {{- range $maps }}
 ---
