@@ -140,6 +140,19 @@ def test_a_request_with_a_trace_acts_once(replicas):
     replicas.put_city()
 
 
+def test_a_request_waits_for_replicas_that_the_first_one_does_not_count(replicas):
+    replicas.count = 1
+    replicas.arguments.append("--found-on-request")
+    replicas.run(0)
+    replicas.logs(0, "nobody requests an empty cluster")
+    replicas.count = 2
+    replicas.nodes[2].serve("--request-founding", f"--auto-join=db-{{n}}=127.0.0.1{{n}}:{replicas.port}", "--replicas=2")
+    replicas.logs(2, "no answer from db-1 (")
+    replicas.stay_empty(0)
+    replicas.run(1)
+    replicas.voters(0, 1)
+
+
 def test_a_request_does_not_fail_while_a_restored_replica_waits(replicas):
     replicas.count = 1
     replicas.run(0)

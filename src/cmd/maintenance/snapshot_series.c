@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "exit_status.h"
+#include "replica_marks.h"
 #include "sentence.h"
 #include "sha256.h"
 #include "snapshot_commands.h"
@@ -80,10 +81,10 @@ static int series_add(struct series *series, const struct series_file *file)
 /* A file also stays if it cannot be told whether NAME.keep exists. */
 static bool series_keeps(const struct series *series, const char *name)
 {
-    char keeper[NAME_MAX + sizeof(SERIES_KEEP_ENDING)];
+    char keeper[NAME_MAX + sizeof(BACKUP_KEEP_ENDING)];
     struct stat found;
 
-    (void)snprintf(keeper, sizeof(keeper), "%s" SERIES_KEEP_ENDING, name);
+    (void)snprintf(keeper, sizeof(keeper), "%s" BACKUP_KEEP_ENDING, name);
     return fstatat(dirfd(series->directory), keeper, &found, AT_SYMLINK_NOFOLLOW) == 0 ||
            (errno != ENOENT && errno != ENAMETOOLONG);
 }

@@ -17,8 +17,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define SERIES_KEEP_ENDING ".keep"
-
 /* Deletes all snapshots but `file`, which has just been saved, and the newest count - 1 others. */
 int snapshot_series_trim(const char *file, const char *pattern, uint64_t count);
 

@@ -14,7 +14,6 @@
 #include "directory.h"
 #include "environment.h"
 #include "sentence.h"
-#include "snapshot_series.h"
 #include "text_number.h"
 
 #define STARTED_NAME "started"
@@ -74,7 +73,7 @@ struct place {
     struct store_error failure;
     struct directory directory;
     bool has_trace;
-    int error; /* of place_make() */
+    int error; /* place_make() has failed, and has written error_text. */
     char *error_text;
 };
 
@@ -111,7 +110,7 @@ static int place_list(struct place *place, int (*visit)(void *context, const cha
  * take names as long as those of backups. */
 static int place_make(struct place *place, const char *stem, const char *ending)
 {
-    char name[NAME_MAX + sizeof(SERIES_KEEP_ENDING)];
+    char name[NAME_MAX + sizeof(BACKUP_KEEP_ENDING)];
     int folder = open(place->folder, O_RDONLY | O_CLOEXEC), file;
 
     (void)snprintf(name, sizeof(name), "%s%s", stem, ending);
@@ -174,11 +173,11 @@ static int place_keep(void *context, const char *name)
 {
     struct place *place = context;
 
-    if (!place_has(place, name) || name_ends_with(name, SERIES_KEEP_ENDING) ||
+    if (!place_has(place, name) || name_ends_with(name, BACKUP_KEEP_ENDING) ||
         name_ends_with(name, TRACE_ENDING))
         return 0;
     fprintf(stderr, "%s/%s is of an earlier store, and stays.\n", place->folder, name);
-    return place_make(place, name, SERIES_KEEP_ENDING);
+    return place_make(place, name, BACKUP_KEEP_ENDING);
 }
 
 int backups_keep(const char *beginning, char *error_text)

@@ -19,6 +19,9 @@
 
 #include "logger.h"
 
+/* An empty file NAME.keep protects the backup NAME from rotation. */
+#define BACKUP_KEEP_ENDING ".keep"
+
 /* Returns the identity, or 0 if the file is missing or cannot be read. */
 uint64_t started_store_read(const char *folder);
 
@@ -30,7 +33,7 @@ uint32_t awaited_replicas_read(const char *folder);
 
 /* These take DIR/PREFIX. Errors, with a text of SENTENCE_BYTES: INVALID, IO, NOMEM.
  * request_trace_find() says on stderr that it has found a trace. backups_keep() protects the files
- * with that beginning from rotation; see snapshot_series.h. */
+ * with that beginning from rotation. */
 int request_trace_find(const char *beginning, bool *ret_exists, char *error_text);
 int request_trace_make(const char *beginning, char *error_text);
 int backups_keep(const char *beginning, char *error_text);

@@ -258,8 +258,9 @@ int replica_serve(const struct serve_options *options, char *error_text)
     return error;
 }
 
-/* The backups are protected only when a store is about to begin, so that a needless request leaves
- * their rotation alone. */
+/* The request is sent only after all replicas have answered that they are empty, because replica 0
+ * may still have a lower count. The backups are protected only then, so that a needless request
+ * leaves their rotation alone. */
 static int replica_request(const struct serve_options *options, struct replica_round *round,
                            char *error_text)
 {
@@ -270,11 +271,11 @@ static int replica_request(const struct serve_options *options, struct replica_r
 
     if (error != 0 || is_done)
         return error;
-    round->only_looks = backups != NULL;
+    round->only_looks = true;
     error = replica_await(options, round, &step, error_text);
     if (error == 0 && step == REPLICA_ALL_EMPTY) {
         round->only_looks = false;
-        error = backups_keep(backups, error_text);
+        error = backups != NULL ? backups_keep(backups, error_text) : 0;
         if (error == 0)
             error = replica_await(options, round, &step, error_text);
     }

@@ -3,7 +3,7 @@
 {{/*
 What an installation or upgrade finds in the cluster, and what follows from it, as JSON. store.yaml explains the variables.
 
-  sees            helm can look at the cluster. Under `helm template` it cannot, and each revision is the first
+  sees            helm can look at the cluster. Under `helm template` it cannot
   running, ready  the pods that the StatefulSet wants, and those that are ready
   members         the value `replicas` of those pods, which `kubectl scale` does not change
   shrinks         members must leave before their pods go
