@@ -8,7 +8,8 @@ At every look of the controllers, Operator.check() demands:
 - A store keeps its last acknowledged write, and the backups of an empty store never delete those of another.
 
 DECREE_TEST_SEEDS=7,8 chooses the random sequences. A seed repeats the choices, but with real timing. Its remainder
-by three chooses the way: with all hooks, with `--no-hooks`, or with `helm template` and `kubectl apply`. Even seeds have no backups.
+by three chooses the way: with all hooks, with `--no-hooks`, or with `helm template` and `kubectl apply`.
+Even seeds have no backups.
 """
 import base64
 import itertools
@@ -309,7 +310,7 @@ class Operator:
 
 
 class HookSkipper(Operator):
-    """Runs hooks only where the manual demands them: to remove members, and to return to a request that no upgrade has followed."""
+    """Runs hooks only to remove members, and to return to a request that no upgrade has followed, as the manual says."""
 
     def __init__(self, town, has_backups=True):
         super().__init__(town, has_backups)
