@@ -164,7 +164,8 @@ def back_up(release):
     release.job_of("bind")
     for name in ("by-hand", "db-backup-1-old", "db-backup-2-young", "db-backup-3-new"):
         release.cron_job("backup", name)
-    assert set(os.listdir(release.store("db-backups"))) == {"by-hand.db", "db-backup-2-young.db", "db-backup-3-new.db"}
+    files = set(os.listdir(release.store("db-backups"))) - {"db-backup-mark"}
+    assert files == {"by-hand.db", "db-backup-2-young.db", "db-backup-3-new.db"}
     return "db-backup-3-new.db"
 
 
@@ -216,7 +217,7 @@ def test_a_lost_majority_without_tls(network):
     release = Release(network, "rootPasswordSecret=db-password,auth.enabled=true,backup.enabled=true,backup.keep=2")
     (release.store("db-password") / "password").write_text("secret")
     release.create(0, 1, 2)
-    release.cron_job("found", "db-found-1")
+    release.job_of("found")
     release.wait()
     assert release.decree(2, "user add root:early")
     release.job_of("auth")
@@ -269,12 +270,21 @@ def test_a_job_binds_the_claim_of_the_backups_at_once():
     assert name not in jobs("backup.enabled=true,image.tag=next") and not jobs("backup.enabled=true,backup.claim=mine")
 
 
-@pytest.mark.parametrize("values", ["", "newStoreRevision=1"])
+@pytest.mark.parametrize("values", ["manualFounding=true", "manualFounding=true,newStoreRevision=1", "image.tag=0.3.0"])
 def test_helm_template_requests_no_store(values):
+    """An image of 0.3.0 founds its store without a request, and would refuse the job's flags."""
     done = helm_template(values, CHART, "--api-versions=apps/v1/StatefulSet")  # as Argo CD does
     objects = objects_of(done)
     assert "helm.sh/hook" not in done.stdout and [name for kind, name in objects if kind == "Job"] == []
     assert objects["CronJob", "db-found"]["spec"]["suspend"]
+
+
+def test_helm_template_renames_the_founding_job_only_with_its_pod():
+    def name_of_job(values):
+        name, = (name for kind, name in objects_of(helm_template(values)) if kind == "Job")
+        return name
+
+    assert name_of_job("") == name_of_job("podAnnotations.a=b,historyRetention=2h") != name_of_job("image.tag=next")
 
 
 @pytest.mark.parametrize("has_backups", [False, True])
@@ -297,7 +307,7 @@ def test_the_values_of_other_charts():
     assert re.findall(r'.{0,12}(?<!\.)\bdb\b', json.dumps(list(objects.values())).replace('instance": "db', "")) == []
     members, service = objects["StatefulSet", "store"]["spec"], objects["Service", "store"]
     jobs = [it["spec"].get("jobTemplate", it)["spec"] for (kind, _), it in objects.items() if kind.endswith("Job")]
-    assert len(jobs) == 4
+    assert len(jobs) == 5
     for spec, team, mesh in [(members, "a", "on"), *((job, "b", "off") for job in jobs)]:
         metadata = spec["template"]["metadata"]
         assert metadata["labels"]["team"] == team and metadata["annotations"] == {"mesh": mesh}

@@ -340,10 +340,14 @@ class Applier(Operator):
     def __init__(self, town, has_backups=True):
         super().__init__(town, has_backups)
         self.file = town.network.folder / "objects.yaml"
+        self.follows_manual = True  # The operator sets manualFounding after the first start.
 
     def deploy(self, verb, values, request):
-        """Each sync has another image, so it makes all jobs anew. None asks for an empty store."""
+        """Each sync has another image, so it makes all jobs anew. Only the first may begin an empty store."""
         self.values += "," + values.rstrip(",")
+        if self.identities and self.follows_manual:
+            self.values += ",manualFounding=true"
+        self.may_found |= request == "found" and "manualFounding" not in self.values
         self.permitted, self.revision = request, self.revision + 1
         assert self.run("helm", "template", "db", self.chart, "--api-versions=apps/v1/StatefulSet",
                         "--set", f"{self.values},image.tag=sync{next(self.numbers)}")
@@ -364,7 +368,7 @@ class Applier(Operator):
 @pytest.mark.parametrize("seed", SEEDS)
 def test_random_steps(town, seed):
     choices, operator = random.Random(seed), (Operator, HookSkipper, Applier)[seed % 3](town, seed % 2 == 1)
-    assert operator.install(choices.choice((1, 3, 3))) and (type(operator) is not Applier or operator.begin_empty())
+    assert operator.install(choices.choice((1, 3, 3)))
     operator.wait_until_whole()
     assert operator.back_up() == operator.has_backups
     for _ in range(STEPS):
@@ -493,6 +497,16 @@ def test_story_of_a_repair_without_hooks_and_a_rollback_to_fewer_replicas(operat
     operator.wait_for_log(0, "no answer from db-1, db-2")
 
 
+def test_fewer_replicas_can_be_forced_while_no_member_runs(town):
+    operator = Operator(town, has_backups=False)
+    assert operator.deploy("install", "replicas=2,manualFounding=true", None)
+    operator.wait_until_nobody_asks()
+    operator.scale(0)
+    assert not operator.deploy("upgrade", "replicas=1", None) and "--set forceRevision=2" in operator.output
+    assert not operator.upgrade("replicas=1,newStoreRevision=2") and "no pod would use data-db-1" in operator.output
+    assert operator.run("helm", "upgrade", "db", CHART, "--reuse-values", "--set=replicas=1,forceRevision=2", "--dry-run=server")
+
+
 def test_a_rollback_restarts_no_pod_without_need(operator):
     assert operator.install(2)
     operator.wait_until_whole()
@@ -507,8 +521,25 @@ def test_a_rollback_restarts_no_pod_without_need(operator):
 
 
 @pytest.mark.parametrize("has_backups", [False, True])
-def test_story_of_helm_template(town, has_backups):
+def test_story_of_helm_template_with_default_values(town, has_backups):
     operator = Applier(town, has_backups)
+    operator.follows_manual = False
+    assert operator.install(1 if has_backups else 3)
+    operator.wait_until_whole()
+    operator.lose(*operator.claims())
+    assert operator.run("kubectl", "apply", "-f", operator.file)
+    operator.wait_until_nobody_asks()
+    if has_backups:  # Their claim also stops a job that is made anew, even before the first backup.
+        assert operator.upgrade()
+        operator.wait_until_nobody_asks()
+    assert operator.begin_empty()
+    operator.wait_until_whole()
+
+
+@pytest.mark.parametrize("has_backups", [False, True])
+def test_story_of_helm_template_with_manual_founding(town, has_backups):
+    operator = Applier(town, has_backups)
+    operator.values += ",manualFounding=true"
     assert operator.install(1)
     for stores in (1, 2):
         operator.wait_until_nobody_asks()
@@ -527,7 +558,7 @@ def test_story_of_helm_template(town, has_backups):
 
 def test_story_of_an_empty_store_beside_claims_that_no_pod_uses(town):
     operator = Applier(town, has_backups=False)
-    assert operator.install(3) and operator.begin_empty()
+    assert operator.install(3)
     operator.wait_until_whole()
     assert operator.upgrade("replicas=1")
     operator.lose(0)

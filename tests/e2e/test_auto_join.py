@@ -136,7 +136,8 @@ def test_a_request_with_a_trace_acts_once(replicas):
     done = request(replicas, "--once=./one-")
     assert done.returncode == 0 and "was done before" in done.stderr
     replicas.stay_empty(0)
-    assert request(replicas, "--once=./two-").returncode == 0
+    (replicas.folder / "two-1.db.part").touch()  # A backup that finds no store has such a file for a moment.
+    assert "was done before" not in request(replicas, "--once=./two-").stderr
     replicas.put_city()
 
 
@@ -215,6 +216,9 @@ def test_a_recovered_store_waits_only_for_its_first_start(replicas):
         replicas.nodes[0].kill()
         replicas.run(0)
         assert replicas.has_city(0)
+    assert repair(replicas, "recover").returncode == 0 and not os.path.exists(f"{replicas.nodes[0].data}/awaited")
+    replicas.run(0)
+    assert replicas.has_city(0)
 
 
 def test_a_query_alone_changes_nothing(replicas):

@@ -89,6 +89,8 @@ restoreFile: ""
 # The pod, such as NAME-2, whose data become a new cluster after a lost majority.
 recoverPod: ""
 
+# With true, an empty store begins only when you ask for it. With Argo CD or `helm template`, set this after the first start.
+manualFounding: false
 # The revision whose upgrade may begin an empty store after all volumes are lost. `helm status` names the number.
 # It has no effect under `helm template`.
 newStoreRevision: 0

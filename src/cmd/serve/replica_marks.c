@@ -125,9 +125,18 @@ static int place_make(struct place *place, const char *stem, const char *ending)
     return place->error;
 }
 
+static bool name_ends_with(const char *name, const char *ending)
+{
+    size_t size = strlen(name);
+
+    return size >= strlen(ending) && strcmp(name + size - strlen(ending), ending) == 0;
+}
+
+/* An unfinished backup does not count, because a backup that finds no store begins one too. */
 static bool place_has(const struct place *place, const char *name)
 {
-    return strncmp(name, place->prefix, strlen(place->prefix)) == 0;
+    return strncmp(name, place->prefix, strlen(place->prefix)) == 0 &&
+           !name_ends_with(name, ".part");
 }
 
 static int place_note_trace(void *context, const char *name)
@@ -160,13 +169,6 @@ int request_trace_make(const char *beginning, char *error_text)
     int error = place_init(&place, beginning, error_text);
 
     return error != 0 ? error : place_make(&place, place.prefix, TRACE_ENDING);
-}
-
-static bool name_ends_with(const char *name, const char *ending)
-{
-    size_t size = strlen(name);
-
-    return size >= strlen(ending) && strcmp(name + size - strlen(ending), ending) == 0;
 }
 
 static int place_keep(void *context, const char *name)
@@ -218,6 +220,9 @@ void repair_marks_write(const struct repair_marks *marks, const char *folder)
 
     if (marks->awaited != 0 && directory_replace(&directory, AWAITED_NAME, text, size) != 0)
         fprintf(stderr, "warning: %s, so do not lower --replicas before the store has begun\n",
+                failure.text);
+    if (marks->awaited == 0 && directory_remove(&directory, AWAITED_NAME) != 0)
+        fprintf(stderr, "warning: %s, so the store waits for the replicas of an earlier repair\n",
                 failure.text);
     if (marks->once != NULL && request_trace_make(marks->once, text) != 0)
         fprintf(stderr, "warning: %s, so the same command would act again\n", text);

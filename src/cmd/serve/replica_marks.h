@@ -9,8 +9,8 @@
  * only when so many replicas have answered, even if --replicas is lower by then. Earlier releases ignore it.
  * Commit ab12ab95 is the first that writes it.
  *
- * A trace shows that a request has acted. It is any file whose path begins with the value of --once or $DECREE_ONCE. The trace that
- * decree makes is empty, and its name ends with "mark".
+ * A trace shows that a request has acted. It is any file whose path begins with the value of --once or $DECREE_ONCE, and does not
+ * end with ".part". The trace that decree makes is empty, and its name ends with "mark".
  */
 #ifndef DECREE_CMD_REPLICA_MARKS_H
 #define DECREE_CMD_REPLICA_MARKS_H

@@ -8,6 +8,7 @@ What an installation or upgrade finds in the cluster, and what follows from it, 
   members         the value `replicas` of those pods, which `kubectl scale` does not change
   shrinks         members must leave before their pods go
   task            found, restore or recover, if this revision has a job that begins a store
+  mayFound        an installation may ask for an empty store by itself
   act             the variable that has the first word of that job's command
   isSpent         that job exists already, and a rollback has brought it back
   once            the job does nothing if its volume has a file that begins like this
@@ -39,7 +40,9 @@ What an installation or upgrade finds in the cluster, and what follows from it, 
 {{- $backups := lookup "v1" "PersistentVolumeClaim" $space (include "decree.backupClaim" .) }}
 {{- /* An upgrade of a parent chart may bring this one in. */}}
 {{- $arrives := or .Release.IsInstall (not (or $set $request)) }}
-{{- $isNew := and $arrives (not (and $backups (not .Values.backup.claim))) }}
+{{- /* An image of 0.3.0 founds its store without a request, and would refuse the flags of the job. */}}
+{{- $mayFound := not (or .Values.manualFounding (and (eq (toString .Values.image.tag) "0.3.0") (not .Values.image.digest))) }}
+{{- $isNew := and $mayFound $arrives (not (and $backups (not .Values.backup.claim))) }}
 {{- $isAsked := eq (int .Values.newStoreRevision) .Release.Revision }}
 {{- /* An upgrade may mend what has kept the first pods from starting. It replaces the job that still waits for them. */}}
 {{- $waits := false }}
@@ -55,7 +58,7 @@ What an installation or upgrade finds in the cluster, and what follows from it, 
 {{- end }}
 {{- end }}
 {{- end }}
-{{- /* The output of `helm template` is applied again and again, so it must not ask for an empty store. */}}
+{{- /* The output of `helm template` has no revisions, so store.yaml gives it a simpler job. */}}
 {{- $founds := and $sees (not $repairs) (not (empty (or $isNew $isAsked $waits))) }}
 
 {{- /* Each request has a variable of its own. The job of a repair cannot change, so it keeps its variable while it exists. */}}
@@ -77,7 +80,7 @@ What an installation or upgrade finds in the cluster, and what follows from it, 
 
 {{- dict "sees" $sees "set" $set "running" $running "ready" $ready "members" $members "repairs" $repairs
   "shrinks" (and (not $repairs) (gt $running 0) (gt $members (int .Values.replicas)))
-  "task" $task "act" (ternary $act "" (ne $task "")) "isSpent" $isSpent "once" $once
+  "mayFound" $mayFound "task" $task "act" (ternary $act "" (ne $task "")) "isSpent" $isSpent "once" $once
   "hasBackups" (not (empty (or .Values.backup.enabled $backups)))
   "earlier" (without (regexFindAll "ACT_[0-9]{12}" (keys $secret | toJson) -1 | default list | uniq) $act) | toJson }}
 {{- end }}
@@ -91,8 +94,10 @@ envFrom:
   - configMapRef: {name: {{ $name }}-rollback, optional: true}
 {{- end }}
 
-{{/* The pod of a job that requests an empty store. */}}
+{{/* The pod of a job that requests an empty store. Takes the context, and the beginning of the files that stop the job, or "". */}}
 {{- define "decree.founder" -}}
+{{- $once := last . }}
+{{- with first . }}
 {{- $state := include "decree.state" . | fromJson -}}
 metadata:
   {{- include "decree.podMetadata" (list . "found") | nindent 2 }}
@@ -109,8 +114,8 @@ spec:
         - --request-founding
         {{- if $state.hasBackups }}
         - --keep-backups=/backups/{{ include "decree.name" . }}-backup-
-        {{- if $state.sees }}
-        - --once=/backups/{{ $state.once }}
+        {{- if $once }}
+        - --once=/backups/{{ $once }}
         {{- end }}
         {{- end }}
         {{- include "decree.peerFlags" . | nindent 8 }}
@@ -130,4 +135,5 @@ spec:
     {{- end }}
     {{- include "decree.tlsVolumes" (list . "peer") | indent 4 }}
   {{- end }}
+{{- end }}
 {{- end }}

@@ -58,7 +58,8 @@
 
 {{- /* A store that begins can ask only the replicas that run, so no other volume may exist. */}}
 {{- $forgets := and (eq $ready 0) (not $state.shrinks) (lt $replicas (int $state.members)) }}
-{{- if or $state.task (not $state.set) $forgets }}
+{{- $begins := or $state.task (not $state.set) }}
+{{- if or $begins (and $forgets (ne (int .Values.forceRevision) .Release.Revision)) }}
 {{- $others := list }}
 {{- range untilStep $replicas 31 1 }}
 {{- $others = append $others (print "data-" $name "-" .) }}
@@ -70,7 +71,8 @@
 {{- end }}
 {{- end }}
 {{- if $found }}
-{{- fail (print "no pod would use " (join ", " $found) ", which may have the data, so a second store could begin. Raise replicas, or delete these claims") }}
+{{- $force := ternary (print ", or accept that with --set forceRevision=" .Release.Revision) "" (not $begins) }}
+{{- fail (print "no pod would use " (join ", " $found) ", which may have the data, so a second store could begin. Raise replicas, or delete these claims" $force) }}
 {{- end }}
 {{- end }}
 

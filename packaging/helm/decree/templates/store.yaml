@@ -11,6 +11,9 @@ With the value --version, the job succeeds and does nothing. Three objects set t
   NAME-spent     notes each request, and each upgrade sets the variables of all earlier ones to --version. Kubernetes adds
                  stringData to the data of a Secret and never removes a key for it, so a rollback does not undo this
   NAME-rollback  a hook of the rollback sets the variable of its revision to --version, also if no upgrade has followed that one
+
+The output of `helm template` cannot tell a first installation from a later one, so it always has a founding job, unless
+manualFounding is set. That job runs again only if it is deleted or its pod changes, and backups or its own trace stop it then.
 */}}
 {{- $name := include "decree.name" . }}
 {{- $state := include "decree.state" . | fromJson }}
@@ -35,7 +38,7 @@ metadata:
   {{- include "decree.metadata" (list . "found" $request.founder) | nindent 2 }}
 spec:
   template:
-    {{- include "decree.founder" . | nindent 4 }}
+    {{- include "decree.founder" (list . $state.once) | nindent 4 }}
 {{- end }}
 
 {{- $maps := list (list "request" "" $request) }}
@@ -49,8 +52,19 @@ metadata:
   {{- include "decree.metadata" (list . "store" (print $name "-spent")) | nindent 2 }}
 stringData: {{ toJson $spent }}
 {{- else }}
+{{- if and $state.mayFound (not $state.repairs) }}
+{{- $pod := include "decree.founder" (list . (print $name "-backup-")) }}
 ---
-# This never runs by itself. To begin the first store, or an empty one after all volumes are lost:
+apiVersion: batch/v1
+kind: Job
+metadata:
+  {{- include "decree.metadata" (list . "found" (print $name "-found-" (sha256sum $pod | trunc 8))) | nindent 2 }}
+spec:
+  template:
+    {{- $pod | nindent 4 }}
+{{- end }}
+---
+# This never runs by itself. To begin an empty store while no volume has data:
 #   kubectl -n {{ .Release.Namespace }} create job {{ $name }}-found-1 --from=cronjob/{{ $name }}-found
 apiVersion: batch/v1
 kind: CronJob
@@ -63,7 +77,7 @@ spec:
   jobTemplate:
     spec:
       template:
-        {{- include "decree.founder" . | nindent 8 }}
+        {{- include "decree.founder" (list . "") | nindent 8 }}
 {{- end }}
 {{- range $maps }}
 ---
