@@ -10,20 +10,23 @@
  *
  * options.data_dir is required, and options.machine stays empty. Keep the machine's files outside of data_dir.
  *
- * ONE RULE. Each command comes with a position. The machine stores the position of its last command together with its
- * state, in one atomic step, and returns it in open. It then gets only later commands. A crash may lose the steps since
- * the last sync, because the node keeps their commands in its journal.
+ * ONE RULE. Each command comes with a position. The machine must store the position of its last command together
+ * with its state, in one atomic step, and return that position from open. The node then passes it only later
+ * commands. The machine may lose the changes since its last sync in a crash, because the node can replay those
+ * commands from its journal.
  *
- * THREADS. The node makes one call at a time, on a thread beside its loop, so a call may take long. Only the calls
- * during its open and close come from another thread. Completions run on the loop thread, between two calls. So they
- * may read the machine without a lock, but must not block. A node of member.h makes all calls on its owner's thread,
- * unless extras.disk_threads is set.
+ * THREADS. The node makes one call at a time, on a separate thread, so a call may take long. Only the calls
+ * while the node opens and closes come from another thread. Completions run on the loop thread, between two
+ * calls. So they may read the machine without a lock, but must not block. A node of member.h makes all calls on
+ * its owner's thread, unless extras.disk_threads is set.
  *
- * ERRORS. Functions return 0 or a code of error.h, such as DECREE_IO. They never return a negative errno, as the functions
- * of storage.h do: the numbers overlap, so -EIO would be reported as DECREE_QUORUM. Put strerror() into explain instead.
- * An error means that this member cannot go on: the node ends with DECREE_FATE_FAILED, or its open fails. Only an error of
- * a save is harmless. To refuse a command is no error: all members refuse it alike, store its position, and say so in
- * the result.
+ * ERRORS. Functions return 0 or a code of error.h, such as DECREE_IO. Unlike the functions of storage.h, they
+ * must not return a negative errno: the numbers overlap, so -EIO would be reported as DECREE_QUORUM. Return the
+ * text of strerror() from explain instead.
+ *
+ * An error means that this member cannot go on: the node ends with DECREE_FATE_FAILED, or its open fails. Only
+ * errors of the save functions are harmless. Refusing a command is not an error: all members refuse it alike,
+ * store its position, and report the refusal in the command's result.
  *
  * VERSIONS. machine.h shows how to change what apply does, or the form of the files.
  */
@@ -63,8 +66,8 @@ struct decree_disk_machine {
     /* Opens or creates the files, cleans up after a crash, and sets the position of the state that it finds.
      * ret_position is all zero at first. The node has locked its data directory. */
     int (*open)(void *context, struct decree_position *ret_position);
-    /* Closes the files. It follows each successful open, and may be NULL. A node that repairs itself opens
-     * the machine twice. */
+    /* Closes the files; may be NULL. It is called once for each successful open. A node that
+     * repairs itself closes the machine and opens it again. */
     void (*close)(void *context);
 
     /* Applies 1 to 1024 commands, in order. The outcome must depend on the commands alone: not on a clock or random
@@ -75,12 +78,13 @@ struct decree_disk_machine {
      * the state is always durable after open() and apply(). */
     int (*sync)(void *context);
 
-    /* The save and load functions below run only when a member needs commands that the journals
-     * have deleted. A machine has at most one save or one load at a time. */
+    /* The save and load functions below copy the state to a member that is too far behind,
+     * because the commands that it needs are in no journal. A machine runs at most
+     * one save or one load at a time. */
 
-    /* Begins to save the state as it is now, and sets ret_bytes to about its size. apply and sync are called between
-     * the calls of save_next, and later commands must not appear in the bytes. After an error the peer asks
-     * again. */
+    /* Begins to save the state as it is now, and sets ret_bytes to its approximate size. The
+     * node keeps calling apply and sync during the save, but the saved bytes must not reflect
+     * these later commands. After an error, the peer that needs the state asks again. */
     int (*save_begin)(void *context, uint64_t *ret_bytes);
     /* Writes the next bytes, up to size, to data, and their number to ret_size. size is at least 128 KiB. Returns 1 if
      * there may be more, 0 at the end, or an error. */

@@ -17,17 +17,17 @@
  * A group is a node of node.h, with its own members, leader, log and machine. All functions of node.h
  * work on it, except decree_node_spin(). Each process opens the group under the same name, at any time.
  *
- * THREADS. The loop thread of node.h is one of the shared threads here, and not always the same
- * one; during decree_group_open() it is the caller's. The callbacks of one group never run at the same
- * time, but those of different groups may. A callback that takes long delays the other groups by about
- * 10 ms; then another thread continues without it.
+ * THREADS. Where node.h says "the loop thread", a group uses one of the shared threads, and not always the
+ * same one. During decree_group_open(), it uses the caller's thread. The callbacks of one group never run at
+ * the same time, but those of different groups may. A slow callback delays the other groups by about 10 ms;
+ * then another thread takes over their work.
  *
- * A group without requests falls asleep after an election timeout, and then costs no messages and no CPU
- * time. Its next request wakes it without an election, and so does the failure of a member's process. After such
- * a failure, and after an open, groups without requests wake about 100 at a time.
+ * SLEEP. A group without requests falls asleep after an election timeout, and then costs no messages and no
+ * CPU time. Its next request wakes it, and no election is needed. It also wakes when the process of one of its
+ * members fails. After such a failure, and after an open, idle groups wake in batches of about 100.
  *
- * LEADERS spread evenly over the processes by themselves. A leader that you have chosen with decree_node_hand_over()
- * stays until it fails or its group is closed, and so does one that extras.lead prefers.
+ * LEADERS spread evenly over the processes by themselves. But a leader that you have chosen, with
+ * decree_node_hand_over() or with extras.lead, stays until it fails or its group is closed.
  *
  * FATES. A group that has ended must be closed with decree_node_close(). The next step depends on its fate:
  *
@@ -55,8 +55,9 @@ struct decree_groups_options { /* strings and structs are copied; 0 and NULL mea
     /* The name of this process, and of its member in each group. The default is the first name in
      * cluster. */
     const char *name;
-    /* "name=host:port,...": this process, and the others that groups name without an address. These are
-     * also the default members of a new group. Default: "n1", a process without a network. */
+    /* The addresses of this process and of others, as "name=host:port,...". A group can refer to
+     * these processes by name alone. They are also the default members of a new group. Default:
+     * "n1", a process without a network. */
     const char *cluster;
     const char *cluster_token; /* processes with another token are refused; default "decree" */
     const char *data_dir;      /* required; created if missing */
@@ -71,9 +72,13 @@ struct decree_groups_options { /* strings and structs are copied; 0 and NULL mea
     /* Receives log lines, on any thread; NULL: standard error. Those of a group have its name. */
     void (*log)(void *context, enum decree_log_level level, const char *line);
     void *log_context;
-    /* If this is set, the process takes part in a new group only after it has met each of the group's founders once, at any
-     * time since its data_dir was made. Set it at all processes: then one lost disk never loses a command. By default a
-     * quorum founds a group, and may do so a second time after such a loss. */
+    /* By default, a quorum of the founders is enough to create a group. After the loss of a
+     * disk, a quorum may then create the same group a second time, which loses commands.
+     *
+     * If this is set, the process takes part in a new group only after it has met each of the
+     * group's founders. Any contact since its data_dir was made counts. If all processes set
+     * this, one lost disk never loses a command.
+     */
     bool waits_for_founders;
 };
 
@@ -89,34 +94,40 @@ int decree_groups_open(struct decree_groups **ret_groups,
  *
  * After a crash during the first open, the group exists with its members, or not at all.
  *
- * options.cluster lists the founders, in the same order at each of them; names alone are enough for those
- * in the cluster of the process. NULL stands for the members that the group has on disk, and for a new
- * group for the cluster of the process.
- * options.cluster_token defaults to the token on disk, or else to that of the process; see decree_group_remove().
- * name, data_dir, network, hub, transport, tls, heartbeat_ms and election_ms belong to the process: leave
- * them empty, and also listen and storage in extras, which may be NULL. journal_bytes is 8 MiB by default,
- * or the size of the state if that is more.
+ * Some options differ from those of a node:
  *
- * To join a group after a change has added this process, set members.join, and the group's cluster_token if it has
- * its own. options.cluster then only says whom to ask: this process and at least one running member, in any order.
- * NULL asks the cluster of the process. The open waits up to 4 s for an answer, and takes members and quorums from it.
- * Later opens ignore join. On a hub, set members.join_as instead, as for a node.
+ *     cluster         Lists the founders, in the same order at each of them. A founder that is in
+ *                     decree_groups_options.cluster needs no address. With NULL, an existing group takes its
+ *                     members from disk, and a new group takes all of decree_groups_options.cluster.
+ *     cluster_token   Defaults to the token on disk, or else to that of the process; see decree_group_remove().
+ *     journal_bytes   Defaults to 8 MiB, or to the size of the state if that is more.
+ *
+ * Leave these options empty, because they belong to the process: name, data_dir, network, hub, transport, tls,
+ * heartbeat_ms, election_ms, extras.listen and extras.storage. extras may be NULL.
+ *
+ * To join a group after a change has added this process, set members.join. Also set cluster_token, if the group has
+ * its own. options.cluster then only says whom to ask: list this process and at least one running member, in any
+ * order. With NULL, all of decree_groups_options.cluster are asked. The open waits up to 4 s for an answer, and takes
+ * the members and quorums from it. Later opens ignore join. On a hub, set members.join_as instead, as for a node.
  *
  * decree_node_close() closes the group, and keeps its data. Errors: those of decree_node_open(); CONFLICT:
- * the group is open; FULL: the disk is full, and has no room for the records of the group's last run or of
- * another group's; try again when it has. */
+ * the group is open; FULL: the disk is too full to store the records that remain from when this group, or
+ * another, was last open; try again when there is room.
+ */
 int decree_group_open(struct decree_node **ret_node, struct decree_groups *groups, const char *name,
                       const struct decree_node_options *options,
                       const struct decree_node_extras *extras, char **ret_error_text);
 
-/* Deletes the data of a closed group from this process. To end a group, do that at all its members. To
- * leave one that continues, first remove the member with decree_node_change().
+/* Deletes the data of a closed group from this process. To end a group, do that at all its
+ * members. To leave a group that continues, first remove this member with decree_node_change().
  *
- * A group that is made again under the name has nothing of the removed one, and ignores processes that still
- * have the removed one. It works with a later group of that name that peers have made meanwhile. To tell such
- * groups apart, give each a cluster_token of its own, of up to 64 bytes. An open then fails with IDENTITY if
- * the group on disk has another token.
- * Errors: NOT_FOUND, INVALID, CONFLICT, CORRUPT, IO, NOMEM. */
+ * If you create a group under the same name again, it has none of the old data, and it ignores
+ * processes that still have the old group. But it may join any later group of that name that the
+ * peers have created meanwhile. To prevent that, give each new group its own cluster_token, of
+ * up to 64 bytes. An open then fails with IDENTITY if the group on disk has another token.
+ *
+ * Errors: NOT_FOUND, INVALID, CONFLICT, CORRUPT, IO, NOMEM.
+ */
 int decree_group_remove(struct decree_groups *groups, const char *name, char **ret_error_text);
 
 /* Works like decree_node_recover(), for a closed group. Errors: those of that function, INVALID,

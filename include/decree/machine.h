@@ -47,28 +47,35 @@ extern "C" {
 struct decree_machine_versions {
     size_t struct_size;
 
-    /* The program can run all versions from oldest to newest; 0 means 1. A new cluster begins with oldest. Raise oldest
-     * only when every member has saved its state under that version or a later one; see decree_node_save(). */
+    /* The program can run all versions from oldest to newest; 0 means 1. A new cluster begins
+     * with the version in `oldest`. Raise `oldest` to N only after every member has saved its
+     * state under version N or later; see decree_node_save(). */
     uint32_t oldest, newest;
 
     /* If this is set, the cluster switches by itself as soon as all members can run a later version. That saves a step,
      * but the way back ends when the last member is upgraded. By default the cluster waits for decree_node_switch(). */
     bool switches_by_itself;
 
-    /* Required. Tells the machine which version its state has from now on. Later calls of apply, the save functions
-     * and the digest must follow that version. It is called before the first of these, after convert, and after a load
-     * has replaced the state. It only notes the number; the machine need not save it. */
+    /* Required. Tells the machine which version its state has from now on. Later calls of apply,
+     * of the save functions and of the digest must follow that version. The node calls enter
+     * before it first calls any of these, and again after each convert and each load. The
+     * machine only needs to remember the number, and need not save it. */
     void (*enter)(void *context, uint32_t version);
 
-    /* Converts the state at the slot of a switch. A switch may skip versions. Like apply, it must have the same outcome
-     * at all members, and a replay calls it again. A save that is under way is ended first. Returns 0, or an error if
+    /* Converts the state from one version to another, at the slot of a switch. A switch may skip
+     * versions. Like apply, convert must have the same outcome at all members, and a replay
+     * calls it again. The node first ends any save that is under way. Returns 0, or an error if
      * this member cannot go on: the node then ends with DECREE_FATE_FAILED, or its open fails.
      *
-     * A machine in memory gets NULL as position, and needs no convert if its state keeps its form. A machine on disk needs
-     * it, and stores the position together with the converted state in one atomic step, as in apply.
+     * A machine in memory gets NULL as position, and needs no convert if its state keeps its
+     * form. A machine on disk always needs convert. It must store the position together with the
+     * converted state in one atomic step, as in apply.
      *
-     * If oldest is above 1, the first state of a new cluster has that version already, and from is oldest; to may be the
-     * same. So a first state that is converted must equal the first state of the later version. */
+     * If `oldest` is above 1, the initial state of a new cluster already has that version.
+     * convert may still be called, with `from` equal to `oldest`, and `to` may be the same
+     * number. Members may differ in `oldest`, so converting an initial state must give exactly
+     * the initial state of the later version.
+     */
     int (*convert)(void *context, uint32_t from, uint32_t to,
                    const struct decree_position *position);
 
@@ -88,30 +95,32 @@ uint32_t decree_node_member_version(struct decree_node *node, decree_node_id mem
 /* Called once, on the loop thread. text explains an error, and is valid during the call. */
 typedef void decree_machine_done(void *argument, int error, const char *text);
 
-/* Switches the cluster to a version; 0 stands for the newest one of this program. Ask at any member. The switch waits
- * until all members run, learners too, and can run that version. Each member first notes on its disk that it agrees,
- * and from then on it does not open with a program that lacks the version. If a member does not agree within some
- * election timeouts, the others take their notes back. done gets:
+/* Switches the cluster to a version; 0 stands for the newest one of this program. Call it at any member. The switch
+ * waits until all members, including learners, are running and support that version. Each member then records its
+ * agreement on disk, and from then on refuses to open with a program that lacks the version. If a member does not
+ * agree within a few election timeouts, the others withdraw their agreement. done gets:
  *
- *   0         this version or a later one is in force at this node. Commands that are proposed from now on get it
+ *   0         this version or a later one is in force at this node, for all commands that are proposed from now on
  *   REFUSED   the time is up, and nothing has changed; text names a member that is silent or cannot run the version
  *   LOST      the time is up during the switch, or the node has ended or closes; the switch may still happen. A member
  *             that has stopped after it agreed must run the new program once more before it can go back to the old one
  *
- * Any thread may call this. After an error, done is not called: INVALID: this program cannot run the version; FULL,
- * CLOSED, NOMEM. */
+ * Any thread may call this. If it returns an error, done is not called. Errors: INVALID if this program cannot run the
+ * version; FULL, CLOSED, NOMEM.
+ */
 int decree_node_switch(struct decree_node *node, uint32_t version, uint64_t timeout_ms,
                        decree_machine_done *done, void *argument);
 
-/* Saves this node's state now, instead of when the journal has grown. It works with or without versions. A machine on
- * disk is synced instead. Other members save for themselves, and all do so after a switch. done gets:
+/* Saves this node's state now, instead of when the journal has grown. A machine on disk is synced instead. The machine
+ * need not have versions. Other members are not affected; after a switch, all members save by themselves. done gets:
  *
  *   0         the commands that this node had applied before this call are never replayed at a start
  *   REFUSED   the node has no data_dir, or its machine has no save functions
- *   LOST      the time is up, or the node has ended or closes. The first save of a cluster waits until the members are
- *             known to be able to load a state
+ *   LOST      the time is up, or the node has ended or closes. Note that the first save in a cluster waits until
+ *             the node knows that all members can load a state
  *
- * Any thread may call this. After an error, done is not called: FULL, CLOSED, NOMEM. */
+ * Any thread may call this. If it returns an error, done is not called. Errors: FULL, CLOSED, NOMEM.
+ */
 int decree_node_save(struct decree_node *node, uint64_t timeout_ms, decree_machine_done *done,
                      void *argument);
 

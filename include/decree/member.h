@@ -34,10 +34,15 @@
 extern "C" {
 #endif
 
-/* Like decree_node_open_with(), but starts no thread. It blocks while it replays the journal. With a new directory and
- * addresses, it also asks its peers about the cluster, and waits up to half a second for silent ones. A member that
- * joins needs their answer, so they must not depend on the same thread. decree_node_close() also runs the last
- * completions. */
+/* Works like decree_node_open_with(), but starts no thread. It blocks while it replays the
+ * journal.
+ *
+ * If the data directory is new and the cluster has addresses, it also asks the peers about the
+ * cluster, and waits up to half a second for silent ones. A member that joins cannot open
+ * without an answer, so its peers must not be run by the calling thread.
+ *
+ * Close the node with decree_node_close(), which also runs the remaining completions.
+ */
 int decree_member_open(struct decree_node **ret_node, const struct decree_node_options *options,
                        const struct decree_node_extras *extras, char **ret_error_text);
 
@@ -46,11 +51,15 @@ int decree_member_open(struct decree_node **ret_node, const struct decree_node_o
  * edge-triggered, and neither read nor close it. Errors: MISUSE for a node with a thread. */
 int decree_member_fd(const struct decree_node *node);
 
-/* Does the work that is due, and never waits for the network. Returns the milliseconds, from 0 to 1000, after which
- * you must call it again, even if the descriptor is not readable. A call without work is cheap. If your call is late
- * by an election timeout, the member counts as failed until you make it. Any thread may call this, one at a time. The
- * functions that end in _wait are for other threads. Errors: MISUSE for a node with a thread, and within a
- * callback. */
+/* Does the work that is due, and never waits for the network. Returns the milliseconds, from 0
+ * to 1000, after which you must call it again, even if the descriptor is not readable. A call
+ * without work is cheap. If you call it an election timeout too late, the peers treat this
+ * member as failed until you do.
+ *
+ * Any thread may call this, but only one at a time. That thread must not call the blocking
+ * functions, whose names end in _wait. Errors: MISUSE if the node has its own thread, or if
+ * called from a callback.
+ */
 int decree_member_run(struct decree_node *node);
 
 #ifdef __cplusplus

@@ -57,8 +57,8 @@ struct decree_sim_outcome {
     void *state;  /* the context of the node's machine; reading it is linearizable */
 };
 
-/* The kinds of faults, which the option `without` can leave out. Even then, the end of a run takes
- * some nodes away, and then restarts all. */
+/* The kinds of faults. The option `without` can turn each kind off. Even if all are off, each
+ * run ends by taking some nodes away, and then restarting all nodes. */
 enum decree_sim_faults {
     DECREE_SIM_CRASHES = 1, /* crashes, power failures and freezes */
     DECREE_SIM_NETWORK = 2, /* partitions; lost, late, reordered and duplicated packets */
@@ -74,8 +74,9 @@ enum decree_sim_trace {
     DECREE_SIM_TRACE_PROTOCOL /* promises, votes and decisions */
 };
 
-/* 0 and NULL mean the default. Only open and command are required. In all callbacks, context is that
- * of these options, and state is the context of a machine that open has made. */
+/* 0 and NULL mean the default. Only open and command are required. In all callbacks, the
+ * argument `context` is the field `context` of this struct. The argument `state` is the field
+ * `context` of a decree_machine that open has filled in. */
 struct decree_sim_options {
     void *context;
 
@@ -100,8 +101,8 @@ struct decree_sim_options {
      * command in the state. */
     void (*check)(void *context, struct decree_sim *sim, uint32_t node, decree_slot slot,
                   void *state);
-    /* Like command, but begins a linearizable read. Its bytes, if any, only go to done, which reads
-     * the state. Default: no reads. */
+    /* Works like command, but begins a linearizable read. Any bytes that it writes are just
+     * passed on to done, which must read the state itself. Default: no reads. */
     size_t (*query)(void *context, struct decree_sim *sim, uint32_t client, uint8_t *data,
                     size_t size);
     /* Called once for each request, before the next one of its client, until the run fails. outcome
@@ -110,8 +111,8 @@ struct decree_sim_options {
     /* Called first in each run. Reset your checker here, so that no run depends on an earlier
      * one. */
     void (*begin)(void *context, struct decree_sim *sim, uint64_t seed);
-    /* Called at the end of a run; only the close of state follows. state has applied all decided
-     * commands. It is NULL if the run has failed. */
+    /* Called at the end of a run. `state` has applied all decided commands, and is closed after
+     * this call. It is NULL if the run has failed. */
     void (*end)(void *context, struct decree_sim *sim, void *state);
     /* Writes a command as a string, for traces and failures. Default: text as it is, and other bytes
      * in hexadecimal. */
@@ -130,11 +131,15 @@ struct decree_sim_options {
     uint32_t without;           /* a sum of enum decree_sim_faults to leave out */
     uint32_t trace;             /* an enum decree_sim_trace; default: none */
 
-    /* These test an upgrade. They are the machine versions (machine.h) of the new program and of the old one; NULL stands
-     * for a program that names none. Both have the same oldest. If the new one has more, the nodes begin with the old
-     * program. They are restarted with either one, before, during and after a switch. The callbacks open and make learn
-     * from decree_sim_is_old() which program they stand for. The states of both programs are compared, and each loads
-     * what the other has saved. */
+    /* Set these to test an upgrade. `versions` has the machine versions (machine.h) of the new
+     * program, and `old_versions` those of the old one. NULL stands for a program without
+     * versions. Both must have the same `oldest`.
+     *
+     * If the new program has more versions, the nodes begin with the old program. They are then
+     * restarted with either program, before, during and after a switch. The callbacks open and
+     * make call decree_sim_is_old() to learn which program to build. The states of both programs
+     * are compared, and each loads what the other has saved.
+     */
     const struct decree_machine_versions *versions, *old_versions;
 };
 
@@ -153,7 +158,8 @@ struct decree_sim_result {
     uint64_t commands, queries; /* requests that ended without an error */
     uint64_t unknown;           /* commands that ended with LOST */
     uint64_t applies;           /* commands applied at all nodes, replays included */
-    /* Counts the comparisons of two states. There are none without digest and save functions. */
+    /* Counts the comparisons of two states. It stays 0 if the machine has neither a digest nor
+     * save functions. */
     uint64_t comparisons;
     uint64_t saves, loads;         /* saves and loads that nodes have completed */
     uint64_t applies_during_saves; /* commands applied between save_begin and save_end */
@@ -180,8 +186,9 @@ static inline int decree_sim_run(const struct decree_sim_options *options,
     return decree_sim_run_sized(options, sizeof(*options), ret_result, sizeof(*ret_result));
 }
 
-/* Returns a new context for a machine on disk, as the option open does; NULL fails the run. The machine keeps its files
- * in this folder, without subfolders. folder is valid until the option close, which frees the context. */
+/* Makes the context of a machine on disk, for each start of a node. Returning NULL fails the
+ * run. The machine must keep its files in `folder`, without subfolders. The string `folder`
+ * stays valid until decree_sim_options.close is called, which must free the context. */
 typedef void *decree_sim_make(void *context, struct decree_sim *sim, uint32_t node,
                               const char *folder);
 
@@ -190,16 +197,18 @@ int decree_sim_run_disk_sized(const struct decree_sim_options *options, size_t o
                               const struct decree_disk_machine *machine, decree_sim_make *make,
                               struct decree_sim_result *ret_result, size_t result_size);
 
-/* Works like decree_sim_run(), for a machine on disk. The options command and digest are required, and open stays
- * NULL. The context in machine is ignored. The machine uses real files in TMPDIR, with any library. A power cut,
- * also within a call, keeps any part of what has not had an fsync. So the simulator must see these calls, and the
- * test defines:
+/* Works like decree_sim_run(), for a machine on disk. The options command and digest are required, and open must be
+ * NULL. machine->context is ignored. The machine uses real files in TMPDIR, through any library.
+ *
+ * A simulated power cut can happen at any time, even during a call of the machine. It may lose any part of the data
+ * that were not synced. So the simulator must see all syncs, and your test must define:
  *
  *     int fsync(int descriptor) { return decree_sim_fsync(descriptor); }
  *     int fdatasync(int descriptor) { return decree_sim_fsync(descriptor); }
  *
- * A run also fails if a function returns an error, or if open finds a state that does not match its position, or is
- * older than the last sync. */
+ * A run also fails if a function of the machine returns an error. It fails as well if the state that the machine opens
+ * does not match its position, or is older than the last sync.
+ */
 static inline int decree_sim_run_disk(const struct decree_sim_options *options,
                                       const struct decree_disk_machine *machine,
                                       decree_sim_make *make, struct decree_sim_result *ret_result)
@@ -208,8 +217,9 @@ static inline int decree_sim_run_disk(const struct decree_sim_options *options,
                                      sizeof(*ret_result));
 }
 
-/* Reports to the simulator that a file or folder is durable now, and returns as fsync(). It never waits for the real disk,
- * also outside of a run, so use it only in tests. O_SYNC and msync() stay unseen. */
+/* Reports to the simulator that a file or folder is durable now. Its result is like that of fsync().
+ * It never syncs the real disk, not even outside of a run, so use it only in tests. The
+ * simulator does not notice O_SYNC or msync(). */
 int decree_sim_fsync(int descriptor);
 
 /* Returns true if the new machine belongs to the old program; see the option versions. Call it in open or

@@ -6,20 +6,21 @@
  *     decree_node_open_with(&node, &options, &extras, &why);           or decree_member_open()
  *
  * A storage is a set of files: arrays of bytes with names. They may live in a database, an encrypted container or on a
- * raw device. decree keeps its formats, checksums and repairs, so the storage knows nothing about Paxos. It only must
- * not lose what it has synced. After a crash or a power cut:
+ * raw device. decree still handles formats, checksums and repairs, so the storage needs to know nothing about Paxos.
+ * Its only duty is not to lose what it has synced. These rules must hold after a crash or a power cut:
  *
- *  1. A file has what was written to it before its last sync(name).
- *  2. The files have the names that they had at the last sync(NULL).
- *  3. Each later create, rename and remove has happened entirely, or not at all.
- *  4. Of a later write, each sector (512 bytes, counted from the start of the file) is as before, as written, or as
- *     written up to some byte. Beyond the former end, "as before" means zeros, or missing. Other bytes do not change.
+ *  1. A file has everything that was written to it before its last sync(name).
+ *  2. Every create, rename and remove before the last sync(NULL) has happened.
+ *  3. Each create, rename and remove after that sync has happened entirely, or not at all.
+ *  4. An unsynced write leaves each sector unchanged, fully written, or written up to some byte. Sectors have 512 bytes,
+ *     counted from the start of the file. Beyond the file's former end, "unchanged" means zeros, or missing. Bytes
+ *     outside of the write do not change.
  *
  * A storage that makes each call atomic and durable, or commits all calls at each sync, keeps all four rules.
  *
- * One node at a time may use a storage, and your program must ensure that. Calls never overlap, but those of a node
- * with threads come from several. They must not call the node. Names have up to 63 letters, digits and dots. Files of the
- * journal have 16 MiB, or 64 with a value_bytes_max above 4 MiB, and the node fills them with zeros first. One further
+ * Your program must ensure that only one node at a time uses a storage. Calls never overlap, but they may come from
+ * different threads of the node. They must not call the node. Names have up to 63 letters, digits and dots. Files of the
+ * journal have 16 MiB, or 64 MiB if value_bytes_max is above 4 MiB, and the node fills them with zeros first. One further
  * file has the saved state.
  */
 #ifndef DECREE_STORAGE_H
@@ -31,10 +32,13 @@
 extern "C" {
 #endif
 
-/* All functions are required, and return 0 or a negative errno, such as -ENOSPC. They never return a code of error.h, as
- * the functions of disk.h do. After an error of create or write, the node logs it,
- * stops voting, and tries again; after -ENOSPC it also frees what it can. An error of sync ends the node with
- * DECREE_FATE_FAILED. */
+/* All functions are required. They return 0 or a negative errno, such as -ENOSPC. Unlike the
+ * functions of disk.h, they must not return a code of error.h.
+ *
+ * If create or write fails, the node logs the error, stops voting, and tries again. After
+ * -ENOSPC, it also frees what space it can. If sync fails, the node ends with
+ * DECREE_FATE_FAILED.
+ */
 struct decree_storage { /* the node copies this struct */
     size_t struct_size;
     void *context;
@@ -60,11 +64,13 @@ struct decree_storage { /* the node copies this struct */
 int decree_storage_recover(const struct decree_storage *storage,
                            struct decree_recovery *ret_recovery, char **ret_error_text);
 
-/* Describes a storage to decree_storage_check(). There are two ways to cut its power.
+/* Describes a storage to decree_storage_check(). The test needs one of two ways to simulate power cuts:
  *
- * If it keeps its data in files or on a device, let it use the argument `disk` of open in their place during the
- * test. That is a simulated storage which loses and tears all that the rules allow, and fails in the middle of your
- * functions, with -EIO. Its write takes any size and offset; a gap reads as zeros. Or else set cut_power. */
+ *   - If your storage keeps its data in files or on a device, let it use `disk` instead during the test. That
+ *     argument of open is a simulated storage. It loses and tears all that the rules allow, and may fail with -EIO
+ *     in the middle of your functions. Its write takes any size and offset; a gap reads as zeros.
+ *   - Otherwise, implement cut_power.
+ */
 struct decree_storage_trial {
     size_t struct_size;
     uint64_t seed; /* the same seed makes the same calls */
@@ -80,15 +86,18 @@ struct decree_storage_trial {
                 struct decree_storage *ret_storage);
     /* Frees the open storage as the end of a process would: it must save nothing. */
     void (*close)(void *context, struct decree_storage *storage);
-    /* May be NULL. Called after close. It drops what the medium has not made durable, or a part that depends on
-     * `random`. */
+    /* Simulates a power cut; may be NULL. It is called after close, and must drop the data that
+     * are not durable yet. It may drop all of them, or use `random` to choose a part. */
     void (*cut_power)(void *context, uint64_t random);
 };
 
-/* Tests a storage: makes thousands of calls, cuts the power between and within them, and compares the files with the
- * rules above. It needs 17 MiB there, and removes its files if it passes. Returns 0, or CONFLICT if the storage breaks a
- * rule; also INVALID, NOMEM. Then ret_error_text, unless it is NULL, receives the reason and the calls that led there;
- * free it with free(). */
+/* Tests a storage. It makes thousands of calls, cuts the power between and within them, and
+ * checks that the files obey the four rules at the top of this header. It needs 17 MiB in the
+ * storage, and removes its files if the test passes.
+ *
+ * Errors: CONFLICT if the storage breaks a rule; INVALID, NOMEM. After an error, ret_error_text,
+ * unless it is NULL, receives the reason and the preceding calls; free it with free().
+ */
 int decree_storage_check(const struct decree_storage_trial *trial, char **ret_error_text);
 
 #ifdef __cplusplus
