@@ -10,7 +10,7 @@
 #define BURST_CHECK_NS UINT64_C(200000000)
 #define BURST_BYTES_PER_CHECK_MIN (UINT64_C(2) << 20)
 
-/* This struct starts as all zeros, when the count of bytes is 0. */
+/* Initialise this with zeros. It assumes that the count of bytes starts at 0. */
 struct burst {
     uint64_t checked_ns, checked_bytes;
     bool goes_on;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* byte_order.h -- converts the byte order of numbers that are hashed or copied as they lie in
- * memory. Formats use bytes.h. */
+/* byte_order.h -- converts the byte order of numbers whose bytes in memory are hashed or copied
+ * directly. To read and write the fields of a format, use bytes.h. */
 #ifndef DECREE_BASE_BYTE_ORDER_H
 #define DECREE_BASE_BYTE_ORDER_H
 

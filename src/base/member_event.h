@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /* member_event.h -- events of a member as data, for a server that keeps them for its operator.
  *
- * A log line is for people, and may be reworded. So code also reports each event that an operator should find later as a struct:
+ * A log line is for people, and may be reworded. So if an operator should be able to find an event later, the code also
+ * reports it as a struct:
  *
  *     member_event_tell(logger, &(struct member_event){MEMBER_REPAIRED, .node = name, .text = how});
  *
- * Events travel with the logger, because every layer has one. A server puts an event_tap before its logger. With any other
- * logger, and with NULL, an event goes nowhere.
+ * Events are passed through the logger, because every layer has one. To receive them, a server wraps its logger in a
+ * struct event_tap. Any other logger ignores events, and so does NULL.
  */
 #ifndef DECREE_BASE_MEMBER_EVENT_H
 #define DECREE_BASE_MEMBER_EVENT_H
@@ -15,8 +16,9 @@
 
 #include "logger.h"
 
-/* A machine reports this text in the field `rot` of struct scrub_slice if only a read error forces
- * it to rebuild its state. Its member then reports no damage. */
+/* A machine puts this text into scrub_slice.rot if it must rebuild its state because of a read
+ * error, and has found no damaged data. The member then reports MEMBER_DATA_UNREADABLE instead
+ * of damage. */
 #define MEMBER_ROT_UNREAD "the disk has failed to read keys in a slab file"
 
 /* Each comment says what has happened. The words in capitals are the fields that the event has. */

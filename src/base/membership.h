@@ -1,23 +1,24 @@
 /* SPDX-License-Identifier: MIT */
 /* membership.h -- the members that vote, and how many of them are enough.
  *
- *     ids      [ 7 | 3 | 9 ]     a member's index is its place here, from 0
- *     a set      1   0   1       members as bits of a word, by index: a repeated vote counts once
+ * A member's index is its place in the array of ids, from 0. A set of members is a bit mask by index,
+ * so a repeated vote counts once:
  *
- *     prepare quorum   q1 members: their promises complete phase 1
- *     vote quorum      q2 members: their votes choose a value
- *     read quorum      n - q1 + 1 members: while none of them has promised a higher ballot, no
+ *     ids      [ 7 | 3 | 9 ]
+ *     a set      1   0   1       the members 7 and 9
+ *
+ * A learner is a member without a vote, and counts in no quorum. With n voters, the quorums are:
+ *
+ *     prepare quorum   q1 voters: their promises complete phase 1
+ *     vote quorum      q2 voters: their votes choose a value
+ *     read quorum      n - q1 + 1 voters: while none of them has promised a higher ballot, no
  *                      higher ballot can be adopted
  *
  * q1 + q2 > n, so every vote quorum shares a member with every prepare quorum (Howard, Malkhi,
- * Spiegelman: Flexible Paxos, 2016). So does every read quorum.
+ * Spiegelman: Flexible Paxos, 2016). Every read quorum also shares one with every prepare quorum.
  *
- * A learner is a member without a vote: it counts in no quorum. n is the number of the others, the
- * voters.
- *
- * Only the functions below know the sizes: a protocol collects a set and asks whether it is a
- * quorum. The struct is a plain value without pointers, so a protocol can keep more than one and
- * ask the one that is in force.
+ * A protocol never uses these sizes directly: it collects a set, and asks the functions below whether
+ * that is a quorum. The struct has no pointers, so a protocol can keep copies for several configurations.
  */
 #ifndef DECREE_BASE_MEMBERSHIP_H
 #define DECREE_BASE_MEMBERSHIP_H

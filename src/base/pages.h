@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* pages.h -- an allocator for large tables, of which only the pages that are written to take
- * memory.
+/* pages.h -- an allocator for large tables, in which a page takes memory only once it is
+ * written.
  *
- * A member has tables for 31 members and for thousands of open commands, and mostly uses their first entries. The C
- * library may fill such a table with zeros, which makes all of it resident. Fresh pages of the system are zeros already.
+ * A member has tables for 31 members and for thousands of open commands, but mostly uses only
+ * their first entries. calloc() may write zeros to a whole table, which makes all of it
+ * resident. Fresh pages from the kernel are already zero, and need no such write.
  */
 #ifndef DECREE_BASE_PAGES_H
 #define DECREE_BASE_PAGES_H

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* quick_checksum.c -- computes the checksum in two lanes. Each step multiplies two words, and folds
- * the product's halves. The last 32 bytes may overlap those before them. */
+/* quick_checksum.c -- computes the checksum in two independent lanes. Each step multiplies two
+ * 64-bit words, and combines the high and low halves of the product. The final step takes the
+ * last 32 bytes of the input, even if it has read some of them before. */
 #include "quick_checksum.h"
 
 #include "checksum.h"

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* quick_checksum.h -- a checksum that is cheap enough for each command and record in memory.
  *
- * For a few hundred bytes it takes a third of the instructions of checksum.h, whose long form has a costly
- * beginning and end. It is equal on all machines. Members compare sums of it, and checkpoints hold one, so it must
- * never change.
+ * For a few hundred bytes it takes a third of the instructions of checksum.h, which has a high
+ * fixed cost for such inputs. The result is the same on all kinds of CPU. The algorithm must
+ * never change, because members compare sums of these checksums, and checkpoints store such a
+ * sum.
  */
 #ifndef DECREE_BASE_QUICK_CHECKSUM_H
 #define DECREE_BASE_QUICK_CHECKSUM_H

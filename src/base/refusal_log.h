@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* refusal_log.h -- logs refused connections, so that a flood writes few lines but hides no new
- * refusal.
+/* refusal_log.h -- logs refused connections at a limited rate, so that a flood of one kind does
+ * not hide other refusals.
  *
- * In each interval, a pair of host and reason is logged once. A single host or a single reason may
- * use only a part of the interval's lines. The next line that is written says how many refusals
- * were suppressed.
+ * Each combination of host and reason is logged once per interval. The number of lines per
+ * interval is limited, and a single host or a single reason may use only a part of them. The
+ * next line that is written says how many refusals were suppressed.
  */
 #ifndef DECREE_BASE_REFUSAL_LOG_H
 #define DECREE_BASE_REFUSAL_LOG_H

@@ -4,11 +4,11 @@
  * Such a struct has `size_t struct_size` as its first field, which the program sets to sizeof. It grows only at its
  * end, and 0 in a new field means the earlier behaviour. So program and library may be of different releases:
  *
- *     the program's is shorter    | fields of both | the library takes zeros            |
- *     the program's is longer     | fields of both | must be zeros, or it is refused    |
+ *   - If the program's struct is shorter, the library takes the missing fields as 0.
+ *   - If the program's struct is longer, the extra fields must be 0, or the library refuses it.
  *
- * A released struct must not end with padding, because a later field there would get undefined bytes. So its last
- * field is a pointer or a size_t, or a uint64_t in a struct of nothing else.
+ * A released struct must not end with padding, because a field that is later added there would get undefined bytes
+ * from old programs. So its last field is a pointer or a size_t. It may be a uint64_t if all other fields are too.
  */
 #ifndef DECREE_BASE_SIZED_H
 #define DECREE_BASE_SIZED_H

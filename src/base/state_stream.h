@@ -61,9 +61,9 @@ typedef int state_take(void *context, struct reader *input);
 int state_read(struct state_reader *state, const uint8_t *data, size_t size, state_take *take,
                void *context);
 
-/* A state_take function calls this if it could not read a number. Returns STATE_MORE if the rest of
- * a head may follow, and otherwise CORRUPT. available is the number of bytes from the beginning of
- * the element on. */
+/* A state_take function calls this if it could not read a number of a head. `available` is the
+ * number of input bytes from the beginning of the element. Returns STATE_MORE if that is so few
+ * that the head may just be incomplete, and otherwise CORRUPT. */
 int state_incomplete(size_t available);
 
 /* A state_take function calls this to add the bytes of a head or a body to the sum. */

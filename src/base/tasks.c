@@ -8,13 +8,14 @@
 /* A turn ends after this time or this many steps, so that the loop soon reads its sockets again. */
 #define TURN_NS UINT64_C(1000000)
 #define TURN_STEPS 4096u
-/* A pause is due after this much bulk work. Sending the results of the work takes as long again. */
+/* The loop pauses after this much time of bulk work. Sending the results takes about as long
+ * again, so the core is busy for twice this time. */
 #define BULK_NS UINT64_C(300000)
 #define WRITES_MS 200u /* Bulk work gets no pauses when no client has written for this long. */
-/* Bulk work that is not urgent gets one part in this many of the time while clients write. */
+/* While clients write, bulk work that is not urgent gets 1 / TIME_PER_WORK of the time. */
 #define TIME_PER_WORK 3u
-/* tasks_rest_ms() returns at most this time, so that a slice that has waited for the disk does not
- * cause a long wait. */
+/* The longest rest that tasks_rest_ms() asks for. A rest is proportional to the work before it,
+ * so without this limit a slice that has waited for the disk would cause a very long one. */
 #define REST_NS_MAX (10 * MS_NS)
 
 static struct task *task_at(const struct list_link *link)
@@ -88,7 +89,8 @@ void tasks_poll(struct tasks *tasks, struct task *task)
     tasks_insert(tasks, &tasks->polling, &tasks->polling, task);
 }
 
-/* The sorted insert is cheap, because each part of a program has at most one timed task. */
+/* The linear search in `timed` is cheap, because that list is short: each part of a program has
+ * at most one timed task. */
 void tasks_add_in(struct tasks *tasks, struct task *task, uint64_t delay_ms)
 {
     struct list_link *before;
@@ -232,7 +234,8 @@ uint64_t tasks_next_ms(const struct tasks *tasks)
     return !list_alone(&tasks->polling) && tasks->poll_ms < at_ms ? tasks->poll_ms : at_ms;
 }
 
-/* A task with outlasts_stop runs once more, and then queues itself as it needs. */
+/* Drops all tasks except those with outlasts_stop. Each of those is made due at once, and may
+ * then queue itself again as usual. */
 void tasks_stop(struct tasks *tasks)
 {
     struct list_link all;

@@ -10,12 +10,13 @@
  * goes into the next round. A turn ends when its budget is used, and the next turn continues the round. So
  * the owner reads its sockets every few milliseconds however many tasks there are, and no task starves.
  *
- * A round of hundreds of slices takes as many turns, so the other tasks do not wait for it. Timers run at the start of
- * the first turn after their time. Tasks that try again, later or by polling, may be thousands too. They have a round
- * of their own, and while both rounds have work, each comes first in every other turn.
+ * A round can take hundreds of turns, so only the tasks of tasks_add() wait for it. Timed tasks run at the
+ * start of the first turn after their time. The tasks of tasks_add_later() and tasks_poll() may be thousands,
+ * so they form a second round. While both rounds have work, they alternate in going first.
  *
- * A loop that never sleeps keeps its core from other threads for a whole tick of the scheduler, and a write needs several of
- * them. So while clients write, bulk work earns short pauses, which the owner takes between two turns.
+ * Bulk work, such as sending a large answer, can keep the loop from ever sleeping. Other threads then get its
+ * core only after a whole tick of the scheduler, which slows down writes. So while clients write, the owner
+ * sleeps briefly between turns of bulk work; see tasks_take_pause().
  *
  * The queue has no clock of its own and never waits: its owner gives it turns.
  */
@@ -64,7 +65,9 @@ struct tasks {
     uint64_t bulk_ended_ns; /* when the last turn with bulk work ended */
     /* Bulk work that is not urgent rests until this time; see tasks_rest_ms(). */
     uint64_t rested_ns;
-    uint64_t writes, writes_end_ms; /* see tasks_note_bulk() */
+    /* The last `writes` that tasks_note_bulk() got, and the time until which clients count as
+     * writing. */
+    uint64_t writes, writes_end_ms;
     bool is_turning, is_stopped, has_bulk;
     /* The tasks in `retries` have used up the last turn, so the other tasks come first in the
      * next. */
@@ -102,13 +105,18 @@ void tasks_turn(struct tasks *tasks);
  * false if the turn's budget is used up. */
 bool tasks_spend(struct tasks *tasks);
 
-/* Marks the running task as bulk work, because it has much to send. `writes` is any number that
- * changes when a client writes. */
+/* Marks the running task as bulk work, that is, work with much to send. Such work is slowed down
+ * while clients write. To detect writes, the caller passes a counter that changes with each
+ * write. */
 void tasks_note_bulk(struct tasks *tasks, uint64_t writes);
 
-/* After tasks_note_bulk(), returns how many slices of 0.1 ms the task may use. A write passes
- * through the loop several times, and waits for these slices each time. So while clients write, the
- * task gets one slice, unless other work has taken so long that the task would fall behind. */
+/* Returns how many slices of 0.1 ms a bulk task may use in this turn, at most `most`. Call it
+ * after tasks_note_bulk().
+ *
+ * While clients write, the result is normally 1, because a write needs several turns and waits
+ * for the slices in each. The result grows with the time since the last bulk work, so that a
+ * busy loop does not starve the task.
+ */
 uint32_t tasks_bulk_slices(const struct tasks *tasks, uint32_t most);
 
 /* Returns how long bulk work that is not urgent should wait, after it has worked since began_ns.
@@ -116,7 +124,8 @@ uint32_t tasks_bulk_slices(const struct tasks *tasks, uint32_t most);
  * rest. */
 uint64_t tasks_rest_ms(struct tasks *tasks, uint64_t began_ns);
 
-/* Returns true once for each short pause that the owner should make after bulk work. */
+/* Returns true if the owner should sleep briefly now, because enough bulk work was done since
+ * the last pause. It then resets that count. */
 bool tasks_take_pause(struct tasks *tasks);
 
 /* Returns when the next turn is due, or 0 if it is due at once. */

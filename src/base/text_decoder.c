@@ -123,8 +123,9 @@ static void decoder_take_input(struct text_decoder *decoder)
     }
 }
 
-/* Checks whether the text is cut off, or mixes encodings. `echo >>` adds UTF-8 to a file in UTF-16.
- * Those bytes look like Chinese, and only their line end shows the mistake. */
+/* Ends the text, and fails if it is cut off or mixes encodings. A mix arises when `echo >>`
+ * appends UTF-8 to a file in UTF-16. The appended bytes decode as valid Chinese characters, so
+ * only their final LF byte reveals the mistake. */
 static void decoder_finish(struct text_decoder *decoder)
 {
     bool is_cut = decoder->input_size > (decoder->last_input == CONTROL_Z ? 1u : 0u);

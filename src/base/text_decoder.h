@@ -36,7 +36,8 @@ struct text_decoder { /* begins as all zero */
     bool is_big_endian;
     uint32_t surrogate;
     int last_input;
-    bool has_early_line_end; /* the first byte was returned before the encoding was known */
+    /* The first byte was a line end, and was output before the encoding was known. */
+    bool has_early_line_end;
     bool is_in_line;
     bool holds_control_z;
     size_t mark_bytes; /* bytes that are held back, because they may begin a byte order mark */

@@ -8,8 +8,8 @@
 
 #include <decree/paxos.h>
 
-/* These are inline forms of decree_value_ref() and decree_value_unref(), for the loops that each
- * command passes. */
+/* These are inline forms of decree_value_ref() and decree_value_unref(), for hot code that runs
+ * for every command. */
 static inline struct decree_value *value_ref(struct decree_value *value)
 {
     if (value == NULL)

@@ -7,13 +7,13 @@
  *     node  -- write_checkpoint(piece) ..., finish_checkpoint(first_lsn) -->  journal
  *     node  <-- checkpointed() after each --
  *
- * A checkpoint is a file with the state of the node. The records before first_lsn are not needed with
- * it, and the journal deletes them.
+ * A checkpoint is a file with the state of the node. It replaces the records before first_lsn, so the
+ * journal deletes them.
  *
- * An adapter embeds struct journal as its first member. Calls and callbacks happen on the owner's
- * thread (the loop's; in the simulator, the only one). append() never blocks and never fails. Records
- * that cannot be written stay queued and are not reported as persisted, and trouble() gives the
- * reason. When writing works again, the adapter continues by itself and calls trouble(0).
+ * An implementation embeds struct journal as its first member. Calls and callbacks happen on the loop
+ * thread. append() never blocks and never fails. Records that cannot be written stay queued and are not
+ * reported as persisted, and trouble() gives the reason. When writing works again, the journal
+ * continues by itself and calls trouble(0).
  */
 #ifndef DECREE_PORT_JOURNAL_H
 #define DECREE_PORT_JOURNAL_H
@@ -34,19 +34,24 @@ struct journal_piece {
 /* The node's knowledge of its cluster, which is stored beside the journal. */
 struct journal_members {
     struct decree_value *contents;
-    /* From now on, a release that does not read these contents must refuse the directory. */
+    /* Marks the data directory, so that from now on older releases refuse it if they would
+     * ignore these contents. */
     bool binding;
     bool repaired; /* The files that were set aside after damage can be deleted. */
-    /* The files that were set aside may be the last copy, so they are kept under other names. */
+    /* Keep the files that were set aside after damage, under other names. After a recovery, they
+     * may be the only copy of some data. */
     bool recovered;
 };
 
 struct journal_ops {
     /* Queues records for the next batch, in order. The journal takes its own references on the
-     * values, and drops them when the records are durable. It numbers the records itself,
-     * continuing from its last one. It ignores the lsn in a record, because several writers may
-     * each have their own numbers. If sync_lsn is not 0, the journal makes all records up to that
-     * number (its own) durable as soon as possible. */
+     * values, and drops them when the records are durable.
+     *
+     * The journal gives each record the next number of its own sequence. It ignores the record's
+     * field lsn, because the records come from several writers that count separately. sync_lsn
+     * is a number of the journal's sequence: unless it is 0, the journal makes all records up to
+     * it durable as soon as possible.
+     */
     void (*append)(struct journal *journal, const struct decree_record *records, uint32_t count,
                    decree_lsn sync_lsn);
 
@@ -70,13 +75,14 @@ struct journal_ops {
      * again. */
     void (*permit_checkpoints)(struct journal *journal);
 
-    /* Reports about how large a checkpoint would be now, including the records that are appended
-     * again for it. 0 means unknown. May be NULL in any journal. */
+    /* Tells the journal roughly how large a checkpoint would be now; 0 means unknown. The size
+     * includes the records that would be appended again; see finish_checkpoint. May be NULL,
+     * even in a journal with checkpoints. */
     void (*note_state_size)(struct journal *journal, uint64_t bytes);
 
-    /* Returns true if a checkpoint is due: the journal has grown enough, or the latest checkpoint
-     * is damaged. The caller sets is_smaller if it has a reason of its own, mainly that the state
-     * is now much smaller than that checkpoint. */
+    /* Returns true if a checkpoint is due, because the journal has grown enough or the latest
+     * checkpoint is damaged. The caller sets is_smaller to ask for an earlier checkpoint,
+     * usually because the state is now much smaller than the latest one. */
     bool (*wants_checkpoint)(struct journal *journal, bool is_smaller);
 
     /* Writes the next piece of a checkpoint. If first is set, the piece begins a new checkpoint,
@@ -84,13 +90,15 @@ struct journal_ops {
      * must wait for checkpointed() before the next call. */
     void (*write_checkpoint)(struct journal *journal, struct decree_value *piece, bool first);
 
-    /* Completes the checkpoint, and then deletes the records before first_lsn. Everything that must
-     * outlive them has been appended again from first_lsn on, and is durable.
+    /* Completes the checkpoint, and then deletes the records before first_lsn. Some of these
+     * records may still be needed. The caller must have appended those again, at first_lsn or
+     * later, and they must be durable.
      *
-     * first_lsn 0 keeps the value of the previous checkpoint. That is for a peer's state, which
-     * replaces no records of this node. again_bytes is about the size of the records that were
-     * appended again. Another checkpoint would not free them, so they do not count towards the next
-     * one.
+     * If first_lsn is 0, the first_lsn of the previous checkpoint stays. That is for a state
+     * received from a peer, which replaces none of this node's records.
+     *
+     * again_bytes is the approximate size of the records that were appended again. They do not
+     * count as growth of the journal, because another checkpoint would not free them.
      */
     void (*finish_checkpoint)(struct journal *journal, decree_lsn first_lsn, uint64_t again_bytes);
 
@@ -101,16 +109,17 @@ struct journal_ops {
     void (*read_checkpoint)(struct journal *journal, decree_node_id to, uint64_t digest,
                             uint64_t offset);
 
-    /* Makes the journal keep at least this many bytes of the records that a checkpoint replaces,
-     * for peers that are receiving a state. May be NULL in any journal. */
+    /* Asks the journal to keep at least this many bytes of the records that a checkpoint has
+     * replaced. A peer that is receiving a state needs them afterwards, to catch up. May be
+     * NULL, even in a journal with checkpoints. */
     void (*keep_tail)(struct journal *journal, uint64_t bytes);
 
     /* Stores the members soon, at the latest in close(). A later call replaces an earlier one. The
      * journal takes its own reference on the contents. */
     void (*keep_members)(struct journal *journal, const struct journal_members *members);
 
-    /* Returns true if the contents of the last keep_members() are durable. May be NULL in any
-     * journal. */
+    /* Returns true if the contents of the last keep_members() are durable. May be NULL, even in
+     * a journal with checkpoints. */
     bool (*has_kept_members)(struct journal *journal);
 };
 

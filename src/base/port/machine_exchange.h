@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* machine_exchange.h -- the interface to a state machine that has files of its own, and sends its state to peers as a stream.
  *
- * The checkpoint of such a machine is local: it only names these files, so no peer can load it. A member that is
+ * The checkpoint of such a machine is called local: it only names these files, so no peer can load it. A member that is
  * behind gets the state as a stream instead, which the peer's machine makes on demand.
  *
  *     receiver                                     sender
@@ -13,15 +13,18 @@
  *
  * The engine checks each piece, and delivers each byte once and in order. Neither side stores the stream.
  *
- * CRASHES. The name of the receiver's own checkpoint is the one durable step. Before it, a start loads the checkpoint
- * before, so a machine keeps the files of that one until on_checkpoint(). A checkpoint that has failed may have its
- * name all the same, so its files stay until then too. A start deletes what a stream has left.
+ * CRASHES. The received state becomes durable in one step, when the receiver's new checkpoint gets its final name. After
+ * an earlier crash, the member loads its previous checkpoint. So the machine must keep the files of the previous
+ * checkpoint until on_checkpoint(). It must also keep the files of a failed checkpoint until then, because that one may
+ * have got its name despite the error. At a start, the machine deletes the remains of an unfinished stream.
  *
- * A machine may instead replace its files in take_switch(), in one durable step that includes the slot. Its next start
- * then tells the engine this slot (machine_slot in engine_members.h), and ignores the older checkpoint. The engine
- * applies no command up to that slot, and needs only the core's part from a peer that is not further.
+ * Alternatively, a machine may replace its files in take_switch(), in one durable step that also stores the slot. At its
+ * next start, it then ignores the older checkpoint, and reports that slot to the engine (machine_slot in
+ * engine_members.h). The engine skips the commands up to that slot. If it catches up from a peer that is not beyond that
+ * slot, it fetches only the state of the Paxos core.
  *
- * All functions are called on the machine's thread, and should return within a millisecond. Only an engine with a roster uses them.
+ * All functions are called on the machine's thread, and should return within a millisecond. Only an engine with a roster
+ * uses them.
  */
 #ifndef DECREE_PORT_MACHINE_EXCHANGE_H
 #define DECREE_PORT_MACHINE_EXCHANGE_H
@@ -40,9 +43,9 @@ enum exchange_step {
     EXCHANGE_WAIT  /* call again in a millisecond, because another thread is at work */
 };
 
-/* A machine with mend_begin may return this from apply. It means that the machine is damaged, and
- * has not applied the command. The engine offers the same command again from time to time, and
- * keeps the later ones (holder.h). */
+/* A machine that implements mend_begin may return this from apply. It means that the machine is
+ * damaged, and has not applied the command. The engine retries the command from time to time,
+ * and queues the later commands meanwhile (holder.h). */
 #define EXCHANGE_HELD ((void *)1)
 
 /* A hint tells the sender what the receiver has already. Only the machine interprets it. A size of
@@ -62,15 +65,19 @@ struct machine_exchange {
 
     /* ---- checkpoints ---- */
 
-    /* Works like save_begin, but begins a local checkpoint. The machine's save_next and save_end follow, and its
-     * load_begin takes both kinds. save_next returns 0 only when all files that it names are durable.
+    /* Works like save_begin, but begins a local checkpoint. The engine continues with the
+     * machine's usual save_next and save_end. save_next must return 0 only when all files that
+     * the checkpoint names are durable. The machine's load functions must accept both local and
+     * ordinary checkpoints.
      *
-     * The engine calls save_begin instead while a member lacks this port, as earlier releases do. If save_begin is
-     * NULL, all checkpoints are local, and such a member cannot catch up once the journals have been cut. */
+     * While some member cannot receive a stream, such as one of an earlier release, the engine
+     * calls save_begin instead. If save_begin is NULL, all checkpoints are local. Such a member
+     * then cannot catch up once its peers have deleted the records that it needs.
+     */
     void *(*local_begin)(void *context);
-    /* Notifies the machine that the state which was saved last, or loaded last from a peer's
-     * checkpoint, is durable under its final name. No start needs the files of earlier states. May
-     * be NULL. */
+    /* Tells the machine that the latest checkpoint is durable under its final name, so the files
+     * of earlier states can be deleted. That checkpoint is the one that the machine has last
+     * saved, or last loaded from a peer. May be NULL. */
     void (*on_checkpoint)(void *context);
     /* Returns true if a local checkpoint is due although the journal is short, because it would free files. Called in most
      * turns. May be NULL. */
@@ -78,25 +85,26 @@ struct machine_exchange {
 
     /* ---- the sender; it may have a stream for each peer, and a checkpoint under way ---- */
 
-    /* Begins a stream of the state as it is now, for a receiver with this hint, which may be any
-     * bytes. Later commands must not show in it. Returns a pointer for the next calls, or NULL if
-     * it cannot begin now; the receiver then asks again. */
+    /* Begins a stream of the state as it is now; later commands must not show in it. `hint`
+     * comes from the receiver, and may contain any bytes. Returns a handle for the other give
+     * functions, or NULL if it cannot begin now; the receiver then asks again. */
     void *(*give_begin)(void *context, const struct exchange_hint *hint);
     /* Writes the next bytes, perhaps none. size is at least EXCHANGE_ROOM_BYTES_MIN. Returns an
      * enum exchange_step; DONE comes with or after the last bytes. */
     int (*give_next)(void *context, void *give, uint8_t *data, size_t size, size_t *ret_size);
-    /* Returns about how many bytes the whole stream has, or 0 if that is not known yet. The engine
-     * uses it to report progress, and the sender keeps that many bytes of its journal for the
-     * receiver. */
+    /* Returns the approximate size of the whole stream, or 0 if that is not known yet. The
+     * engine uses it to report progress. The sender also keeps that many bytes of its journal,
+     * from which the receiver can catch up afterwards. */
     uint64_t (*give_size)(void *context, void *give);
     /* Frees what give_begin has made, complete or not. */
     void (*give_end)(void *context, void *give);
 
     /* ---- the receiver; it has one stream, and gets no command from take_begin to take_end ---- */
 
-    /* Describes the present state in the hint, which is empty at first. If wants_all is set, the
-     * last stream was refused, and the hint must ask for the whole state. Returns a pointer for the
-     * next calls, or NULL if it cannot begin now. */
+    /* Begins to receive a state. It fills `hint`, which is empty at first, with a description of
+     * what this machine already has. If wants_all is set, the last stream was refused, and the
+     * hint must ask for the whole state. Returns a handle for the other take functions, or NULL
+     * if it cannot begin now. */
     void *(*take_begin)(void *context, bool wants_all, struct exchange_hint *hint);
     /* Consumes some of the next bytes, and sets ret_taken to their number. Returns an enum
      * exchange_step. MORE and DONE mean the same here: the engine calls again with the remaining
@@ -106,9 +114,10 @@ struct machine_exchange {
     /* Checks and completes the new state, after all bytes are taken. It is called until it returns
      * DONE. */
     int (*take_finish)(void *context, void *take);
-    /* Changes over to the new state, which has all commands up to the slot. It is called until it returns DONE, and
-     * readers see the old state until then. The engine does not give up meanwhile, unless it closes. If a command has
-     * to be applied first, it calls without pauses. After an error the present state stays. */
+    /* Switches to the new state, which has all commands up to `slot`. The engine calls it until
+     * it returns DONE, and stops earlier only if the engine closes. While a command waits to be
+     * applied, the calls follow each other without pauses. Readers see the old state until DONE.
+     * After an error, the old state stays. */
     int (*take_switch)(void *context, void *take, decree_slot slot);
     /* Frees what take_begin has made. Unless take_switch is done, the new state is dropped. */
     void (*take_end)(void *context, void *take);
@@ -118,15 +127,18 @@ struct machine_exchange {
     /* Returns true while the machine has damage, so that it may be unable to send its state to a
      * peer (abstention.h). */
     bool (*is_damaged)(void *context);
-    /* Returns true while the machine needs a state although the log lacks no slot. The engine then
-     * asks the peers in turn for one that is at least at its applied slot. Each decision meanwhile
-     * ends that stream, unless commands wait because of EXCHANGE_HELD. */
+    /* Returns true while the machine needs a whole state from a peer, although the log has no
+     * gap. The engine then asks the peers in turn for a state at its own applied slot or later.
+     * Applying a new command aborts that stream. That does not happen while commands are held
+     * back by EXCHANGE_HELD. */
     bool (*lacks_state)(void *context);
-    /* Begins to repair a part of the state, or returns NULL if the machine needs no repair. The
-     * result is a pointer as from take_begin, and the hint names the part. The engine asks the
-     * peers in turn for a stream of that part. The stream ends with take_finish and take_end,
-     * without take_switch, and commands are applied meanwhile. After DONE, this function is called
-     * again at once. */
+    /* Begins to repair a damaged part of the state, and describes that part in `hint`. Returns a
+     * handle like that of take_begin, or NULL if the machine needs no repair.
+     *
+     * The engine asks the peers in turn for a stream of that part, and keeps applying commands
+     * meanwhile. It calls take_next, take_finish and take_end as usual, but not take_switch.
+     * When take_finish has returned DONE, it calls mend_begin again at once.
+     */
     void *(*mend_begin)(void *context, struct exchange_hint *hint);
 };
 

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /* machine_runner.h -- the interface to the thread that calls a machine on disk (decree/disk.h).
  *
- *     engine -- start(job) --> runner -- job->run(job), on any thread --> makes the engine's owner run a turn
- *     engine -- is_done() --->
+ * The engine passes a job to start(). The runner calls job->run(job) on any thread, and then wakes the
+ * engine's owner. In its next turn, the engine learns from is_done() that the job has finished.
  *
- * An engine has one job at a time, and does not touch it until is_done() has returned true, or wait() has returned. So
- * only the runner needs a lock. All three functions are called on the engine's thread.
+ * An engine has one job at a time, and does not touch it until is_done() has returned true, or wait() has
+ * returned. So only the runner needs a lock. start(), is_done() and wait() are called on the engine's thread.
  */
 #ifndef DECREE_PORT_MACHINE_RUNNER_H
 #define DECREE_PORT_MACHINE_RUNNER_H
