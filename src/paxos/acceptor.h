@@ -15,13 +15,13 @@
  *   A3  An accepted pvalue is never removed. Of several for a slot, the log keeps the one with the
  *       highest ballot.
  *
- * An answer is held until its record is durable, and never names a promise that is not. So the
- * acceptor has two fields: promised, and durable, the highest promise known to be in the journal.
- * durable is raised before a p1b leaves. So a heartbeat that comes later is answered with at least
- * the ballot of that p1b.
+ * An answer is held back until its journal record is durable, and it names only a durable promise.
+ * So the acceptor has two fields: `promised` is its highest promise, and `durable` is the highest
+ * one that is known to be in the journal. `durable` is raised before a p1b is sent. So the answer
+ * to any later heartbeat has at least the ballot of that p1b.
  *
- * The acceptor never changes slots up to log.decided. It still votes for them, which does no harm,
- * for the same reason as in A2.
+ * The acceptor never changes the slots up to log.decided, but it still votes for them. As in A2,
+ * that does no harm, since all higher ballots propose the decided command.
  */
 #ifndef DECREE_PAXOS_ACCEPTOR_H
 #define DECREE_PAXOS_ACCEPTOR_H
@@ -49,10 +49,10 @@ void acceptor_learn(struct acceptor *acceptor, const struct decree_pvalue *pvalu
  * journal. */
 void acceptor_on_durable(struct acceptor *acceptor, const struct held *held);
 
-/* Builds the answer to a prepare (p1b) or to an accept (p2b), once it no longer has to wait for the
- * journal. The answer shows the acceptor's present state, and its pvalues are borrowed from the
- * log. Returns false, and builds no answer, if a higher promise that is not durable yet has
- * replaced the one that was asked for. */
+/* Builds the answer to a prepare (p1b) or to an accept (p2b), once the answer no longer has to
+ * wait for the journal. The answer shows the acceptor's present state, and borrows its pvalues
+ * from the log. Returns false, and builds no p1b, if the acceptor has meanwhile made a higher
+ * promise that is not durable yet. */
 bool acceptor_answer(const struct acceptor *acceptor, const struct held *held,
                      const struct outbox *outbox, struct decree_message *ret_message);
 
@@ -62,9 +62,9 @@ int acceptor_restore(struct acceptor *acceptor, const struct decree_record *reco
 /* Restores only the ballot of a vote, because a snapshot already contains the vote's slot. */
 int acceptor_restore_promise(struct acceptor *acceptor, struct decree_ballot ballot);
 
-/* Takes over another node's vote during a repair, without a reply. The acceptor promises at least
- * the vote's ballot. It accepts the vote if the slot is undecided and has no vote with that ballot
- * or a higher one. */
+/* Copies another node's vote into this acceptor during a repair, and sends no reply. The
+ * acceptor raises its promise to the vote's ballot if it is lower. It accepts the vote unless
+ * the slot is decided, or already has a vote with the same or a higher ballot. */
 void acceptor_adopt(struct acceptor *acceptor, const struct decree_pvalue *pvalue,
                     struct outbox *outbox);
 

@@ -80,8 +80,8 @@ static void catchup_ask_and_wait(struct catchup *catchup, struct outbox *outbox)
     outbox_timer(outbox, TIMER_CATCH_UP, asked ? outbox->now_ns + wait_ns : UINT64_MAX);
 }
 
-/* Adapts the wait before a request, after missing decisions have arrived without one. It becomes
- * twice the time that they took, but shrinks by half at most. */
+/* Adapts the grace period after missing decisions have arrived without being asked for. The new
+ * period is twice the time that they took to arrive, but at least half of the old period. */
 static void catchup_on_unasked(struct catchup *catchup, struct outbox *outbox)
 {
     uint64_t twice_ns = catchup_is_waiting(outbox) ? 2 * (outbox->now_ns - catchup->waited_ns) : 0;
@@ -150,9 +150,9 @@ bool catchup_is_again(const struct catchup *catchup, decree_node_id to, const st
     return member != DECREE_MEMBERS_MAX && catchup->wanted_again[member];
 }
 
-/* Handles a peer that asks for slots which only a snapshot has. Sending one is expensive, and
- * another member may still have the slots, so the peer gets it only when it asks for the second
- * time. */
+/* Handles a peer that asks for slots which this node has only in a snapshot. The first request
+ * is ignored, because a snapshot is expensive to send, and another member may still have the
+ * slots. The peer gets the snapshot when it asks again. */
 static void catchup_give_none(const struct catchup *catchup, uint32_t member, struct outbox *outbox)
 {
     decree_slot first = catchup->wanted[member];
@@ -183,7 +183,8 @@ static void catchup_give(struct catchup *catchup, uint32_t member, struct outbox
     if (first < log->first) {
         if (last >= log->first)
             last = log->first - 1;
-        /* For later slots, the journal may still have a vote that was replaced. */
+        /* Read no slot after `settled` from the journal. For such a slot, the journal may still
+         * have an old vote instead of the decided command. */
         if (last > log->settled)
             last = log->settled;
         if (first > last)

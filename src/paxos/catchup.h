@@ -43,9 +43,9 @@ struct catchup {
 void catchup_note(struct catchup *catchup, const struct decree_message *message,
                   struct outbox *outbox);
 
-/* Updates the catch-up after every message, because log.decided may have advanced. `answered` means
- * that the message has slots that this node asked for. The node then asks for the next ones, if the
- * peer has more. */
+/* Call this after every message, because log.decided may have advanced. `answered` means that
+ * the message brought slots that this node had asked for. In that case the node asks for the
+ * next slots, if the peer has more. */
 void catchup_on_progress(struct catchup *catchup, bool answered, struct outbox *outbox);
 void catchup_on_timer(struct catchup *catchup, struct outbox *outbox);
 

@@ -10,11 +10,11 @@
 #define RETRY_DOUBLINGS_MAX 3u
 /* This value of commander.origins means that all peers must be told which slots are decided. */
 #define ALL_PEERS UINT32_MAX
-/* The leader delays its announcement of a decision by the heartbeat interval divided by this, in
- * case the next p2a can carry it. */
+/* The leader may delay the announcement of a decision, in the hope that the next p2a will carry
+ * it. The delay is the heartbeat interval divided by this number. */
 #define ANNOUNCE_PARTS 64u
-/* After this many proposals in quick succession, the leader expects another one, and lets its p2a
- * announce the decisions. */
+/* After this many proposals in quick succession, the leader expects another one soon. It then
+ * stops announcing each decision to all members at once, because the next p2a will do that. */
 #define STREAK_MAX 4u
 
 static uint32_t *commander_votes(const struct commander *commander, decree_slot slot)
@@ -168,7 +168,8 @@ static void commander_skip_decided(struct commander *commander)
         commander->sent = commander->log->first - 1;
 }
 
-/* Repeats the p2a of the first run of overdue slots that this member has not voted for. */
+/* Sends `member` the p2a again for overdue slots that lack its vote. Only the first run of such
+ * slots is sent. */
 static void commander_retry_member(const struct commander *commander, uint32_t member,
                                    struct outbox *outbox)
 {

@@ -7,15 +7,16 @@
  *     ======+===========+===================+--------
  *           votes come in   proposed, p2a leaves with the next take
  *
- * PMMC has a commander for each slot; this one serves all slots of a ballot. The command of a slot
- * is the one that the leader's own acceptor has accepted in the ballot, so it is read from the log.
- * A p2a carries a run of slots, and a p2b votes for a run. A slot is decided when a vote quorum has
+ * PMMC has a commander for each slot; this one serves all slots of a ballot. It reads each slot's
+ * command from the log, where the leader's own acceptor has accepted it in this ballot. A p2a
+ * carries a run of slots, and a p2b votes for a run. A slot is decided when a vote quorum has
  * voted for it and all slots before it are decided. Votes are sets of members, so a repeated vote
  * counts once.
  *
- * Peers learn from the next p2a which slots are decided. If none is sent soon, a message of its own
- * reports it. The node that a decided command came from gets that message at once, because its
- * client waits. With paxos_announce_promptly() all get it at once, while proposals are rare.
+ * Peers learn from the next p2a which slots are decided. If no p2a is sent soon, a separate
+ * message announces the decisions. The origin of a decided command gets that message at once,
+ * because its client waits. After paxos_announce_promptly(), all members get it at once, as long
+ * as proposals are rare.
  *
  * In the paper a commander also sends preempted(b') when a p2b names a higher ballot b', and exits.
  * Here leadership_check_preempted() in leadership.c does both, for scouts and commanders, before a
@@ -41,8 +42,8 @@ struct commander {
     uint64_t proposed_ns; /* when the last batch of proposals was sent */
     /* The slots up to this one were already waiting for votes at the last retry. */
     decree_slot overdue;
-    /* The next commander_flush() repeats the p2a of overdue slots. The log may change until
-     * then. */
+    /* The next commander_flush() must repeat the p2a of overdue slots. They are not built
+     * earlier, because the log may still change. */
     bool retry;
     decree_slot reached; /* log.decided at the last retry */
     /* The time between retries has doubled this many times since log.decided advanced. */
@@ -62,8 +63,9 @@ void commander_proposed(struct commander *commander);
 bool commander_on_p2b(struct commander *commander, const struct decree_message *message,
                       struct outbox *outbox);
 
-/* Decides all slots that have enough votes and no undecided slot below them. Catch-up may just have
- * closed such a gap. Returns true if a slot was decided. */
+/* Decides all slots that have enough votes and no undecided slot below them. Returns true if a
+ * slot was decided. This can happen without a new vote, when catch-up has learned the slots
+ * below. */
 bool commander_decide(struct commander *commander, const struct outbox *outbox);
 
 /* Announces the decisions to all other members at once. There must be room for the messages. */

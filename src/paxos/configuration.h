@@ -32,8 +32,9 @@ int configuration_decode(const uint8_t *data, size_t size, struct decree_members
 int configuration_check(const struct decree_members *members, decree_node_id self,
                         struct membership *ret_membership);
 
-/* Returns true if the command replaces the configuration of this epoch, and then stores the next
- * one in ret_membership. All nodes get the same result. */
+/* Returns true if the command is a valid successor of the configuration with this epoch. In that
+ * case it stores the new configuration in ret_membership. All nodes get the same result for a
+ * command. */
 bool configuration_of(const struct decree_command *command, uint64_t epoch, decree_node_id self,
                       struct membership *ret_membership);
 

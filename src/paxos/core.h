@@ -16,19 +16,22 @@
 #include "replica.h"
 #include "scout.h"
 
-/* When the members change, a leader's ballot may end, and the leader runs phase 1 again among the
- * new ones. This struct describes the ballot that has ended; see leadership_succeed(). */
+/* A change of members may end the leader's ballot. The leader then runs phase 1 again, among the
+ * new members. Meanwhile this struct describes the ballot that has ended; see
+ * leadership_succeed(). */
 struct succession {
     struct decree_ballot ballot; /* the ballot that has ended; all zero: none */
     decree_slot decided;         /* the last decided slot when it ended */
-    uint64_t until_ns;           /* The next phase 1 must have begun by this time. */
+    /* Until this time, heartbeats may name `ballot` even though the next phase 1 has not begun. */
+    uint64_t until_ns;
 };
 
 struct decree_paxos {
     struct decree_config config;
     const struct pages *pages; /* allocates the tables (rest.h); may be NULL */
     bool started;
-    /* The record of this start (BOOT) is durable, so this node may send messages of its own. */
+    /* The BOOT record of this start is durable. Before that, the node only answers messages, and
+     * sends none on its own initiative. */
     bool speaking;
     bool passive; /* The core never tries to become leader. */
     /* The core waits this much longer than others before it tries to become leader. */

@@ -7,8 +7,8 @@
 #include "ballot.h"
 #include "peer_settings.h"
 
-/* At first, a node gives another node that runs phase 1 this many heartbeat intervals to become
- * leader. */
+/* When another node runs phase 1, this node holds back its own attempt to lead. Initially it
+ * waits for this many heartbeat intervals; see election.yield_ns. */
 #define YIELD_HEARTBEATS 3u
 
 static void election_note_round(struct election *election, struct decree_ballot ballot)
@@ -70,9 +70,9 @@ void election_send_heartbeats(struct election *election, struct decree_ballot le
     }
 }
 
-/* Forgets the leader, and schedules this node's attempt to lead. If the node is waiting for another
- * candidate, it continues to wait, because that candidate may be the reason why the old leader has
- * resigned. */
+/* Forgets the leader, and schedules this node's attempt to lead. If this node is already waiting
+ * for another node to finish phase 1, it completes that wait first. That phase 1 may be the very
+ * reason why the old leader has resigned. */
 static void election_lose_leader(struct election *election, struct outbox *outbox)
 {
     uint64_t yield_ns = election->yield_until_ns > outbox->now_ns
@@ -86,8 +86,8 @@ static void election_lose_leader(struct election *election, struct outbox *outbo
     election_scout_after(yield_ns, outbox);
 }
 
-/* Stops following a leader that has resigned, or whose process is gone. Older reports of it from
- * other members no longer count. */
+/* Stops following a leader that has resigned, or whose process is gone. If other members still
+ * report that leader from before this time, their reports are ignored. */
 static void election_give_up_leader(struct election *election, struct outbox *outbox)
 {
     election->lost = election->leader;
@@ -136,8 +136,9 @@ static void election_take_heartbeat(struct election *election, const struct decr
                   message->age_ns >= outbox->now_ns;
 
     election_note_round(election, message->ballot);
-    /* Ignore a heartbeat that a later one has overtaken, but only for an election timeout. Release
-     * 0.2.0 could use higher rounds before a restart than after it. */
+    /* Ignore a heartbeat whose round is lower than the last one from this member, because it was
+     * delayed. Do so for at most an election timeout, since a member of release 0.2.0 may really
+     * go back to lower rounds when it restarts. */
     if (message->round < election->heard_round[member] &&
         outbox->now_ns - election->named_ns[member] < outbox->config->suspect_after_ns)
         return;
@@ -262,8 +263,8 @@ void election_wait(struct election *election, struct outbox *outbox)
         election_scout_after(outbox->config->heartbeat_every_ns, outbox);
 }
 
-/* The postponed timer keeps the random part of its old time, so nodes that wait for the same
- * candidate do not all start phase 1 together. */
+/* The timer is postponed to the end of the wait, plus the random offset that it had before.
+ * Without the offset, all nodes that wait for the same candidate would start phase 1 together. */
 void election_yield(struct election *election, struct outbox *outbox)
 {
     uint64_t heartbeat_ns = outbox->config->heartbeat_every_ns;

@@ -1,23 +1,25 @@
 /* SPDX-License-Identifier: MIT */
 /* election.h -- detects a failed leader, and decides when a node may "scout", that is, run phase 1
- * to become leader. The method is election by quorum connection
- * (OmniPaxos, EuroSys 2023, section 5).
+ * to become leader. The method is election by quorum connection (OmniPaxos, EuroSys 2023,
+ * section 5).
  *
  * Every member sends heartbeats to all others and answers theirs, so a node knows which members it
- * reaches in both directions. A heartbeat names the ballot of a leader only if the sender is that
- * leader and reaches a vote quorum, or has heard so from the leader itself; age_ns says how long
- * ago. Therefore:
+ * reaches in both directions. A heartbeat also names the ballot of a working leader. A leader
+ * names its own ballot only while it reaches a vote quorum. Another node names that ballot only if
+ * it has heard it from the leader itself, and age_ns says how long ago that was. Therefore:
  *
  *     - A leader that loses its quorum or its journal stops naming itself, and is replaced.
- *     - A node that is cut off from the leader, but hears members that are not, follows it through
- *       them and does not depose it.
+ *     - A node that is cut off from the leader, but hears members that are not, follows the leader
+ *       through them and does not depose it.
  *     - A node without a quorum never scouts. So when it returns, it has no high ballot that would
  *       depose a leader.
  *
  * Two quorums share a member, so every node that could lead hears of a working leader, over two
- * hops at most. A named ballot is only a reason to wait and a place to forward to; safety never
- * depends on it. The election timeout begins when the leader spoke, not when the news arrived. A
- * random delay on top keeps nodes from scouting at the same time.
+ * hops at most. A node uses the ballot in a heartbeat only to postpone its own phase 1, and to
+ * know where to forward requests. Safety never depends on it.
+ *
+ * The election timeout counts from when the leader sent its heartbeat, not from when the news
+ * arrived. A random delay is added, so that nodes do not scout at the same time.
  */
 #ifndef DECREE_PAXOS_ELECTION_H
 #define DECREE_PAXOS_ELECTION_H
@@ -43,8 +45,8 @@ struct election {
     uint64_t acked_ns[DECREE_MEMBERS_MAX];
     /* The wait before this node next tries to become leader. It grows with each lost ballot. */
     uint64_t backoff_ns;
-    /* This is the highest round of the ballots in the heartbeats and their answers that this node
-     * has received, and of those that election_back_off() was given. */
+    /* The highest ballot round that this node has seen in a heartbeat, in the answer to a
+     * heartbeat, or in a call of election_back_off(). */
     uint64_t highest_round;
     /* Another node is running phase 1, and has until this time to become leader. It is 0 if this
      * node waits for no other. */
@@ -54,7 +56,8 @@ struct election {
     uint64_t yield_ns;
     /* The last leader that has resigned, or whose process the host reported as gone. */
     struct decree_ballot lost;
-    /* When the leader `lost` was given up. Older reports of it from other members do not count. */
+    /* When this node stopped following the leader `lost`. Other members' reports of that leader
+     * are ignored if they are from before this time. */
     uint64_t lost_ns;
 };
 
@@ -99,16 +102,16 @@ void election_wait(struct election *election, struct outbox *outbox);
  * node repeats its p1a at least once per heartbeat. */
 void election_yield(struct election *election, struct outbox *outbox);
 
-/* Notes that this node begins phase 1. If it had waited for another candidate and heard of no
- * leader, that candidate may have won but been slow to say so. So this node waits twice as long the
- * next time, up to the election timeout. The time is reset when one leader has lasted for an
- * election timeout. */
+/* Notes that this node begins phase 1. If it has waited in vain for another candidate, that wait
+ * may have been too short: the candidate may have won, but been slow to say so. So the next such
+ * wait is twice as long, up to the election timeout. The wait is reset when one leader has
+ * lasted for an election timeout. */
 void election_scout(struct election *election, const struct outbox *outbox);
 
 /* Stops following another leader, because this node leads now. */
 void election_lead(struct election *election, struct outbox *outbox);
 
-/* Stops following the leader, because that has no vote in the next configuration. */
+/* Stops following the leader, because the leader is not a voter in the next configuration. */
 void election_end_leader(struct election *election, struct outbox *outbox);
 
 /* Reorders the arrays that are indexed by member, after a change of members. before[i] is the old

@@ -8,30 +8,31 @@
 
 #define SECOND_NS UINT64_C(1000000000)
 
-/* A leader that gets nothing decided waits for the longer of this time and this many election
- * timeouts before it resigns. The transports replace a dead connection within four seconds, which
- * needs no election. */
+/* A leader that gets nothing decided resigns after PATIENCE_NS or after PATIENCE_ELECTIONS
+ * election timeouts, whichever is longer. It waits so long because the cause may be a dead
+ * connection, which the transports replace within four seconds without an election. */
 #define PATIENCE_NS (5 * SECOND_NS)
 #define PATIENCE_ELECTIONS 5u
 
-/* The slowest network that is allowed for: 64 kbit/s. A leader on such a line keeps the lead,
- * whatever the size of the commands. */
+/* The leader's wait for a decision allows for a network as slow as 64 kbit/s. So a leader on
+ * such a line keeps the lead, however large the commands are. */
 #define SLOW_BYTES_PER_SECOND UINT64_C(8000)
 
 /* A command may cross the network this many times: when it is first sent, as a retry, and as the
  * answer to a member that catches up. */
 #define REPETITIONS 3u
 
-/* If the member that was asked has not taken the lead after this many election timeouts, the leader
- * asks again. */
+/* A leader that gives way asks another member to lead. If no member has taken over after this
+ * many election timeouts, the leader asks again. */
 #define ASK_AGAIN_ELECTIONS 2u
 /* A leader that has resigned for lack of progress lets others lead for this many election timeouts.
  * That time doubles with each repetition, up to DOUBLINGS_MAX times. */
 #define REST_ELECTIONS 60u
 #define DOUBLINGS_MAX 5u
 
-/* A member's earlier resignations are forgotten after this multiple of the time for which it lets
- * others lead. */
+/* A member's rest is the time for which it lets others lead (REST_ELECTIONS). When this many
+ * times its last rest has passed, its earlier resignations are forgotten, and the next rest is
+ * short again. */
 #define FORGIVEN_RESTS 10u
 
 /* ---- after giving way ---- */
@@ -79,8 +80,9 @@ static void give_way_begin_rest(struct decree_paxos *paxos)
     give_way->stuck_sequence = replica->first < replica->next ? replica->first : 0;
 }
 
-/* When commands do not get through, a transport may hold back the heartbeats too, so that another
- * leader is elected. That counts as if the old leader had resigned for lack of progress. */
+/* A leader may be deposed before it gives way, because a transport that cannot deliver commands
+ * may hold back the heartbeats too. So if this node loses the lead while a slot is stuck, it is
+ * treated as if it had resigned for lack of progress. */
 void give_way_on_change(struct decree_paxos *paxos)
 {
     struct give_way *give_way = &paxos->give_way;
@@ -122,8 +124,8 @@ static void give_way_trust_links(struct give_way *give_way)
         give_way->peers[i].has_link_failed = false;
 }
 
-/* Returns the set of this node and the members whose connections have not failed, so that commands
- * may still be on their way to them. */
+/* Returns the set of this node and the members whose connections have not failed. Commands may
+ * still be on their way to these members. */
 static uint32_t give_way_linked(const struct decree_paxos *paxos)
 {
     uint32_t linked = 0;
@@ -140,8 +142,9 @@ static uint64_t give_way_transit_ns(const struct decree_paxos *paxos, uint64_t b
     return bytes * (paxos->outbox.members.count - 1) * (SECOND_NS / SLOW_BYTES_PER_SECOND);
 }
 
-/* Notes that this node sends commands of this size, and returns how long they may take on a slow
- * network. Even a small one may wait behind the repetition of an earlier, large one. */
+/* Notes that this node sends commands of this size, and returns how long they may take to arrive
+ * on a slow network. The result includes the wait behind earlier commands, because a large one
+ * may still be repeated. */
 static uint64_t give_way_note_sent(struct decree_paxos *paxos, uint64_t bytes)
 {
     struct give_way *give_way = &paxos->give_way;
@@ -167,8 +170,9 @@ static uint64_t give_way_start_of(const struct decree_paxos *paxos, uint32_t mem
     return paxos->election.heard_round[member] >> 32;
 }
 
-/* Returns true if the member whose command this node has forwarded still runs, and so repeats the
- * command until it is applied. */
+/* Returns true if this node has forwarded another member's command, and still expects it to be
+ * applied. That requires that the command's origin is reachable and has not restarted, because
+ * only then does the origin keep repeating the command. */
 static bool give_way_awaits_relayed(const struct decree_paxos *paxos)
 {
     const struct relayed_command *relayed = &paxos->give_way.relayed;
@@ -296,8 +300,9 @@ static bool give_way_is_due(const struct decree_paxos *paxos)
                give_way_patience_ns(paxos, may_arrive ? give_way->transit_ns : 0);
 }
 
-/* Returns a score for a member as the next leader. Each condition outweighs all later ones
- * together. A member with is_witness has shown that it receives commands. */
+/* Returns a score for how well a member suits as the next leader. The criteria, most important
+ * first: it is not the member that was asked last; it has not given way itself; it has all
+ * decisions; it has shown that it receives commands (is_witness). */
 static uint32_t give_way_merit(const struct decree_paxos *paxos, uint32_t member)
 {
     const struct give_way_peer *peer = &paxos->give_way.peers[member];
@@ -346,8 +351,8 @@ static decree_node_id give_way_tick_leader(struct decree_paxos *paxos, uint64_t 
     return give_way->asked;
 }
 
-/* If this process was paused, the pause counts as only two heartbeats, because the peers' answers
- * may be waiting unread. */
+/* Each call adds at most two heartbeat intervals to the time waited. A longer gap means that
+ * this process was paused, and the peers' answers may then be waiting unread. */
 decree_node_id give_way_tick(struct decree_paxos *paxos)
 {
     struct give_way *give_way = &paxos->give_way;

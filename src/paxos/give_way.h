@@ -1,25 +1,31 @@
 /* SPDX-License-Identifier: MIT */
-/* give_way.h -- lets a leader that gets nothing decided "give way" to another member. Safety never depends on this.
+/* give_way.h -- lets a leader that gets nothing decided "give way" to another member. Safety never
+ * depends on this.
  *
- * Heartbeats are small, so they can pass where commands are lost. A leader then keeps its quorum and serves nobody. It learns
- * of that in one of two ways:
+ * Heartbeats are small, so they can get through a network that loses commands. The leader then
+ * keeps its quorum, but serves nobody. It notices this in one of two ways:
  *
  *     - It has proposed a slot, and the slot stays undecided.
- *     - A follower has relayed another member's command to it, and the command is not performed. So two members have tried in
- *       vain to reach the leader. The complaint of one member would prove nothing, because its own link may be the cause.
+ *     - A follower reports that it has forwarded another member's command to the leader, and that
+ *       the command is still not applied. So two members have tried in vain to reach the leader.
+ *       One member alone would prove nothing, because its own link may be the cause.
  *
- * Either must last for five seconds. The time counts only while the other members could decide without the leader: enough of
- * them answer, keep up, and can vote. So slow disks or a lost majority cause no election.
+ * The leader gives way when either has lasted for five seconds. That time counts only while the
+ * other members could decide without the leader: enough of them answer, keep up, and can vote. So
+ * slow disks or a lost majority cause no election.
  *
- * A command may also be on its way over a slow line, and an election would only add to what that line must carry. So the wait
- * grows with the size of the latest commands, unless the transport reports that the connections for it have failed.
+ * A command may also just be slow to cross the network, and an election would add to that traffic.
+ * So the leader waits longer the larger the latest commands are. This extra time is dropped if the
+ * transport reports that the connections which carry the commands have failed.
  *
- * A member that has given way lets the others scout first, and is not offered the lead for its rank. That lasts for 60 election
- * timeouts, twice as long after each repetition, and for as long as its own oldest command is stuck. If it leads in that time all
- * the same, it waits longer before it gives way again.
+ * A member that has given way then rests: it lets the others run phase 1 first, and is not offered
+ * the lead because of its rank. The rest lasts for 60 election timeouts, and doubles each time
+ * that the member gives way again. It also goes on while the member's own oldest command is stuck.
+ * If the member becomes leader during its rest anyway, it waits longer before it gives way again.
  *
- * A node reports its state in the field count of each HEARTBEAT_ACK, as a sum of enum ack_flag. Commit dd1dba91 is the first
- * that sends them. Releases up to 0.3.0 send 0, and ignore the field.
+ * A node reports its state in the field `count` of each HEARTBEAT_ACK, as a sum of enum ack_flag.
+ * Commit dd1dba91 is the first that sends these flags. Releases up to 0.3.0 send 0, and ignore the
+ * field.
  */
 #ifndef DECREE_PAXOS_GIVE_WAY_H
 #define DECREE_PAXOS_GIVE_WAY_H
@@ -37,14 +43,14 @@ enum ack_flag {
 struct give_way_peer {
     uint32_t flags;      /* the flags of the peer's latest HEARTBEAT_ACK */
     decree_slot decided; /* the last decided slot, according to its latest heartbeat */
-    /* While the peer reports a forwarded command as stuck, this is the slot that was the leader's
-     * first unused one when those reports began. Otherwise it is 0. A command that the leader had
-     * received by then is in an earlier slot. */
+    /* The leader's first unused slot at the time when the peer began to report a forwarded
+     * command as stuck, or 0 if it reports none. If the leader had received that command, it
+     * would have given it a slot before this one. */
     decree_slot horizon;
     /* The peer has applied all slots before `horizon`, and its forwarded command is still stuck. */
     bool is_witness;
-    /* The connection to the peer has failed while this node waits for its present command or
-     * slot. */
+    /* The connection to the peer has failed since this node began to wait for its forwarded
+     * command, or, as leader, for the present slot. */
     bool has_link_failed;
 };
 
@@ -53,7 +59,8 @@ struct relayed_command {
     /* This identifies the command, without its value. The origin is 0 if there is no such
      * command. */
     struct decree_command name;
-    /* This changes when the command's origin restarts, and so forgets the command. */
+    /* Identifies the origin's present start. If the origin restarts, it forgets the command, and
+     * this number no longer matches. */
     uint64_t origin_start;
     uint64_t transit_ns; /* how long its message may take on a slow line */
     uint64_t waited_ns;
@@ -74,7 +81,9 @@ struct give_way {
     uint64_t asked_ns;
 
     /* These describe the last time that this node has resigned for lack of progress. */
-    uint32_t times; /* How often it has done so. 0 means never, or long ago. */
+
+    /* How many times this node has resigned for that reason. 0 means never, or only long ago. */
+    uint32_t times;
     uint64_t given_ns;
     /* The sequence of this node's oldest open command when it resigned, or 0. */
     uint64_t stuck_sequence;
@@ -97,8 +106,9 @@ void give_way_on_change(struct decree_paxos *paxos);
  * index of the member that gets index i, or DECREE_MEMBERS_MAX for a new member. */
 void give_way_move(struct give_way *give_way, const uint32_t before[DECREE_MEMBERS_MAX]);
 
-/* Notes that the transport has lost its connection for commands to this peer, or could not make
- * one. This is only a hint, and may be called while the effects are borrowed. */
+/* Notes that the transport has lost the connection that carries commands to this peer, or could
+ * not make it. This is only a hint. It may be called even while the caller still uses the
+ * effects of decree_paxos_take(). */
 void paxos_on_link_failure(struct decree_paxos *paxos, decree_node_id peer);
 
 /* Returns true if this node leads, and has just asked another member to lead because it gets nothing decided. */

@@ -6,13 +6,14 @@
  *        ^                                          |                                      |
  *        +---- preempted by a higher ballot, or resigned: journal or catch-up is stuck ----+
  *
- * Inheriting: for each slot above the scout's base, up to the highest accepted one, the leader
- * proposes the command that the scout found, or a no-op if none was accepted. This is the paper's
- * proposals := proposals update pmax(pvalues). Only then does it propose new commands, in the slots
- * after these. A proposal is first accepted by the leader's own acceptor; the commander does the
- * rest.
+ * A new leader first "inherits" the slots that phase 1 has found accepted but not known as decided.
+ * These are the slots above scout.base, up to the highest accepted one. For each of them it
+ * proposes the command that the scout found, or a no-op if the scout found none. This is the
+ * paper's proposals := proposals update pmax(pvalues). Only then does the leader propose new
+ * commands, in the following slots.
  *
- * A new configuration is the last command of a ballot, see reconfigure.h.
+ * Each proposal is first accepted by the leader's own acceptor; the commander does the rest. After
+ * a new configuration, the leader proposes nothing more until it takes effect; see reconfigure.h.
  *
  * leadership.c makes a node leader (adopted) and ends its lead (preempted).
  */

@@ -37,10 +37,13 @@ void leadership_adopt(struct decree_paxos *paxos);
  * `higher`. */
 void leadership_stop(struct decree_paxos *paxos, struct decree_ballot higher);
 
-/* Starts phase 1 at once, for a leader whose configuration has ended and that has a vote in the
- * next one. Meanwhile its heartbeats go on naming its last ballot. Otherwise the followers would
- * start phase 1 too, and one could win. That is safe, because such a heartbeat is the same as a
- * delayed one. `last` is the result of leadership_ballot() when the configuration ended. */
+/* Starts phase 1 at once after a change of members, for a leader that is still a voter. `last`
+ * is the result of leadership_ballot() at the end of the old configuration.
+ *
+ * During this phase 1, the node's heartbeats go on naming the ballot `last`. Otherwise the
+ * followers would start phase 1 too, and one of them could win. Naming the old ballot is safe,
+ * because a delayed heartbeat would do the same.
+ */
 void leadership_succeed(struct decree_paxos *paxos, struct decree_ballot last);
 
 /* Stops scouting and leading if a message or this node's acceptor names a higher ballot. This is
@@ -50,9 +53,9 @@ void leadership_check_preempted(struct decree_paxos *paxos, struct decree_ballot
 /* Makes unfinished proposals and reads go to the new leader, after the leader has changed. */
 void leadership_changed(struct decree_paxos *paxos);
 
-/* Sends this node's proposals again, because the leader has decided none of them for a while. The
- * leader's heartbeats arrive, but larger messages may be lost. So every second retry goes through a
- * peer that hears the leader. */
+/* Sends this node's proposals again, because the leader has decided none of them for a while.
+ * The link to the leader may be losing large messages although heartbeats get through. So every
+ * second retry goes through a peer that hears the leader. */
 void leadership_retry_proposals(struct decree_paxos *paxos);
 
 /* Starts phase 1 on request, even if another node leads. */

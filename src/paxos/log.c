@@ -75,8 +75,8 @@ static void log_forget_first(struct log *log)
     log->kept_bytes -= log_value_size(oldest);
     log_clear(oldest);
     log->first++;
-    /* Prefetch the slots that are dropped next, because they and their values have left the
-     * processor's cache. */
+    /* Prefetch the slots that will be dropped next, and their values. They are old, so they are
+     * probably no longer in the processor's cache. */
     __builtin_prefetch(&log->pvalues[(log->first + 2 * AHEAD_SLOTS) & (log->ring - 1)], 1);
     __builtin_prefetch(log->pvalues[(log->first + AHEAD_SLOTS) & (log->ring - 1)].command.value, 1);
 }
@@ -103,8 +103,8 @@ static void log_make_room(struct log *log)
         log_forget_first(log);
 }
 
-/* Invariant A3: a slot loses its pvalue only to that of a later ballot, or when it is decided and
- * delivered. */
+/* This keeps invariant A3 of invariants.h: a slot's pvalue is replaced only by one of a later
+ * ballot. It is dropped only after the slot is decided and delivered. */
 void log_accept(struct log *log, const struct decree_pvalue *pvalue)
 {
     struct decree_pvalue *held;
@@ -123,7 +123,7 @@ void log_accept(struct log *log, const struct decree_pvalue *pvalue)
         log->last = pvalue->slot;
 }
 
-/* Invariant R4: decided and delivered only grow. */
+/* This keeps invariant R4 of invariants.h: log.decided and log.delivered only grow. */
 void log_decide(struct log *log, uint64_t epoch)
 {
     const struct decree_command *command;

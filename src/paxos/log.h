@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* log.h -- keeps a node's recent slots in memory, as a ring of pvalues, which each have a slot, a ballot and a
- * command.
+/* log.h -- keeps a node's recent slots in memory, as a ring of pvalues, which each have a slot, a
+ * ballot and a command.
  *
  *        first        delivered   decided            last
  *          |              |          |                 |
@@ -9,25 +9,28 @@
  *                                     slots empty       min(recorded, delivered) + window
  *
  * A slot holds the pvalue that this node's acceptor accepted last, or the decided one that a peer
- * reported. Its ballot is bottom if the slot is empty. The slots up to decided are never empty, and
- * decided only grows.
+ * reported. An empty slot has the zero ballot. The slots up to `decided` are never empty, and
+ * `decided` only grows.
  *
- * recorded is the slot of the last DECIDE record. Accepting at most a window above it ensures that
- * the log has room when the journal is replayed. settled is the slot of the last DECIDE record that
- * is known to be durable. Only slots up to it can be read back from the journal: of a later slot,
- * the journal may still end with a pvalue that was replaced. So log_trim() drops no later slot.
- * log_accept() may drop one when the ring is full; peers get it when settled has reached it.
+ * `recorded` is the slot of the last DECIDE record. No slot is accepted that is more than a window
+ * above it. This ensures that the log has enough room when the journal is replayed.
  *
- * loaded is the slot of the last snapshot that was loaded. Up to it, the journal may have a vote that
- * this node gave before the slot was decided as something else. So these slots are never read back.
+ * `settled` is the slot of the last DECIDE record that is known to be durable. Only slots up to it
+ * can be read back from the journal. For a later slot, the journal's last pvalue may be an old one
+ * that has been replaced since. So log_trim() drops no slot after `settled`. log_accept() may drop
+ * such a slot when the ring is full, and peers must then wait for it until `settled` reaches it.
  *
- * end is a decided slot whose command replaces the configuration, and is not delivered yet. No later slot
- * is decided before, because other members govern it.
+ * `loaded` is the slot of the last snapshot that was loaded. Slots up to it are never read back,
+ * because the journal may have this node's vote for another command than the decided one.
+ *
+ * `end` is a decided slot that changes the configuration, and is not delivered yet. No later slot
+ * is decided until `end` is delivered, because the later slots belong to the new members.
  *
  * Pvalues of successive slots are adjacent in memory, so a message can point to a run of them.
  *
- * The ring may at first use only a small part of its capacity. It doubles only when more than ring >> busy_shift of
- * its slots are not yet settled and delivered. So a log with few commands under way touches little memory.
+ * The ring may at first use only a small part of its capacity. It doubles only when more than
+ * ring >> busy_shift of its slots are not yet settled and delivered. So a log with few commands
+ * under way touches little memory.
  */
 #ifndef DECREE_PAXOS_LOG_H
 #define DECREE_PAXOS_LOG_H
@@ -56,8 +59,8 @@ struct log {
 void log_init(struct log *log, struct decree_pvalue *pvalues, uint32_t capacity);
 void log_release(struct log *log);
 
-/* Makes an empty log use only a small part of its ring. That part grows on demand, so that it keeps
- * at least as many old slots as there are slots under way. */
+/* Makes an empty log begin with a small ring, to save memory. The ring grows on demand, so that
+ * it has room for at least as many old slots as there are slots under way. */
 void log_shrink(struct log *log);
 
 /* Works like log_shrink(), but the ring keeps 63 times as many old slots as there are slots under
@@ -105,9 +108,10 @@ void log_trim(struct log *log, uint64_t bytes_max);
  * includes it. The slot must not be delivered yet. */
 void log_load(struct log *log, decree_slot slot);
 
-/* Returns the last of the consecutive slots from `slot` on that fit into one message. They end at
- * `last`, before an empty slot, at the end of the ring, or when their values exceed bytes_max; a
- * single slot may exceed that. Returns slot - 1 if `slot` is empty. */
+/* Finds the run of consecutive slots from `slot` on that fits into one message, and returns its
+ * last slot. The run ends at `last`, before an empty slot, at the end of the ring, or before its
+ * values would exceed bytes_max. A run of one slot may exceed bytes_max. Returns slot - 1 if
+ * `slot` is empty. */
 decree_slot log_run(const struct log *log, decree_slot slot, decree_slot last, uint64_t bytes_max);
 
 #endif

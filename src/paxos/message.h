@@ -10,8 +10,8 @@
 
 #include "outbox.h"
 
-/* The limit for slots and rounds in messages. They count up from one, so larger numbers cannot be
- * real, and sums of smaller ones never overflow. */
+/* The limit for slots and rounds in messages. Both count up from one, so a correct peer never
+ * reaches this limit. The sum of two numbers below it cannot overflow. */
 #define NUMBER_MAX (UINT64_MAX / 2)
 
 /* Returns true if the message may be given to the roles. `window` is the largest number of slots

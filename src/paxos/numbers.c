@@ -6,8 +6,9 @@
 
 #include "core.h"
 
-/* Each incarnation has 2^32 numbers for heartbeats and reads. The next incarnation is recorded when
- * this many are left, which last for a quarter of an hour under full load. */
+/* Each incarnation has 2^32 numbers for heartbeats and reads. When only this many are left, the
+ * node records the next incarnation. The remaining numbers last for a quarter of an hour under
+ * full load. */
 #define ROUNDS_AHEAD (UINT64_C(1) << 24)
 
 static uint64_t numbers_last_round(const struct decree_paxos *paxos)
@@ -15,8 +16,8 @@ static uint64_t numbers_last_round(const struct decree_paxos *paxos)
     return paxos->election.round > paxos->reads.batch ? paxos->election.round : paxos->reads.batch;
 }
 
-/* Appends a BOOT record while the node runs. It has an origin, which tells it from the BOOT record
- * of a start. */
+/* Appends a BOOT record while the node runs. Unlike the BOOT record of a start, this one has
+ * command.origin set, so the two can be told apart. */
 static bool numbers_append(struct decree_paxos *paxos, uint64_t incarnation,
                            struct decree_value *value)
 {

@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: MIT */
-/* numbers.h -- ensures that a node never reuses the number of a command, heartbeat or read, even if
- * it runs for years or starts on an old copy of its journal.
+/* numbers.h -- ensures that a node never reuses the number of a command, heartbeat or read, even
+ * if it runs for years or starts on an old copy of its journal.
  *
- * Rounds of heartbeats and batches of reads count from incarnation * 2^32. A busy node needs 2^32 of them in
- * three days. So it records the next incarnation in time, and counts on into the range of that one. Its
- * commands keep their incarnation, and the next start takes one above both.
+ * Each incarnation has 2^32 numbers for heartbeat rounds and batches of reads, beginning at
+ * incarnation * 2^32. A busy node uses them up in three days. Before that happens, it records
+ * the next incarnation in its journal, and continues into the numbers of that incarnation. Its
+ * commands still carry the incarnation with which it started. The next start takes an
+ * incarnation above all recorded ones.
  *
- * An old copy of a journal repeats an incarnation. So the engine lets sequences and rounds begin at random
- * numbers. A decided command with this node's id that no start in its journal can have named is that of a
- * twin: a start that the journal has forgotten. member/peers/marks.h has the whole argument.
+ * A start on an old copy of the journal repeats an incarnation. To avoid repeating numbers too,
+ * the engine lets sequences and rounds begin at random values. The node may then see a decided
+ * command that has its own id, but cannot come from any start that its journal knows. Such a
+ * forgotten start is called a twin. member/peers/marks.h has the whole argument.
  */
 #ifndef DECREE_PAXOS_NUMBERS_H
 #define DECREE_PAXOS_NUMBERS_H
@@ -30,8 +33,9 @@ struct numbers {
 
 /* ---- for the core ---- */
 
-/* Returns the incarnation for this start. It is above all incarnations in the journal, and above
- * any that restored commands show this node to have had (paxos_twin()). */
+/* Returns the incarnation for this start. It is above all incarnations that the journal has
+ * recorded, and above those in this node's own restored commands. The two can differ if the
+ * journal is an old copy (paxos_twin()). */
 uint64_t numbers_next_incarnation(const struct decree_paxos *paxos);
 
 /* Sets the range of numbers that this start uses for heartbeats and reads. Call it after the BOOT
@@ -74,9 +78,10 @@ uint64_t paxos_twin(const struct decree_paxos *paxos);
  * this node that its journal does not know. It is in save.c. */
 void paxos_look_for_twin(struct decree_paxos *paxos, const uint8_t *data, size_t size);
 
-/* Stores the caller's value in the journal, in a BOOT record that repeats the last incarnation. A
- * core ignores that value at a restart. Call it like decree_paxos_step(). Returns false if there is
- * no room until the effects are taken. */
+/* Stores the caller's value in the journal. The value is carried by a BOOT record that repeats
+ * the last incarnation, so the core ignores it at a restart. This may be called whenever
+ * decree_paxos_step() may. Returns false if there is no room; the caller must then take the
+ * effects first. */
 bool paxos_append_memo(struct decree_paxos *paxos, struct decree_value *value);
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* open.c -- opens and closes a core: checks its configuration, fills in defaults, and allocates all
- * its memory. A core with pages can give most of it back for a while; see rest.h. */
+/* open.c -- opens and closes a core: checks its configuration, fills in defaults, and allocates
+ * all its memory. A core that was opened with an allocator from pages.h can free most of that
+ * memory while it is idle; see rest.h. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
@@ -85,8 +86,8 @@ static void core_deallocate(const struct decree_config *config, void *memory)
 
 /* ---- the tables ---- */
 
-/* Lists the core's tables. Returns their size as one block, with room to align each, or SIZE_MAX if
- * that is too large. */
+/* Lists the core's tables in ret_tables. Returns the size of one block that holds them all,
+ * including padding for alignment, or SIZE_MAX if that block would be too large. */
 static size_t core_list_tables(struct decree_paxos *paxos, struct table ret_tables[TABLES])
 {
     const struct decree_config *config = &paxos->config;
@@ -161,8 +162,9 @@ static size_t core_bytes(const struct decree_config *config)
     return sizeof(struct decree_paxos) + (size_t)2 * DECREE_MEMBERS_MAX * config->proposals_max / 8;
 }
 
-/* Divides the memory behind the core's struct among the bitmaps of its two sets of commands
- * (requests.h). The bits of one member are adjacent, so a small cluster touches few pages. */
+/* Assigns memory to the bitmaps of the core's two sets of commands (requests.h). That memory
+ * directly follows the core's struct. The two bitmaps of each member are adjacent, so a small
+ * cluster touches few pages. */
 static void core_place_requests(struct decree_paxos *paxos)
 {
     uint32_t words = paxos->config.proposals_max / 64;
@@ -274,8 +276,8 @@ int decree_paxos_open_guest(struct decree_paxos **ret_paxos, const struct decree
 static void core_drop_values(struct decree_paxos *paxos)
 {
     decree_value_unref(paxos->configuration);
-    /* Without tables there are no values to release. Then the open has failed, or the tables were
-     * freed while the core was idle. */
+    /* A core without tables has no values to release. It has none if opening it has failed, or
+     * if paxos_rest() has freed them. */
     if (paxos->outbox.held == NULL)
         return;
     outbox_release(&paxos->outbox);
@@ -307,7 +309,8 @@ bool paxos_is_calm(const struct decree_paxos *paxos)
     const struct log *log = &paxos->log;
     struct decree_status status;
 
-    /* A follower may keep votes of an old ballot, for slots that the leader has not used yet. */
+    /* Only a leader must have no unsettled slots. A follower may keep votes of an old ballot
+     * indefinitely, for slots that the present leader has not used yet. */
     decree_paxos_status(paxos, &status);
     if (status.leading && log->last != log->settled)
         return false;

@@ -5,16 +5,18 @@
  * A role appends records, writes messages, holds replies and sets timers. It does not know where
  * they go.
  *
- * Held replies implement the SEND-NOW rule of <decree/paxos.h>. A p1b or p2b is held with the lsn
- * of the last record, and released when the journal has reported that lsn. Its text is written when
- * it leaves, from the acceptor's state at that time. So nothing is copied, and no reply is out of
- * date.
+ * The caller may send every message at once (the SEND-NOW rule of <decree/paxos.h>). So the outbox
+ * holds back each p1b and p2b, together with the lsn of the last record. It releases the reply
+ * when the journal reports that lsn as durable:
  *
  *     hold(p2b, lsn 7)   hold(p2b, lsn 9)   ...      persisted(8) releases the first
  *
- * Votes for adjacent runs that are held in one turn become one vote.
+ * The message is built only when it leaves, from the acceptor's state at that time. So nothing is
+ * copied, and no reply is out of date. Votes for adjacent runs of slots are merged into one p2b if
+ * they are held in the same turn.
  *
- * decree_paxos_take() lends the arrays to its caller. The next call of the core empties them.
+ * decree_paxos_take() lends the outbox's arrays to its caller. The next call of the core empties
+ * them.
  */
 #ifndef DECREE_PAXOS_OUTBOX_H
 #define DECREE_PAXOS_OUTBOX_H
@@ -29,9 +31,10 @@
 #define OUTBOX_SCRATCH_MAX 8192u
 #define OUTBOX_DECISIONS_MAX 4096u
 
-/* The core refuses messages with values while more than this many times proposal_bytes_max wait for
- * the journal. It still takes all other messages. Without heartbeats the node would depose the
- * leader, and the next one would send all values again. */
+/* Limits the bytes of values that wait for the journal to this many times proposal_bytes_max.
+ * Above that, the core refuses messages that carry values. It still takes all other messages,
+ * because without heartbeats this node would depose the leader, and the next leader would send
+ * all values again. */
 #define OUTBOX_WAITING_FACTOR 4u
 
 /* One step adds at most this many messages, held replies and records. The core takes in a message
@@ -92,11 +95,12 @@ struct outbox {
     decree_lsn appended, persisted;
     uint64_t appended_bytes; /* the size of the values in all records so far */
     decree_lsn value_lsn;    /* the lsn of the last record with a value */
-    /* When the record marked_lsn is durable, marked_bytes of the values are durable. */
+    /* A sample for estimating durable_bytes: the records up to marked_lsn have marked_bytes of
+     * values. A new sample is taken when marked_lsn becomes durable. */
     decree_lsn marked_lsn;
     uint64_t marked_bytes;
-    /* A lower bound for the durable bytes of values: marked_bytes as of the last marked_lsn that
-     * became durable. */
+    /* A lower bound for the bytes of values that are durable. It is marked_bytes of the last
+     * sample that became durable. */
     uint64_t durable_bytes;
     uint64_t moved_at_ns; /* when the journal last reported progress, or a reply began to wait */
 

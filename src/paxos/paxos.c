@@ -183,10 +183,14 @@ static int core_step_configure(struct decree_paxos *paxos, struct decree_value *
                       : replica_propose(&paxos->replica, value, DECREE_CONFIGURES, &paxos->outbox);
 }
 
-/* Advances log.settled, the last slot that can be read back from the journal because its DECIDE
- * record is durable. Under load the latest such record is never durable yet, so the core also
- * tracks an earlier one. When the latest one does become durable, it must count at once, because a
- * further decision may need a peer that waits for these slots. */
+/* Advances log.settled, which is the slot of the last durable DECIDE record. Slots up to it can
+ * be read back from the journal.
+ *
+ * Two records are checked. One is an earlier record (decide_lsn), because under load the latest
+ * one is never durable yet. The other is the latest record (recorded_lsn). It cannot be left
+ * until the next decision, because that decision may need the vote of a peer that is waiting for
+ * these slots.
+ */
 static void core_settle_decided(struct decree_paxos *paxos)
 {
     if (paxos->recorded_lsn <= paxos->outbox.persisted) {

@@ -46,8 +46,8 @@ uint64_t peer_settings_heartbeat_ns(const struct peer_settings *settings,
     return least_ns;
 }
 
-/* Returns a member's settings as peer_settings_pack() encodes them, or 0 if they are those of this
- * node, as far as is known. */
+/* Returns a member's settings, as peer_settings_pack() encodes them. Returns 0 if they are
+ * unknown, or equal to this node's. */
 static uint64_t settings_of(const struct peer_settings *settings, decree_node_id id)
 {
     for (uint32_t i = 0; i < settings->count; i++)

@@ -1,20 +1,25 @@
 /* SPDX-License-Identifier: MIT */
-/* peer_settings.h -- compares the three settings of a core that concern its peers. Each heartbeat reports
- * them.
+/* peer_settings.h -- compares the three settings of a core that concern its peers. Each heartbeat
+ * reports them.
  *
- *     proposals_max       decides which commands count as performed, so members that differ could apply
- *                         different ones. A member ignores a peer with another value, and traces that.
- *     log_slots_max       is the room for a peer's votes, so phase 1 could never end. Likewise.
- *     heartbeat_every_ns  may differ: all members send heartbeats as often as the fastest one. So the election
- *                         timeout of each member is longer than the pauses of any leader.
+ *     proposals_max       must be equal. It affects which commands count as already applied, so
+ *                         members that differ could apply different commands.
+ *     log_slots_max       must be equal. With less room than a peer, a member might be unable to
+ *                         hold that peer's votes, and would never finish phase 1.
+ *     heartbeat_every_ns  may differ. All members send heartbeats as often as the fastest one, so
+ *                         any leader's heartbeats come often enough for every election timeout.
  *
- * All other limits of struct decree_config bound only what a node does itself. In particular a node takes
- * values of any size from its peers, because a command that it refused would stop the log.
+ * A member ignores a peer that differs in one of the first two, and reports that in a trace.
  *
- * The field slot of a heartbeat has the settings, from commit e59dd66a on. 0 stands for unknown ones.
+ * All other limits of struct decree_config bound only what a node does itself. In particular a
+ * node takes values of any size from its peers, because a command that it refused would stop the
+ * log.
+ *
+ * The settings are in the field `slot` of a heartbeat, from commit e59dd66a on. 0 means that they
+ * are unknown.
  *
  *     bits 0 to 4     the binary logarithm of proposals_max
- *     bits 5 to 9     that of log_slots_max
+ *     bits 5 to 9     the binary logarithm of log_slots_max
  *     bits 10 to 41   the time between heartbeats in milliseconds, rounded up
  *     higher bits     0; ignored
  */

@@ -2,20 +2,22 @@
 /* reads.h -- serves linearizable reads without a log entry.
  *
  * A read may be answered from the state at slot s if no slot above s was decided when the read
- * arrived. The leader notes s := decided and then checks that it still leads: it starts a round of
- * heartbeats and waits until a read quorum, which includes itself, has answered that it has
- * promised no higher ballot. Every prepare quorum contains one of these members. So no higher
- * ballot was adopted before the round began, and every slot that was decided by then is known to
- * the leader. Other nodes send a READ to the leader.
+ * arrived. The leader takes its last decided slot as s, and then checks that it still leads. For
+ * that it starts a round of heartbeats. It waits until a read quorum, which includes itself, has
+ * answered without naming a higher promise. Other nodes get s by sending a READ to the leader.
  *
- * The answers name only durable promises. That is safe: a p1b leaves only when its promise is
- * durable, and from then on answers name it. So a member that answers without naming it has not
- * sent its p1b yet, and the ballot that needs this p1b is adopted after the read arrived.
+ * This is safe because every prepare quorum shares a member with the read quorum. So no higher
+ * ballot was adopted before the round began, and the leader knows every slot that was decided by
+ * then.
  *
- * All reads that arrive between two takes share a batch. A batch that is confirmed with slot s
- * confirms all batches before it. Batch numbers are never used twice, so an answer to a batch that
- * was given up, because the leader changed or the answer took too long, is ignored (compare etcd
- * issue 20418).
+ * The answers name only durable promises, and that is enough. A member sends a p1b only when its
+ * promise is durable. So if its answer omits a promise, it has not sent that p1b yet. A ballot
+ * that needs this p1b is therefore adopted only after the read arrived.
+ *
+ * All reads that arrive between two calls of decree_paxos_take() share a batch. When a batch is
+ * confirmed with slot s, all earlier batches are confirmed too. A batch is given up if the
+ * leader changes or the answer takes too long. Batch numbers are never reused, so a late answer
+ * to such a batch is ignored.
  */
 #ifndef DECREE_PAXOS_READS_H
 #define DECREE_PAXOS_READS_H
@@ -70,7 +72,8 @@ bool reads_wait(const struct reads *reads);
 /* Marks all waiting reads as sent, in one batch, and returns its number. */
 uint64_t reads_close_batch(struct reads *reads);
 
-/* Notes that the leader has started this heartbeat round for the batch. */
+/* Notes that the leader has started this heartbeat round to confirm the batch. Once the round is
+ * answered, the batch may be read from the state at `slot`. */
 void reads_expect(struct reads *reads, uint64_t round, uint64_t batch, decree_slot slot);
 
 /* Confirms the batches that have waited for this heartbeat round, which a read quorum has
@@ -89,10 +92,10 @@ bool reads_have_moved(const struct reads *reads);
  * themselves. */
 void reads_again(struct reads *reads);
 
-/* Answers confirmed reads: those of the host when their slot is delivered, and those of peers at
- * once. `leading` is this node's ballot if it leads, and lets the peer learn what is decided.
- * Returns false if there was no room for all answers; the caller must then take the effects, and
- * call again. */
+/* Answers the confirmed reads. A read of the host is answered when its slot is delivered, and a
+ * peer's read at once. `leading` is this node's ballot if it leads. The answer includes it, so
+ * that the peer learns which slots are decided. Returns false if there was no room for all
+ * answers; the caller must then take the effects, and call again. */
 bool reads_release(struct reads *reads, decree_slot delivered, struct decree_ballot leading,
                    struct outbox *outbox);
 

@@ -7,8 +7,9 @@
 #include "ballot.h"
 #include "leadership.h"
 
-/* Returns true, and stops phase 1, if a later configuration is decided. This node must learn that
- * configuration before it tries again. */
+/* Returns true, and stops phase 1, if the p1b or this node's log shows that a later
+ * configuration is decided. This node must switch to that configuration before it runs phase 1
+ * again. */
 static bool receive_later_epoch(struct decree_paxos *paxos, const struct decree_message *p1b)
 {
     if (p1b->round <= paxos->outbox.epoch && paxos->log.end == 0)
@@ -38,8 +39,8 @@ static bool receive_next_page(const struct decree_paxos *paxos, struct decree_me
     return acceptor_answer(&paxos->acceptor, &question, &paxos->outbox, page);
 }
 
-/* Passes this node's own p1b to its scout. The promise is durable, so all pages are read now,
- * without further messages. */
+/* Passes this node's own p1b to its scout. A p1b may have several pages of votes. The promise is
+ * durable already, so all pages are read from the local acceptor at once, without messages. */
 static void receive_own_p1b(struct decree_paxos *paxos, const struct decree_message *first)
 {
     const struct scout *scout = &paxos->scout;
@@ -61,8 +62,9 @@ static void receive_p2b(struct decree_paxos *paxos, const struct decree_message 
         (void)commander_on_p2b(&paxos->leader.commander, message, &paxos->outbox);
 }
 
-/* Learns from a leader's message which slots are decided. Every message of a leader reports that
- * for its ballot. */
+/* Learns from a leader's message which slots are decided. Each message of a leader has the last
+ * slot that is decided, and this node's votes in the leader's ballot are then decided up to that
+ * slot. */
 static void receive_hint(struct decree_paxos *paxos, const struct decree_message *message)
 {
     if (message->from != message->ballot.node || ballot_is_bottom(message->ballot))
@@ -90,8 +92,8 @@ static void receive_decision(struct decree_paxos *paxos, const struct decree_mes
     receive_hint(paxos, message);
 }
 
-/* Handles the commands of a peer. A leader proposes them; another node forwards them if it hears
- * the leader itself. */
+/* Handles commands that a peer has sent. If this node leads, it proposes them. Otherwise it
+ * forwards them to the leader, but only if it hears the leader directly. */
 static void receive_propose(struct decree_paxos *paxos, const struct decree_message *message)
 {
     struct leader *leader = &paxos->leader;
@@ -155,8 +157,9 @@ static void receive_heartbeat_ack(struct decree_paxos *paxos, const struct decre
         reads_on_round(&paxos->reads, election_confirmed_round(&paxos->election, outbox));
 }
 
-/* Handles a leader's request to take over. It counts only if its sender still leads as far as this
- * node knows. A repeated one does not restart a running phase 1. */
+/* Handles a leader's request that this node take the lead. The request is ignored unless it
+ * comes from the leader that this node follows. A repeated request does not restart a phase 1
+ * that is running. */
 static void receive_hand_over(struct decree_paxos *paxos, const struct decree_message *message)
 {
     if (ballot_equal(message->ballot, paxos->election.leader))
@@ -211,8 +214,8 @@ void receive_message(struct decree_paxos *paxos, const struct decree_message *me
         break;
     case DECREE_READ_OK:
         receive_hint(paxos, message);
-        /* A higher batch number belongs to a start that this node's journal does not know; see
-         * numbers.h. */
+        /* Ignore an answer to a batch that this start has not sent. Such a batch comes from an
+         * earlier start that this node's journal does not know; see numbers.h. */
         if (message->round <= paxos->reads.batch)
             reads_confirm(&paxos->reads, message->round, message->slot);
         break;

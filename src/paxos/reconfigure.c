@@ -58,8 +58,9 @@ static bool reconfigure_has_same_votes(const struct membership *now, const struc
            now->prepare_quorum == next->prepare_quorum && now->vote_quorum == next->vote_quorum;
 }
 
-/* Returns true if the leader's phase 1 is valid for the next configuration too. That holds if it
- * has asked the same voters, and found nothing in the slot of the change or above it. */
+/* Returns true if the leader may keep its ballot in the next configuration, without a new phase
+ * 1. The voters and quorums must stay the same. Also, the leader's phase 1 must have found no
+ * vote in the slot of the change or above it. */
 static bool reconfigure_keeps_ballot(const struct decree_paxos *paxos,
                                      const struct membership *next)
 {
@@ -70,9 +71,9 @@ static bool reconfigure_keeps_ballot(const struct decree_paxos *paxos,
            reconfigure_has_same_votes(&paxos->outbox.members, next);
 }
 
-/* Changes the configuration of a started core. Unless the leader can keep its ballot, the ballot
- * ends with its configuration. The leader then runs phase 1 in the next one, if it has a vote
- * there. */
+/* Changes the configuration of a core that has started. Usually the leader's ballot ends with
+ * the old configuration, and the leader runs phase 1 again if it is still a voter.
+ * reconfigure_keeps_ballot() has the exception. */
 static void reconfigure_live(struct decree_paxos *paxos, const struct membership *next,
                              uint64_t epoch, struct decree_value *value)
 {
@@ -98,7 +99,8 @@ static void reconfigure_live(struct decree_paxos *paxos, const struct membership
                (next->voters & (1u << membership_index(next, leader))) == 0) {
         election_end_leader(&paxos->election, outbox);
     }
-    /* Send the proposals again, because a leader drops them while a change is open. */
+    /* Send this node's proposals again, because the leader has dropped those that arrived while
+     * the change was being decided. */
     replica_anew(&paxos->replica, outbox);
 }
 
@@ -114,7 +116,8 @@ bool reconfigure_if_due(struct decree_paxos *paxos)
         return false;
     log->end = 0;
     paxos->replica.configured = NULL;
-    /* The command was performed in an earlier slot already. */
+    /* The command is a repetition that was applied in an earlier slot, so the configuration
+     * stays. */
     if (value == NULL)
         return true;
     if (!configuration_of(&command, epoch, paxos->config.self, &next)) {

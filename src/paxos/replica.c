@@ -191,8 +191,9 @@ static void replica_perform(struct replica *replica, const struct decree_pvalue 
                               decided->command.sequence, decided->command.sequence);
     if (origin == DECREE_MEMBERS_MAX ||
         requests_seen(&replica->performed, origin, &decided->command)) {
-        /* Unless it changes the configuration, the repeated command becomes a no-op. Such a change
-         * stays, because its epoch shows that it is new. */
+        /* A repeated command becomes a no-op. The exception is a change of the configuration
+         * that is valid for the present epoch: the epoch proves that the change has not been
+         * made yet. */
         if (decided->slot != replica->log->end)
             decision->command = (struct decree_command){0};
         return;

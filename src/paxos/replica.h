@@ -6,10 +6,11 @@
  *     decisions   the log up to log.decided; slot_out is log.delivered + 1
  *
  * In the paper a replica gives a slot to each command, and proposes it again if another command
- * wins the slot. Here the leader gives out slots. The replica sends its proposals to the leader
- * until each is decided, and sends them again whenever the leader changes or none was performed for
- * a while. So a command may be decided twice. It is performed once: all replicas skip the second
- * one, since what was performed before follows from the log.
+ * wins the slot. Here the leader gives out slots, and the replica sends its proposals to the
+ * leader. It sends them again whenever the leader changes, or none was performed for a while.
+ *
+ * So a command may be decided in two slots, but it is performed (applied) only once. All replicas
+ * skip the second slot alike, because each can tell from the log which commands were performed.
  */
 #ifndef DECREE_PAXOS_REPLICA_H
 #define DECREE_PAXOS_REPLICA_H
@@ -45,8 +46,8 @@ struct replica {
      * hint_last. */
     struct decree_ballot hint;
     decree_slot hint_last;
-    /* The command of the next configuration, once it is delivered. The replica holds one
-     * reference. */
+    /* A command that changes the configuration, from its delivery until the core has switched to
+     * it. The replica holds one reference. */
     struct decree_value *configured;
 };
 
@@ -70,8 +71,8 @@ void replica_anew(struct replica *replica, struct outbox *outbox);
  * this when none of them was applied for a while. */
 void replica_again(struct replica *replica, struct outbox *outbox);
 
-/* Notes a leader's report that every slot up to this one is decided. So where the log has a pvalue
- * of the leader's ballot, that one is decided. */
+/* Notes a leader's report that every slot up to this one is decided. If this node's vote in such
+ * a slot has the leader's ballot, the vote is for the decided command. */
 void replica_hint(struct replica *replica, struct decree_ballot ballot, decree_slot slot);
 
 /* Decides the slots that replica_hint() has reported as decided. Returns true if there was one. */
@@ -81,8 +82,9 @@ bool replica_decide(struct replica *replica, const struct outbox *outbox);
  * caller must then take the effects, and call again. */
 bool replica_deliver(struct replica *replica, struct outbox *outbox);
 
-/* Checks whether a decided command with this node's id comes from a start that its journal does not
- * know (numbers.h). The command has this incarnation, and a sequence between low and high. */
+/* Checks whether decided commands with this node's id come from a start that its journal does
+ * not know (numbers.h), and sets replica.twin if so. The commands have this incarnation, and
+ * sequences between `low` and `high`. */
 void replica_look_for_twin(struct replica *replica, uint64_t incarnation, uint64_t low,
                            uint64_t high);
 

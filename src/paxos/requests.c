@@ -76,8 +76,9 @@ void requests_mark(struct requests *requests, uint32_t member, const struct decr
         return;
     if (requests_incarnation(command) > window->incarnation)
         requests_reset(requests, window, requests_incarnation(command));
-    /* A correct origin never has more than `width` commands open. If one does, its oldest commands
-     * count as seen, on all nodes alike. */
+    /* A correct origin never has more than `width` commands open. If a sequence lies further
+     * ahead anyway, the window moves up to it, and the commands that drop out count as seen. All
+     * nodes do this in the same way. */
     if (command->sequence > window->low + 2 * (uint64_t)requests->width) {
         requests_reset(requests, window, window->incarnation);
         window->low = command->sequence - requests->width;

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 /* requests.h -- keeps sets of command ids, so that each command is applied only once.
  *
- * A command is named <origin, incarnation, sequence>. An origin numbers its commands without gaps
- * and has at most proposals_max of them open. So for each origin a low-water mark and that many
- * bits are enough.
+ * A command's id is <origin, incarnation, sequence>. An origin numbers its commands without
+ * gaps, and has at most proposals_max of them open. So for each origin, a set needs only the
+ * sequence up to which it has all commands, and one bit for each of the next proposals_max
+ * sequences.
  *
- * The replica keeps the set of performed commands. It follows from the decided log, so it is the
- * same on all nodes (PMMC section 2.1: a command that is decided again in a later slot is not
- * performed again). The leader keeps the set of commands that it has proposed in its ballot.
+ * The replica keeps the set of applied commands, and skips a command that is decided again in a
+ * later slot (PMMC section 2.1). That set depends only on the decided log, so it is the same on
+ * all nodes. The leader keeps the set of commands that it has proposed in its ballot.
  */
 #ifndef DECREE_PAXOS_REQUESTS_H
 #define DECREE_PAXOS_REQUESTS_H

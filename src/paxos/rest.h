@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /* rest.h -- lets an idle core free most of its memory. The functions are in open.c.
  *
- * The tables of a core take 9 MB with the default limits. A core that is opened with `pages` has
- * them in one block of fresh pages, and can give that block back while all tables are empty. Its
- * log keeps few slots (log.h). None of this changes what the core does, except that a peer gets
- * more of the decided slots from the journal.
+ * The tables of a core take 9 MB with the default limits. A core that is opened with the
+ * allocator `pages` keeps its tables in one block, and can free that block while all tables are
+ * empty. The log of such a core also keeps only few old slots in memory (log.h). The core
+ * behaves as usual, except that it more often reads decided slots from the journal when a peer
+ * asks for them.
  */
 #ifndef DECREE_PAXOS_REST_H
 #define DECREE_PAXOS_REST_H
@@ -38,7 +39,8 @@ void paxos_rest(struct decree_paxos *paxos);
  * if memory runs out. */
 bool paxos_rise(struct decree_paxos *paxos);
 
-/* Calls pages_trim() for the core's struct and the bitmaps that follow it in memory. */
+/* Returns the pages that contain only zeros to the system, both in the core's struct and in the
+ * bitmaps that follow it; see pages.h. */
 void paxos_trim(struct decree_paxos *paxos);
 
 #endif

@@ -98,8 +98,8 @@ static bool saved_read(const uint8_t *data, size_t size, struct saved *ret_saved
     return true;
 }
 
-/* Reads the saved configuration, which follows the members' entries of members_bytes in all.
- * Errors: CORRUPT. */
+/* Reads the saved configuration. It follows the members' entries, whose total size is
+ * members_bytes. Errors: CORRUPT. */
 static int saved_read_configuration(struct saved *saved, size_t members_bytes)
 {
     struct reader reader = saved->members;
@@ -117,8 +117,8 @@ static int saved_read_configuration(struct saved *saved, size_t members_bytes)
     return size == 0 ? 0 : configuration_decode(reader.at, size, &saved->configuration);
 }
 
-/* Returns false if the saved incarnation of this node is so high that later starts, which count on
- * from it, could run out of numbers. */
+/* Returns false if the snapshot has an incarnation of this node that is too high. Later starts
+ * continue from that number, and could run out of incarnations. */
 static bool saved_leaves_incarnations(const struct saved *saved, decree_node_id self,
                                       size_t member_bytes)
 {
@@ -207,8 +207,9 @@ static void core_load_members(struct decree_paxos *paxos, struct saved *saved)
     assert(!saved->members.failed);
 }
 
-/* Takes over the snapshot's configuration. At a restart, the cluster's first configuration comes
- * from struct decree_config. Errors: NOMEM, CORRUPT. */
+/* Switches the core to the snapshot's configuration. If that is still the cluster's first
+ * configuration, a founder keeps the one from struct decree_config instead. Errors: NOMEM,
+ * CORRUPT. */
 static int core_load_configuration(struct decree_paxos *paxos, const struct saved *saved)
 {
     const struct decree_members *configuration = &saved->configuration;
@@ -229,8 +230,9 @@ static int core_load_configuration(struct decree_paxos *paxos, const struct save
     return 0;
 }
 
-/* Stops leading and scouting, because a snapshot is loaded. The node may have sent p2a messages, or
- * counted promises, for slots that the snapshot contains, and it is simpler to resign. */
+/* Stops leading and scouting, because a snapshot is being loaded. The node may have sent p2a
+ * messages, or counted promises, for slots that the snapshot contains. Resigning is simpler than
+ * correcting that state. */
 static void core_resign(struct decree_paxos *paxos)
 {
     if (!paxos->leader.active && !paxos->scout.running)

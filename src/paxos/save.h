@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* save.h -- saves and loads the core's part of a snapshot, and lets the journal be cut there.
+/* save.h -- saves and loads the core's part of a snapshot, so that the journal's older records can
+ * be deleted.
  *
  *     bytes   0  4  version of this form: 1; 2 after a change of members
  *             4  4  bytes in all
@@ -16,14 +17,15 @@
  * Numbers are little-endian. Commit 17d1314 is the first that writes version 2.
  *
  * WHY A CUT IS SAFE. A node must never forget its incarnation, its promise, or a vote that another
- * node may still ask for. Votes for slots up to the snapshot's need not be kept: these slots are
+ * node may still ask for. Votes up to the snapshot's slot need not be kept. These slots are
  * decided, so this node never votes there again, and a scout that asks learns that they are decided.
- * All else is in the rewritten records. These come from the present state, and all changes after it
- * have records behind them. So the journal from the first rewritten record on restores, with the
- * snapshot, the same acceptor as the whole journal.
  *
- * Nothing of another node's acceptor is in the bytes. So a node that loads a peer's snapshot keeps its
- * own promise and votes.
+ * core_rewrite() appends new records for everything else, from the present state. Each later change
+ * has its own record after these. So the journal may be cut before the first rewritten record: the
+ * rest of it and the snapshot restore the same acceptor as the whole journal would.
+ *
+ * A snapshot contains no promise and no vote. So a node that loads a peer's snapshot keeps its own
+ * promise and votes.
  */
 #ifndef DECREE_PAXOS_SAVE_H
 #define DECREE_PAXOS_SAVE_H

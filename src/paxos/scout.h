@@ -2,14 +2,14 @@
 /* scout.h -- implements the scout, which runs phase 1 for one ballot (PMMC section 2.3, process
  * Scout).
  *
- *     p1a to this node's own acceptor: its promise, once durable, is the claim to the ballot
- *     p1a to all others; from a prepare quorum p1b(b, accepted):
- *         pvalues := for each slot the one with the highest ballot
- *         adopted(b, pvalues)
+ *     1. Send p1a to this node's own acceptor. Its durable promise reserves the ballot.
+ *     2. Send p1a to all others, and wait for p1b(b, accepted) from a prepare quorum. Then:
+ *            pvalues := for each slot the one with the highest ballot
+ *            adopted(b, pvalues)
  *
- * An acceptor answers in pages. The scout names a slot, and the page has the first run of
- * votes at or after that slot. The scout asks for further pages until it has the acceptor's last
- * vote. After its promise an acceptor accepts nothing in lower ballots, so the pages fit together.
+ * An acceptor answers in pages. The scout names a slot, and the page has the first run of votes at
+ * or after that slot. The scout asks for further pages until it has the acceptor's last vote. After
+ * its promise an acceptor accepts nothing in lower ballots, so the pages are consistent.
  *
  * Slots that any answer reports as decided need no proposal: catch-up learns them. The highest such
  * slot is `base`, and the scout keeps only the pvalues above it. It misses none of these, because
@@ -18,7 +18,7 @@
  * In the paper the scout also sends preempted(b') when a p1b names a higher ballot b', and exits.
  * Here leadership_check_preempted() in leadership.c does both, for scouts and commanders, before a
  * message reaches them. The scout ignores answers in other ballots than its own. leadership.c also
- * starts the scout, and takes the adopted ballot to the leader.
+ * starts the scout, and passes the adopted ballot to the leader.
  */
 #ifndef DECREE_PAXOS_SCOUT_H
 #define DECREE_PAXOS_SCOUT_H
@@ -27,7 +27,8 @@
 
 struct scout {
     bool running;
-    /* This node's own promise is durable and read, so the other members may be asked. */
+    /* This node's own promise is durable, and the scout has read this node's votes. The other
+     * members may now be asked. */
     bool claimed;
     bool holding;                /* The ring `pvalues` has entries. */
     decree_slot lowest, highest; /* All entries of `pvalues` lie between these slots. */

@@ -15,10 +15,11 @@
  * member voted in b before it promised b', so its promise reported v. No vote between b and b' was
  * for another value. So b' proposes v.
  *
- * A node is its own acceptor too. Its promise to itself, once durable, is its claim to the ballot.
- * The other members hear of the ballot only then, so no ballot is used twice. For each member the
- * acceptor keeps only its latest answer. That leaves with the first take after its record is
- * durable, and is written then, from the state at that time.
+ * A proposer first gets the promise of its own acceptor. It asks the other members only when that
+ * promise is durable, so it never uses a ballot twice, even after a crash.
+ *
+ * The acceptor keeps only its latest answer for each member. The answer is sent when its record is
+ * durable and the caller next takes the effects. It is built only then, from the state at that time.
  */
 #include "synod_inside.h"
 
@@ -136,8 +137,8 @@ static void synod_begin_ballot(struct decree_synod *synod)
     synod_on_prepare(synod, synod->members.self, synod->ballot);
 }
 
-/* Begins a new ballot, unless this node's own answer still waits for the journal. A new ballot
- * would then only add to the journal's work. */
+/* Begins a new ballot. But if this node's own acceptor is still waiting for the journal, the
+ * retry is postponed, because a new ballot would only add to the journal's work. */
 static void synod_retry(struct decree_synod *synod)
 {
     if (synod->owed[synod->members.self].type == DECREE_SYNOD_NONE)
@@ -148,8 +149,8 @@ static void synod_retry(struct decree_synod *synod)
 
 static void synod_ask_for_votes(struct decree_synod *synod)
 {
-    assert(synod->best_value !=
-           NULL); /* a node begins a ballot only after it has proposed or voted */
+    /* a node begins a ballot only after it has proposed or voted */
+    assert(synod->best_value != NULL);
     synod->phase = SYNOD_ACCEPTING;
     synod->to_prepare = 0;
     synod->to_accept = membership_others(&synod->members);

@@ -8,8 +8,9 @@
 #include "membership.h"
 #include "prng.h"
 
-/* One batch of effects has at most this many messages for a member: an answer, a prepare or an
- * accept, and a request for the value; or else a decision. */
+/* One batch of effects has at most this many messages for a member. Before the decision, these
+ * may be an answer, a prepare or an accept, and a request for the value. Afterwards, the
+ * decision is sent instead. */
 #define MESSAGES_PER_MEMBER 4u
 
 enum synod_phase { SYNOD_IDLE, SYNOD_PREPARING, SYNOD_ACCEPTING };

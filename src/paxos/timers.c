@@ -9,8 +9,9 @@
  * before it tries to lead again. That is even longer than members of the lowest rank wait. */
 #define GIVEN_WAY_ELECTIONS 3u
 
-/* Returns true while this node waits, so that others can become leader first. The delay begins anew
- * after each leader. A leader that continues after a change of members does not wait. */
+/* Returns true while this node holds back its phase 1, so that others can become leader first.
+ * The wait begins anew each time a leader is lost. A leader that runs phase 1 again after a
+ * change of members does not wait. */
 static bool timers_lets_others_scout(struct decree_paxos *paxos)
 {
     uint64_t now_ns = paxos->outbox.now_ns, wait_ns = paxos->reluctance_ns;
@@ -36,9 +37,10 @@ static void timers_on_scout(struct decree_paxos *paxos)
         election_wait(&paxos->election, &paxos->outbox);
 }
 
-/* Returns true if the leader has tried for too long to learn the slots below its first one. The
- * member that reported them as decided may have failed, and the others may not know them. Then only
- * a new phase 1 without that member finds the commands to propose for them. */
+/* Returns true if this leader has tried for too long to learn the decided slots that precede its
+ * own proposals. The member that reported them as decided in phase 1 may have failed, and the
+ * others may not know the decisions. Only a new phase 1 without that member can then find the
+ * commands for these slots. */
 static bool timers_is_stuck_behind(const struct decree_paxos *paxos)
 {
     return paxos->leader.active && paxos->log.decided + 1 < paxos->leader.commander.first &&
@@ -68,8 +70,8 @@ static void timers_on_heartbeat(struct decree_paxos *paxos)
         leadership_hand_over(paxos, successor);
 }
 
-/* Returns how long phase 1 waits for the next page of a p1b before it gives up. On a slow link a
- * page may take longer, so the time grows with each ballot that this node loses. */
+/* Returns how long phase 1 waits for the next page of a p1b before it gives up. The timeout
+ * grows with each ballot that this node loses, because it may be too short for a slow link. */
 static uint64_t timers_scout_timeout_ns(const struct decree_paxos *paxos)
 {
     return paxos->config.suspect_after_ns +
@@ -86,8 +88,8 @@ static void timers_on_prepare(struct decree_paxos *paxos)
         scout_on_timer(&paxos->scout, &paxos->outbox);
 }
 
-/* Sets the timer that repeats reads. The wait has a random part, so nodes that found the leader
- * full do not ask again at the same time. */
+/* Sets the timer that sends reads again. A leader drops reads while its queue is full. The wait
+ * has a random part, so that the nodes whose reads were dropped do not all ask again at once. */
 void timers_watch_reads(struct decree_paxos *paxos)
 {
     struct outbox *outbox = &paxos->outbox;
@@ -104,8 +106,8 @@ static void timers_on_read(struct decree_paxos *paxos)
     const struct reads *reads = &paxos->reads;
 
     if (!reads_have_moved(reads)) {
-        /* Send the reads again. Answers to the earlier attempt are ignored from now on, so the next
-         * interval is longer. */
+        /* Send the reads again, and double the timeout. Answers to the earlier attempt are now
+         * ignored, so with a timeout that is too short no read would ever be confirmed. */
         reads_again(&paxos->reads);
         if (reads->doublings < READS_DOUBLINGS_MAX)
             paxos->reads.doublings++;
