@@ -1,59 +1,68 @@
 /* SPDX-License-Identifier: MIT */
 /* append.c -- appends the next version of a key, for a set without a version, a compare-and-set or
- * a delete.
+ * a delete. It has two steps:
  *
  *     hold the key   A prepare quorum promises ballot b for every version, and reports its latest
- *                    votes. The highest version among them, h, is completed in b unless it is
- *                    known to be chosen.
+ *                    votes. Let h be the highest version among them. Unless h is known to be
+ *                    chosen, its vote is completed (proposed again) in b.
  *     propose        The operation's value is proposed at h + 1, in b: one round trip. The next
  *                    operations continue from there, until a refusal shows that another proposer
  *                    competes. Sets that wait meanwhile are proposed together, at h + 1, h + 2, ...:
  *                    a run (run.h). A compare-and-set and a delete go alone.
  *
- * A promise stays for ever. So a request that fails on an absent key begins with a query, unless this node
- * has a vote for the key. If the query finds nothing, the request ends like a get, and leaves no trace.
+ * An acceptor keeps a promise for ever, even for a key that does not exist. So a request that would
+ * fail on an absent key begins with a query instead, unless this node has a vote for the key. If
+ * the query finds nothing, the request fails without having stored anything.
  *
  * NO HOLE. Version h + 1 is proposed only when h is known to be chosen, or when the key has no
  * version yet. The later versions of a run are chosen only after the version below, by (R) in run.h.
  *
- * THE LATEST. A proposer that holds the key in b, with latest version h, appends after everything
- * that was set before the promise: if a version above h had been chosen, a member of the prepare
- * quorum would have reported it. Nor can another proposer have set a version since: it would need
- * votes in a higher ballot, and before these the promises of a prepare quorum. Every vote quorum
- * shares a member with that one, and this member refuses b. (A promise for a single version near
- * the end counts for the whole key, see cell.h. Otherwise a set of a given version could get in
- * between.) So an accepted append was the latest version at some time between request and answer.
- * The versions of a run take effect in their order, each when it is chosen, and so while its set waits.
- * Therefore sets, gets and compare-and-sets without a version are linearizable.
+ * THE LATEST. Let a proposer hold the key in b, with latest version h. No version above h was chosen
+ * before the promise, or a member of the prepare quorum would have reported it. If the proposal
+ * succeeds, no other proposer has set a version since then either. That proposer would have needed
+ * a prepare quorum for a higher ballot. Every vote quorum shares a member with that quorum, and
+ * this member would have refused b. (This also covers a set of a given version, because a promise
+ * for one of the newest versions counts for the whole key; see cell.h.)
  *
- * EXACTLY ONCE. Marks tell equal values apart. After a refusal the operation does not know whether
- * its value was chosen at the version where it was tried. The next promise shows it. In a higher
- * ballot, a prepare quorum reports version h:
- *     h < tried   No quorum can have voted at tried, and none can in the lower ballot. But a member
- *                 outside the quorum may have the vote, and a later ballot may complete it. So the
- *                 value is proposed at the same version again. That is h + 1, or follows it in the
- *                 rest of the run. Therefore a set that is given up stays in its run while a later
- *                 one waits.
+ * So an accepted append was the latest version at some time between request and answer. The
+ * versions of a run take effect in their order, each when it is chosen, which is before its set is
+ * answered. Therefore sets, gets and compare-and-sets without a version are linearizable.
+ *
+ * EXACTLY ONCE. Each proposal has a mark (mark.h), which tells equal values apart. Let `tried` be the
+ * version at which an operation has proposed its value. After a refusal, the operation does not know
+ * whether the value was chosen there. It finds out in a higher ballot, from the version h that the
+ * prepare quorum reports:
+ *     h < tried   The value was not chosen, and cannot be chosen in the old ballot any more. But a
+ *                 member outside the quorum may have the vote, and a later ballot may complete it.
+ *                 So the value is proposed at the same version again. That version is h + 1, or a
+ *                 later one of the same run. To keep these positions, a set that has timed out
+ *                 stays in its run while a later set waits.
  *     h = tried   The vote found there is completed. It is this value, or this value has lost.
- *     h > tried   Some value is chosen at tried, unless it is a hole. A query for that
- *                 version shows which. If it is compacted, nobody knows: the answer is LOST.
- *                 The held ballot is not used for this question: on a busy key a newer ballot would
- *                 refuse it every time, and the operation would never end. The sets of a run mostly
- *                 need no query, because this node's acceptor has heard the decisions.
+ *     h > tried   Some value is chosen at `tried`, unless that version is a hole. A query for the
+ *                 version shows which value. If the version is compacted, nobody knows, and the
+ *                 answer is LOST. The query does not use the held ballot, because on a busy key
+ *                 newer ballots would defeat it every time. The sets of a run mostly need no
+ *                 query, because this node's acceptor has heard the decisions.
  * The value is tried at another version only when it is known to have lost.
  *
- * HOLES. A set of a given version can make h > tried while tried is empty. A minority may have the vote, or
- * get it later, and a request for that very version could then choose it. So the append prepares that version.
- * If it is still empty, a quorum votes for a seal, a blank (mark.h) after which the value has lost there for
- * ever. Questions for the latest version do not see the seal, but they find h. While a member may not know
- * blanks, the answer is LOST instead.
+ * HOLES. A set of a given version can jump over `tried`, so that h > tried although `tried` is empty.
+ * A minority may still have the append's vote there, or get it later. A request for that very
+ * version could then choose it. To rule that out, the append prepares the version. If it is still
+ * empty, a quorum votes for a seal, which is a vote for no value (BLANKS in mark.h). After that, the
+ * append's value can never be chosen there. A question for the latest version ignores the seal, and
+ * finds h. If some member's release may not know seals, the append answers LOST instead.
  *
- * OVERTAKEN. A held ballot may be older than a named version above it, which was set before the request. That
- * ballot cannot choose the value then, but a later one could complete it, below the latest version. A set that jumps
- * mostly prevents this (set_version.c), but an outsider does not. So an append whose value is chosen in another ballot than
- * the held one waits for the next promise, which reports the highest named version. If that is above its own, the
- * answer is LOST. So it is if an outsider has chosen the same bytes there, because an outsider drops the mark of a
- * vote that it completes.
+ * OVERTAKEN. A set of a given version may jump ahead after this node got its held ballot, but before
+ * an append is requested. The held ballot can then no longer choose the append's value. But a later
+ * ballot could complete that value, and the append would seem to succeed below the latest version.
+ * A member's set that jumps mostly prevents this (set_version.c). A proposer outside the cluster
+ * does not.
+ *
+ * So if an append's value is chosen in another ballot than the held one, the append waits for the
+ * next promise. That promise reports the highest version that a client has given explicitly. If
+ * this version is above the append's, the answer is LOST. The answer is also LOST if a proposer
+ * outside the cluster has chosen the same bytes at `tried`. Such a proposer drops the mark of a vote
+ * that it completes, so nobody can tell whose value it is.
  *
  * The appends that were tried are at the head of the key's list, in the order of their versions. The
  * first one runs the rounds for all of them.
@@ -86,8 +95,9 @@ static void append_hold_key(struct decree_registers *registers, struct operation
     round_prepare(registers, operation->cell, &operation->round, 0);
 }
 
-/* Returns how many appends are proposed together now (run.h): those of an earlier proposal that are
- * still open, and sets that fit behind them. */
+/* Returns how many appends, from `first` on, are now proposed together as a run (run.h). The run
+ * has all appends that were proposed before and are still open, and then as many waiting sets as
+ * fit. */
 static uint32_t append_count_run(const struct decree_registers *registers,
                                  const struct operation *first)
 {
@@ -105,7 +115,8 @@ static uint32_t append_count_run(const struct decree_registers *registers,
     return count;
 }
 
-/* Returns an append's proposal for the version that is `place` + 1 above the latest one. */
+/* Builds an append's proposal, and notes in the operation that it is tried. `place` is the
+ * append's position in its run: place 0 gets the version after the latest one. */
 static struct round_vote append_try(struct operation *operation, uint32_t place)
 {
     const struct cell *cell = operation->cell;
@@ -155,8 +166,8 @@ static void append_propose(struct decree_registers *registers, struct operation 
     round_propose(registers, cell, &operation->round, &proposal, cell->hold_chosen);
 }
 
-/* Ends an append with an error, because the latest version, in operation->seen, is not the one that
- * it needs. */
+/* Fails a compare-and-set that expected another version, or a delete of an absent key.
+ * operation->seen has the latest version. */
 static void append_conflict(struct decree_registers *registers, struct operation *operation)
 {
     const struct round_vote *latest = &operation->seen;
@@ -207,14 +218,17 @@ static void append_begin(struct decree_registers *registers, struct operation *o
         operation->step = STEP_PEEK;
         round_query(registers, cell, &operation->round, 0);
     } else {
-        append_hold_key(registers, operation); /* another node may have set the expected version */
+        /* Get a new promise. If the append does not fit the latest version that this node knows,
+         * another node may have set the expected one since. */
+        append_hold_key(registers, operation);
     }
 }
 
 /* --- outcomes --- */
 
-/* Returns the chosen vote at the version where an append has proposed its value. It is borrowed,
- * and has no value if it is unknown. `best` and `run` come from the round that has just ended. */
+/* Returns the vote that was chosen at the version where an append has proposed its value. The
+ * result is borrowed. Its value is NULL if the outcome is unknown. `best` and `run` are the
+ * results of the round that has just ended. */
 static struct round_vote append_find_chosen(const struct operation *operation,
                                             const struct round_vote *best, struct run *run)
 {
@@ -223,7 +237,8 @@ static struct round_vote append_find_chosen(const struct operation *operation,
 
     if (round_vote_is_filled(best) && best->version == operation->tried)
         return *best;
-    /* A delete needs a round for its own version, because only that compacts the key. */
+    /* A delete accepts only the result of a round for its own version, because only such a round
+     * also drops the key's older versions (DELETION in round.h). */
     if (operation->kind == DECREE_REGISTER_DELETE)
         return (struct round_vote){.value = NULL};
     if (in_round != NULL && in_round->vote.decided)
@@ -237,8 +252,8 @@ static struct round_vote append_find_chosen(const struct operation *operation,
                                .value = known->value};
 }
 
-/* Queues an append again after another value was chosen at the version where it was proposed. It
- * waits before the appends that were not proposed yet. */
+/* Queues an append again, because its value has lost at the version where it was proposed. It
+ * goes ahead of the appends that were not proposed yet. */
 static void append_try_elsewhere(struct decree_registers *registers, struct operation *operation,
                                  struct operation *untried)
 {
@@ -254,7 +269,8 @@ static void append_try_elsewhere(struct decree_registers *registers, struct oper
         operation_move_before(operation, untried);
 }
 
-/* Returns true if nobody can tell whether the append has taken effect; see OVERTAKEN above. */
+/* Returns true if nobody can tell whether the append has taken effect as the latest version; see
+ * OVERTAKEN at the head of this file. */
 static bool append_is_in_doubt(const struct operation *operation, const struct round_vote *chosen)
 {
     if (append_is_own(operation, chosen))
@@ -265,7 +281,9 @@ static bool append_is_in_doubt(const struct operation *operation, const struct r
            (chosen->mark.node == 0 && operation_has_bytes(operation, chosen->value));
 }
 
-/* Answers an append whose value was proposed, or queues it again, if its outcome is known. */
+/* Acts on the outcome of an append's proposal. If its value was chosen, the append succeeds. If
+ * another value was chosen, it is queued again. If the outcome can never be known, it ends with
+ * LOST. Otherwise it keeps waiting. */
 static void append_judge(struct decree_registers *registers, struct operation *operation,
                          const struct round_vote *chosen, struct operation *untried)
 {
@@ -281,8 +299,9 @@ static void append_judge(struct decree_registers *registers, struct operation *o
         append_try_elsewhere(registers, operation, untried);
 }
 
-/* Continues after the round of the key's first append has ended. It settles all appends that were
- * proposed up to the latest version, and goes on with the one that is then first. */
+/* Continues after the round of the key's first append has ended. It handles the outcome of each
+ * append that was proposed at or below the latest version. Then it begins the append that is now
+ * first in the list. */
 static void append_go_on(struct decree_registers *registers, struct operation *first)
 {
     struct cell *cell = first->cell;
@@ -291,7 +310,9 @@ static void append_go_on(struct decree_registers *registers, struct operation *f
     struct round_vote best = {.value = NULL};
 
     round_vote_set(&best, &first->round.best);
-    first->round.run = NULL; /* the first append may end before the others */
+    /* Take ownership of the run. Otherwise it would be freed with `first`, which may end before
+     * the other appends are handled. */
+    first->round.run = NULL;
     while (append_was_tried(untried))
         untried = untried->next;
     for (struct operation *operation = first;
@@ -338,8 +359,8 @@ static void append_prepare_tried(struct decree_registers *registers, struct oper
     round_prepare(registers, operation->cell, &operation->round, operation->tried);
 }
 
-/* Continues after a query or a prepare of the version at which the value was proposed; see HOLES
- * above. */
+/* Continues after a query or a prepare of the version at which the append's value was proposed.
+ * If that version is empty, it is sealed; see HOLES at the head of this file. */
 static void append_on_looked(struct decree_registers *registers, struct operation *operation)
 {
     if (round_vote_is_filled(&operation->round.best))
@@ -419,7 +440,7 @@ static void append_on_outcome(struct decree_registers *registers, struct operati
         if (looks)
             append_prepare_tried(registers, operation);
         else if (operation->round.trips == 0)
-            /* the append has only waited for this node's start */
+            /* no round was sent yet: the append has only waited for this node to finish starting */
             append_begin(registers, operation);
         else
             append_hold_key(registers, operation);
@@ -433,8 +454,9 @@ static void append_on_outcome(struct decree_registers *registers, struct operati
 
 /* --- deadlines --- */
 
-/* Ends an append with LOST. It may have sent its value to some acceptors. A ballot has one value
- * for each version, so the key's ballot must not be used again, unless the round goes on. */
+/* Ends an append with LOST. Some acceptors may already have its value, and a ballot must never
+ * propose two values for one version. So if this append runs the key's round, the held ballot is
+ * given up. For any other append the round goes on. */
 static void append_drop(struct decree_registers *registers, struct operation *operation)
 {
     if (operation == operation->cell->appends.head)

@@ -1,27 +1,31 @@
 /* SPDX-License-Identifier: MIT */
-/* catch_up.h -- members fetch the versions that they have missed, in the background.
+/* catch_up.h -- lets members fetch the register versions that they have missed, in the background.
  *
  *     source                                     peer
  *     list: keys and versions, no values  -->    gets each listed version that it does not know as chosen
  *                                         <--    done, when the new versions are durable
  *
- * Every member is a source for every other one, with one open list at a time. After a start of either node,
- * the source lists all its versions once. Then it lists only its changes (changes.h), when they are older than
- * a retransmission interval. By that time the peer mostly has them. So an idle cluster sends nothing.
+ * Every member is a source for every other one, and has at most one unconfirmed list for each. After
+ * either node has started, the source lists all its versions once. From then on it lists only its
+ * changes (changes.h), so an idle cluster sends nothing. A change is listed only when it is older
+ * than a retransmission interval, because by then the peer mostly has it anyway.
  *
- * SAFETY. The peer fetches with ordinary gets, so a list cannot make it learn a value that is not chosen.
- * Besides it adopts decisions and compactions, as a copy does (copy.c).
+ * SAFETY. The peer fetches with ordinary gets, so a list cannot make it learn a value that is not
+ * chosen. It also adopts the decisions and compactions in a list, which is always safe (copy.c).
  *
- * COMPLETENESS. A list has undecided votes too, because nobody may know that they are chosen. A value is chosen
- * when the last vote of a quorum is given, and that vote is listed afterwards. So the get finds the value. When a
- * peer has confirmed all lists of a source, it has each chosen version that the source has, or a compaction.
+ * COMPLETENESS. A list has undecided votes too, because a value may be chosen without any member
+ * knowing it. A value is chosen when the last vote of a quorum is given. That vote is listed
+ * afterwards, so the get that it causes finds the value. When a peer has confirmed all lists of a
+ * source, it has each chosen version that the source has, or has compacted that version.
  *
- * CONFIRMATION. For a backup, a member asks its peers whether it has all their versions. A source answers once the member
- * has confirmed the lists of all that the source had when the question came. A chosen value has a vote in each prepare
- * quorum. So with the answers of such a quorum, the member has a vote or the decision for each value chosen before it asked.
+ * CONFIRMATION. Before a backup, a member asks each source whether the member has all its versions.
+ * The source notes what it has when the question arrives, and answers when the member has confirmed
+ * the lists of all that. Each prepare quorum has a vote for every chosen value. So once a prepare
+ * quorum has answered, the member has a vote or the decision for each value that was chosen before
+ * it asked.
  *
- * BYTES. Lists travel as notes between engines (member/messages.h), which earlier releases ignore. Commit aa5aff4a is
- * the first that sends them. All numbers are varints:
+ * BYTES. Lists travel as notes between engines (member/messages.h), which earlier releases ignore.
+ * Commit aa5aff4a is the first that sends them. All numbers are varints:
  *
  *     CATCH_UP_NOTE
  *     1 list   number; the count of versions that follow in later lists; then stretches, each:
@@ -39,7 +43,8 @@
 
 #define CATCH_UP_NOTE 4u
 #define CATCH_UP_LIST_VERSIONS_MAX 4096u
-/* The catch-up runs at most this many gets at a time. Each may hold a value from every member. */
+/* The catch-up runs at most this many gets at a time. This limits memory, because each get may
+ * hold a value from every member. */
 #define CATCH_UP_FETCHES_MAX 16u
 /* A member counts as late when it has been behind for this many retransmission intervals. */
 #define CATCH_UP_LATE_RETRIES 10u
@@ -67,8 +72,9 @@ struct catch_up_outgoing {
     uint64_t due_ns;           /* when the list is sent next */
     uint32_t sendings;
     uint64_t since_ns; /* when the peer had last confirmed all lists */
-    /* The peer has last asked whether it has all versions of this node. `question` is the number of
-     * that request, and question_position the value of changes.end when it arrived. */
+    /* The peer's last question whether it has all versions of this node (catch_up_ask()).
+     * `question` is its number, and question_position is the value of changes.end when it
+     * arrived. */
     uint64_t question, question_position;
     bool owes_answer;
 };
@@ -98,8 +104,9 @@ struct decree_registers;
 struct catch_up {
     struct catch_up_peer peers[DECREE_MEMBERS_MAX];
     uint32_t places; /* Only this many entries of `peers` have ever been in use. */
-    /* Changes before the position `ripe` are old enough to be listed. `sampled` was the end of the
-     * changes at sampled_ns, and is the next value of `ripe`. */
+    /* The changes before the position `ripe` are old enough to be listed. `sampled` is the value
+     * that changes.end had at sampled_ns. One retransmission interval later, it becomes the new
+     * `ripe`. */
     uint64_t ripe, sampled, sampled_ns;
     bool has_notes; /* catch_up_next_note() may return a note before the next tick. */
     /* The number of the latest request of catch_up_ask(), and when this node stops repeating it. */
@@ -109,7 +116,7 @@ struct catch_up {
     struct catch_up_peer *peer; /* the peer whose list is being processed, or NULL */
     uint32_t turn;              /* the index of the peer whose list was begun last */
     size_t at;                  /* the offset of the next catch_up_stretch in that peer's list */
-    /* This counts the finished versions of the stretch (struct catch_up_stretch) at `at`. */
+    /* The number of versions that are already handled in the catch_up_stretch at offset `at`. */
     uint64_t passed;
     bool compacts;    /* The second pass over the list, which compacts, is under way. */
     bool has_fetched; /* The first pass over the list has begun a get. */
@@ -120,8 +127,10 @@ struct catch_up {
 };
 
 struct catch_up_progress {
-    uint64_t behind; /* the versions that the member has not confirmed; it may have them */
-    bool is_late;    /* The member has been behind for too long to blame only recent writes. */
+    /* The number of versions that the member has not confirmed. It may already have some of
+     * them. */
+    uint64_t behind;
+    bool is_late; /* The member has been behind for so long that recent writes do not explain it. */
 };
 
 /* ---- for the owner of the core, after START. `run` is any number that differs for each start of
@@ -131,7 +140,8 @@ struct catch_up_progress {
  * catch_up_next_note(). */
 void catch_up_tick(struct decree_registers *registers, uint64_t now_ns);
 
-/* Returns the next message that is due for a member, with a reference for the caller, or NULL. */
+/* Returns the next catch-up message that is due for a member, or NULL. The caller gets a
+ * reference on it. `run` identifies the member's present start. */
 struct decree_value *catch_up_next_note(struct decree_registers *registers, decree_node_id to,
                                         uint64_t run);
 
@@ -140,13 +150,15 @@ struct decree_value *catch_up_next_note(struct decree_registers *registers, decr
 void catch_up_on_note(struct decree_registers *registers, decree_node_id from, uint64_t run,
                       const struct decree_value *note, uint64_t now_ns);
 
-/* Returns how far a member is behind. A peer is measured by this node's lists, and this node by the
- * lists of its peers. */
+/* Returns how far a member is behind. For a peer, it counts this node's versions that the peer
+ * has not confirmed. For this node, it counts the versions that a peer has announced and that
+ * are not processed yet, and takes the peer with the most. */
 struct catch_up_progress catch_up_progress(const struct decree_registers *registers,
                                            decree_node_id member);
 
-/* Asks the peers to confirm that this node has all their versions, for CATCH_UP_ASK_RETRIES
- * intervals at most. Returns the number of the question. */
+/* Asks the peers to confirm that this node has all their versions. The question is repeated for
+ * at most CATCH_UP_ASK_RETRIES retransmission intervals. Returns its number, for
+ * catch_up_is_confirmed(). */
 uint64_t catch_up_ask(struct decree_registers *registers);
 bool catch_up_is_confirmed(const struct decree_registers *registers, uint64_t question);
 

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* catch_up_fetch.c -- works through the lists of peers, one at a time; see catch_up.h.
  *
- * The first pass over a list gets the versions that this node lacks. The second one compacts, because a node
- * drops versions only below one that it knows to be chosen.
+ * The first pass over a list gets the versions that this node lacks. The second pass applies the
+ * list's compactions. They must come second, because a node drops versions only below one that
+ * it knows to be chosen.
  */
 #include <assert.h>
 
@@ -95,7 +96,9 @@ void catch_up_release(struct catch_up *catch_up)
 
 /* --- fetches --- */
 
-/* Returns true if the version needs no get. The get of a deletion completes it; see DELETION in round.h. */
+/* Returns true if the version needs no get, because it is compacted or known to be chosen. A
+ * chosen deletion still needs one while older versions remain, because the get drops them; see
+ * DELETION in round.h. */
 static bool fetch_is_needless(const struct cell *cell, uint64_t version)
 {
     const struct cell_version *known = cell_find(cell, version);
@@ -126,8 +129,9 @@ static void catch_up_on_outcome(struct decree_registers *registers, struct opera
 static const struct operation_rules fetch_rules = {.begin = get_begin,
                                                    .on_outcome = catch_up_on_outcome};
 
-/* Starts a get for a listed version, unless that is needless. This node often has the vote, and
- * lacks only the decision. Errors: NOMEM. */
+/* Starts a get for a listed version, if this node needs one. If the list names the ballot in
+ * which the version was chosen, the acceptor is told first. That often makes the get needless,
+ * because this node has the vote and lacks only the decision. Errors: NOMEM. */
 static int fetch_version(struct decree_registers *registers, struct cell *cell, uint64_t version,
                          struct decree_ballot chosen_in)
 {

@@ -45,8 +45,9 @@ static uint32_t peer_index(const struct catch_up *catch_up, decree_node_id id)
     return index;
 }
 
-/* Returns the entry of a peer, or NULL unless the node is another member. A peer that has restarted
- * may have lost any version, so its lists begin anew. */
+/* Returns the entry of a peer, and creates it if necessary. Returns NULL if `id` is not another
+ * member. If `run` shows that the peer has restarted, the peer may have lost any version, so all
+ * versions are listed for it again. */
 static struct catch_up_peer *peer_of(struct decree_registers *registers, decree_node_id id,
                                      uint64_t run)
 {
@@ -135,8 +136,9 @@ static void draft_close_stretch(struct draft *draft)
     draft->open = (struct catch_up_stretch){.count = 0};
 }
 
-/* Adds a version, which may be NULL, to the list. The list may point to its key, because a cell
- * with a vote is not freed meanwhile. */
+/* Adds a version, which may be NULL, to the list. The draft keeps a pointer to the cell's key
+ * instead of a copy. That is safe, because a cell with a vote is not freed while the list is
+ * written. */
 static void draft_add(struct draft *draft, const struct cell *cell,
                       const struct cell_version *version)
 {
@@ -253,9 +255,9 @@ static struct decree_value *note_with_number(enum catch_up_note_type type, uint6
     return decree_value_copy(bytes, (uint32_t)(writer.at - bytes));
 }
 
-/* Returns a message that confirms that the peer has all versions of this node, or that asks the
- * peer for such a confirmation, if one is due. A node that may have lost records confirms
- * nothing. */
+/* Returns a message of the exchange that catch_up_ask() begins, or NULL if none is due. The
+ * message is either the answer to the peer's question, or this node's own question. A node that
+ * may have lost records does not answer. */
 static struct decree_value *note_of_confirmation(const struct decree_registers *registers,
                                                  struct catch_up_peer *peer)
 {

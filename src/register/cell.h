@@ -6,10 +6,10 @@
  *     versions: ....[ 4 | 5 | 6 | 7 | 8 ][ 9 ]         by version; mostly without holes
  *      compacted      each: a vote <ballot, mark, value>, a promise of its own, decided or not
  *
- * A promise counts for every version of the key, with one exception: a promise for a version below
- * one that is known to be chosen counts for that version alone. So a proposer that completes an old
- * version does not disturb one that sets new versions. The higher of the two promises holds for a
- * version.
+ * A promise normally counts for every version of the key. But if a higher version than the prepared
+ * one is known to be chosen, the promise counts for the prepared version alone. So a proposer that
+ * completes an old version does not disturb one that sets new versions. For each version, the
+ * acceptor obeys the higher of the key's promise and the version's own.
  */
 #ifndef DECREE_REGISTER_CELL_H
 #define DECREE_REGISTER_CELL_H
@@ -45,8 +45,8 @@ struct cell {
     struct hash_entry entry;      /* This must be the first field. */
     struct cell *next, *previous; /* in the list of all cells, the newest first */
     struct decree_value *name;
-    /* This points to a counter that all cells share. It estimates their memory, and is no less than
-     * the size of their records. */
+    /* Points to a counter that all cells share, and that estimates their memory in bytes. The
+     * estimate is at least the size of the journal records that describe the cells. */
     uint64_t *kept_bytes;
 
     struct decree_ballot promised; /* the promise for every version of the key */
@@ -55,7 +55,8 @@ struct cell {
     /* The versions below this one are compacted once `chosen` has reached it. 0 means none. */
     uint64_t first_wanted;
     uint64_t latest; /* the highest version with a vote, not counting blanks (mark.h), or 0 */
-    /* No version above this one has had a vote from a set that named its version (mark.h). */
+    /* An upper bound for the versions whose vote came from a set with an explicit version
+     * (MARK_NAMED in mark.h). */
     uint64_t named;
     uint64_t chosen; /* the highest version known to be chosen; 0: none */
     /* an array of `room` entries, of which [start, start + count) are in use */
@@ -68,7 +69,8 @@ struct cell {
     uint64_t counter;             /* the round of the last ballot since this node started, or 0 */
     struct decree_ballot highest; /* the highest ballot that a refusal has named */
     struct decree_ballot hold;    /* A prepare quorum has promised this ballot for every version. */
-    uint64_t hold_latest;         /* the latest version when `hold` was promised */
+    /* The latest version, as found with the promise for `hold` or appended since. */
+    uint64_t hold_latest;
     struct decree_ballot hold_chosen; /* the ballot in which hold_latest was chosen */
     uint64_t hold_named; /* the highest `named` that the quorum reported with its promise */
     bool hold_deleted;   /* The latest version is a deletion. */
@@ -125,14 +127,15 @@ static inline const struct cell_version *cell_before(const struct cell *cell,
     return version == cell->versions + cell->start ? NULL : version - 1;
 }
 
-/* Returns the lowest version above this one that has a real vote, and no blank (mark.h), or 0. */
+/* Returns the lowest version above this one that has a vote, not counting blanks (mark.h).
+ * Returns 0 if there is none. */
 uint64_t cell_next(const struct cell *cell, uint64_t version);
 
 /* Returns the promise that holds for a version; for 0, the promise for every version. */
 struct decree_ballot cell_promised(const struct cell *cell, uint64_t version);
 
-/* Promises a ballot, unless a higher one is promised already: for every version if wide, otherwise
- * for this one. */
+/* Promises a ballot, unless a higher one is promised already. If `wide` is set, the promise is
+ * for every version of the key, and otherwise only for `version`. */
 void cell_promise(struct cell *cell, struct cell_version *version, bool wide,
                   struct decree_ballot ballot);
 /* Votes for a value; takes a reference on it. */
@@ -143,8 +146,8 @@ void cell_decide(struct cell *cell, struct cell_version *version);
 
 /* Drops the versions below `first`, which must not be above cell->chosen. */
 void cell_compact(struct cell *cell, uint64_t first);
-/* Returns the lowest version that stays if the last `keep` versions up to `chosen` are kept. With
- * keep 0, it returns the first version. */
+/* Returns the version below which the key may be compacted, so that the last `keep` versions up
+ * to cell->chosen stay. If `keep` is 0, all versions stay, and it returns cell->first. */
 uint64_t cell_keep_from(const struct cell *cell, uint64_t keep);
 
 #endif

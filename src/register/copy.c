@@ -1,57 +1,73 @@
 /* SPDX-License-Identifier: MIT */
-/* copy.c -- copies all keys, for a move to other voters or for the repair of lost records.
+/* copy.c -- copies all keys from other members, the sources. That is needed for a change of voters
+ * (a "move"), and for the repair of a node that has lost records. A copy has two steps:
  *
- *     pull      Adopts the promises, chosen values and compactions of the sources. That is always safe:
- *               an acceptor may refuse more, and may know any truth. An undecided vote is only noted,
- *               because readers take equal votes of a quorum for a decision.
- *     resolve   Then prepares a ballot of its own for each undecided version that has a noted vote or
- *               a vote of this node (resolve.c). Afterwards the node has the chosen value, or has
+ *     pull      Adopts the promises, chosen values and compactions of the sources. That is always
+ *               safe: an acceptor may refuse more than it must, and may learn any true fact. An
+ *               undecided vote is only noted, not adopted. Otherwise a reader could find equal votes
+ *               at a quorum, and mistake them for a decision.
+ *     resolve   Prepares a ballot of its own for each undecided version that has a noted vote or a
+ *               vote of this node (resolve.c). Afterwards the node has the chosen value, or has
  *               compacted the version, or no lower ballot can choose there, in either configuration.
  *
  * MOVE. Paxos needs two facts about the voters in force:
  *     (V) every prepare quorum has a member with each chosen value, or with its compaction;
  *     (P) every vote quorum has a member that has promised each prepared ballot, and that has no vote
  *         in a lower ballot which could choose a value unknown to the prepared one.
- * Rounds during a move have quorums before and now, so they keep both facts for both sets of voters.
- * A round of the earlier era has a quorum before, which shares a member with the max(q1, q2) sources
- * of each copy. That source has answered before its fence rose, and the fence is durable before the
- * stream begins. So the stream has the promise or the vote, even if the round ends much later. The
- * move settles when max(q1, q2) voters have a durable copy, so each quorum of now contains one of them.
- * It has adopted or resolved each value chosen before: (V). It has adopted each promise, and after
- * that has resolved its own votes, which may be in lower ballots: (P). So a held ballot stays valid.
- * But an answer may be older than the copy of its sender, so rounds begin again when the move settles.
+ * A round during a move needs a quorum of the old voters and one of the new voters. So it keeps
+ * both facts for both sets.
  *
- * A decision of this node's own proposer has no record, and needs none for (V): the durable vote is in
- * the choosing ballot or a higher one. A compaction by count gets a record, because the copy skips the
- * dropped versions, and they must not come back empty after a restart.
+ * A round from the era before the move has only a quorum of the old voters. Each copy reads from
+ * max(q1, q2) old voters, where q1 and q2 are the sizes of the two quorums. So one of its sources is
+ * in that round's quorum. Before a source begins its stream, it durably raises its fence: it stops
+ * answering requests from earlier eras. So the source has answered the round before the stream
+ * began, and the stream has that promise or vote, even if the round ends much later.
  *
- * REPAIR. A node in doubt has given answers that it may have forgotten, so it gives no ordinary ones.
- * First every other member begins its rounds again, and confirms that with page 0. From then on no
- * forgotten answer can complete a quorum. Only then do the streams begin, so they have the promises and
- * votes of all earlier quorums, provided that each is whole at some member. Any sources may be in doubt
- * too, and nobody knows which has the whole record. So resolutions need all voters. They do so in both
- * phases, because a voter may lose a higher promise between the two. A vote that a node in doubt gives
- * against a lost promise is like that of a new voter above: it is resolved before the node counts.
+ * The move settles when max(q1, q2) new voters have a durable copy, so each new quorum contains one
+ * of them. That voter has adopted or resolved each value that was chosen before, which gives (V).
+ * It has adopted each promise, and then resolved its own votes, which may be in lower ballots. That
+ * gives (P). So a ballot that a proposer holds stays valid. But a voter may have answered a round
+ * before it had its copy, so all rounds begin again when the move settles.
  *
- * RUNS. Each version of a run has its own vote, so all this holds for it. A resolution inside a run also
- * completes the versions below it. If it finds an orphan, no lower ballot can choose there (run.h). The
- * orphan stays, but has no support, so it counts in no quorum of any later configuration. The
- * same prepare shows this for the empty versions and orphans directly below, so the search skips them.
+ * A decision of this node's own proposer has no record. (V) needs none, because the node's durable
+ * vote is in the ballot that chose the value, or in a higher one. A compaction due to keep_versions
+ * does get a record. The copy skips the dropped versions, so they must not come back empty after a
+ * restart.
  *
- * BLANKS (mark.h) are undecided votes, so they are resolved too. The resolution proposes the blank again in
- * its own ballot, so that the quorums of the new voters have it.
+ * REPAIR. A node in doubt may have forgotten answers that it gave, so it answers only the requests
+ * of a repair. First every other member begins its rounds again, and confirms that by sending page 0.
+ * From then on, no forgotten answer can complete a quorum. Only then do the streams begin. So they
+ * have the promises and votes of all earlier quorums, provided that each is intact at some member.
  *
- * LOSS. A damaged journal may have the decision of a version without its value. That fact is copied like
- * a vote. If the resolution then finds no vote, all copies of the value are lost. It proposes a mark of the
- * kind MARK_LOSS instead, before the node counts again. So the version never gets a second value, and its
- * readers get CORRUPT. A loss of which no member has any record left cannot be noticed.
+ * Any of the sources may be in doubt too, and nobody knows which one has the intact record. So
+ * resolutions need answers from all voters. That holds for both phases, because a voter may lose a
+ * higher promise between the two. A node in doubt may vote against a promise that it has lost. Like
+ * the old votes of a new voter in a move, that vote is resolved before the node counts in quorums.
  *
- * ORDER. A prepare above the latest chosen version counts for the whole key (cell.h), and defeats the
- * other resolutions of that key. So a first pass resolves the last version of each key, and a second
- * one all others, downwards. Neither follows new keys or versions, so both end while clients write.
- * A resolution inside a run prepares the versions below it too, and mostly settles them, so the search
- * waits for it. Resolutions may still defeat each other, for example at acceptors that have not heard of
- * the latest chosen version. Then they go on one by one (CONTENDERS in operation.h), and no new one begins.
+ * RUNS (run.h). Each version of a run has its own vote, so all of the above holds for it. A
+ * resolution inside a run also completes the versions below it. If it finds an orphan, no lower
+ * ballot can choose there. The orphan stays, but has no support, so it counts in no quorum of any
+ * later configuration. The same prepare also settles the empty versions and orphans directly below,
+ * so the search for undecided versions skips them.
+ *
+ * BLANKS (mark.h) are undecided votes, so they are resolved too. The resolution proposes the blank
+ * again in its own ballot, so that the quorums of the new voters have it.
+ *
+ * LOSS. A damaged journal may show that a version was decided, but lack its value. That fact is
+ * copied like a vote. If the resolution then finds no vote, all copies of the value are lost. It
+ * proposes a mark of the kind MARK_LOSS instead, before the node counts again. So the version never
+ * gets a second value, and its readers get CORRUPT. A loss cannot be noticed if no member has any
+ * record of the version left.
+ *
+ * ORDER. A prepare above the latest chosen version counts for the whole key (cell.h), and so defeats
+ * the other resolutions of that key. Therefore a first pass resolves only the last version of each
+ * key, and a second pass resolves all others, downwards. Both passes ignore keys and versions that
+ * are added meanwhile, so they end even while clients write. A resolution inside a run prepares the
+ * versions below it too, and mostly settles them, so the search waits for it.
+ *
+ * Resolutions may still defeat each other, for example at acceptors that have not heard of the
+ * latest chosen version. They then go on one by one (CONTENDERS in operation.h), and no new one
+ * begins.
  */
 #include "copy.h"
 
@@ -65,8 +81,8 @@
 
 /* --- resolutions --- */
 
-/* Returns true if a new round for another version of the same key would disturb this operation; see
- * ORDER above. */
+/* Returns true if the copy must wait for this resolution before it resolves another version of
+ * the same key. The two could defeat each other's ballots; see ORDER at the head of this file. */
 static bool copy_must_wait_for(const struct operation *resolution)
 {
     return resolution->version > resolution->cell->chosen || resolution->in_run ||

@@ -33,9 +33,11 @@ struct copy {
     bool repairs;
     uint64_t due_ns;                            /* when the next copy_work() is due */
     struct copy_pull pulls[DECREE_MEMBERS_MAX]; /* indexed by the member that is copied from */
-    uint32_t greeted, pulled; /* The sets of members that have sent page 0, and their last page. */
-    struct cell *cell;        /* the key that the search for undecided versions has reached */
-    uint64_t below;           /* The search continues below this version. */
+    /* `greeted` is the set of members that have sent page 0. `pulled` is the set of those that
+     * have sent their last page. */
+    uint32_t greeted, pulled;
+    struct cell *cell; /* the key that the search for undecided versions has reached */
+    uint64_t below;    /* The search continues below this version. */
     struct operation *resolutions[COPY_RESOLUTIONS_MAX];
     uint32_t resolution_count;
     uint64_t record; /* the last journal record of the copy, once it is complete */

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* copy_pull.c -- asks all sources of a copy for pages, and adopts their records; see copy_stream.h.
+/* copy_pull.c -- asks all sources of a copy for pages, and adopts their records; see
+ * copy_stream.h.
  *
- * A request leaves when the records of the page before are durable, so a copy does not outrun the disk.
+ * The next page is requested only when the records of the previous one are durable. So pages do
+ * not arrive faster than the disk can take them.
  */
 #include <assert.h>
 
@@ -99,7 +101,8 @@ static bool pull_adopt_page(struct decree_registers *registers, struct copy_stre
     return error == DECREE_NOT_FOUND && (!page->decided || stream->size == 0);
 }
 
-/* Forgets the source's stream. The next request, which is due as before, asks for a new one. */
+/* Forgets the source's stream, so that the next request asks for a new one. The time of that
+ * request does not change. */
 static void pull_reset(struct copy_pull *pull)
 {
     copy_stream_release(&pull->stream);

@@ -52,8 +52,9 @@ static bool source_put_version(struct copy_source *source, const struct cell_ver
            copy_stream_put_record(&source->stream, &record);
 }
 
-/* Writes what concerns the key as a whole: its promise, its compaction, and the latest chosen
- * version, which the compaction needs. */
+/* Writes the records about the key as a whole: its promise, its latest chosen version, and its
+ * compaction. The receiver needs the chosen version first, because it drops versions only below
+ * a chosen one. */
 static bool source_put_key(struct copy_source *source)
 {
     const struct cell *cell = source->cell;
@@ -84,7 +85,8 @@ static bool source_put_next(struct decree_registers *registers, struct copy_sour
         source->version = version->version + 1;
         return version->version == source->chosen || source_put_version(source, version);
     }
-    /* Versions that were dropped meanwhile must not look as if they had no votes. */
+    /* If more versions were compacted while this key was sent, send the compaction again.
+     * Otherwise the receiver would take them for versions without a vote. */
     if (source->cell->first != source->first && !source_put_key(source))
         return false;
     source->version = 0;

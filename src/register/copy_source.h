@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 /* copy_source.h -- serves this node's state to a member that copies it; see copy_stream.h.
  *
- * The stream is no snapshot, but covers all state that exists when it begins: promises only rise, and
- * a vote gives way only to another vote, a decision or a compaction. It leaves out keys that are added
- * later, and versions that are added after their key has begun, so it ends while clients write.
+ * The state may change while it is streamed. The stream still covers all that existed when it
+ * began, because promises only rise, and a vote is replaced only by another vote, a decision or
+ * a compaction.
+ *
+ * The stream leaves out keys that are added after it began, and versions that are added after it
+ * has reached their key. So it comes to an end even while clients write.
  */
 #ifndef DECREE_REGISTER_COPY_SOURCE_H
 #define DECREE_REGISTER_COPY_SOURCE_H

@@ -1,21 +1,25 @@
 /* SPDX-License-Identifier: MIT */
-/* copy_stream.h -- encodes the state of an acceptor as a stream of bytes, which is cut into pages
- * anywhere.
+/* copy_stream.h -- encodes the state of an acceptor as a stream of records. The stream is sent in
+ * pages, and a page may end in the middle of a record. Each record is:
  *
  *     4 bytes   size of the record, little-endian
- *     then      a record as in register_record.h; and so on
+ *     then      the record, as in register_record.h
  *
- *     promise     for every version, or for one that is undecided
+ * The kinds of records have these meanings:
+ *
+ *     promise     a promise for every version, or for one that is undecided
  *     learned     a chosen value
- *     late vote   without a value: the source has an undecided vote. The mark is zero but for the place
- *                 in a run (run.h), which only guides the order of resolutions. The kind MARK_LOSS
- *                 states that the source has lost the chosen value (LOSS in copy.c)
- *     compact     follows a learned version that is no lower, unless the source has lost that one
+ *     late vote   the source has an undecided vote; the value is left out. Of the mark, only the
+ *                 place in a run (run.h) is set, which guides the order of resolutions. A mark of the
+ *                 kind MARK_LOSS means that the source has lost the chosen value (LOSS in copy.c).
+ *     compact     a compaction. It follows a `learned` record for the same or a higher version,
+ *                 unless the source has lost that version.
  *
- * The asker pulls one page after the other, under one number. Page 0 is empty: the source reads its
- * state only when it is asked for page 1. A source repeats its last page on request. If it does not
- * know the number, as after a restart, it sends page 0 of a stream with a new name, and the asker
- * begins again. The key of both messages is "*".
+ * The receiver asks for one page after the other, and all its requests carry the same number. Page 0
+ * is empty: the source reads its state only when it is asked for page 1. A source repeats its last
+ * page on request. A source that does not know the request's number, for example after a restart,
+ * sends page 0 of a stream with a new name. The receiver then begins again. Both the request and
+ * the page have the key "*".
  */
 #ifndef DECREE_REGISTER_COPY_STREAM_H
 #define DECREE_REGISTER_COPY_STREAM_H

@@ -5,8 +5,8 @@
 #include "ballot.h"
 #include "registers_core.h"
 
-/* floor_sweep() visits all cells, so it waits until the floor could replace one in this many of
- * them. */
+/* floor_sweep() has to visit all cells. So it runs only when the floor could replace at least
+ * the fraction 1 / SWEEP_PARTS of them. */
 #define SWEEP_PARTS 8u
 
 static struct decree_register_key floor_key(void)
@@ -31,8 +31,8 @@ void floor_apply(struct decree_registers *registers, struct cell *cell,
 
     if (floor == NULL)
         return;
-    /* The floor's own promise may be too high to apply, if a client uses FLOOR_KEY as a
-     * register. */
+    /* Apply the floor, but no round from FLOOR_ROUNDS on. FLOOR_KEY has such a high promise only
+     * if a client uses it as an ordinary register. */
     cell_promise(cell, NULL, true,
                  floor->promised.round < FLOOR_ROUNDS ? floor->promised : highest);
     if (floor->record > cell->record)

@@ -1,17 +1,21 @@
 /* SPDX-License-Identifier: MIT */
-/* floor.h -- saves memory by replacing the promises of many keys without a vote by one promise for
- * all keys, the floor.
+/* floor.h -- saves memory by replacing the promises of many keys without a vote by one promise
+ * for all keys, the floor.
  *
  * A proposer outside the cluster (an outsider) reads with a prepare, so each of its gets of an
- * absent key leaves a promise. An acceptor must keep its promises, but it may always refuse more.
- * So from time to time it promises the highest of these ballots for every key, and frees their
- * cells. An outsider with a lower ballot is refused once, and tries again above the floor.
+ * absent key leaves a promise. An acceptor must keep its promises, but it may always refuse
+ * more. So from time to time it promises the highest of these ballots for every key, and frees
+ * the cells of the absent keys. An outsider with a lower ballot is refused once, and tries again
+ * above the floor.
  *
- * The floor is the ordinary promise of the key FLOOR_KEY, so journals, rewrites and copies carry it. Its record
- * follows those that it replaces. No cell is freed while a copy reads this node, because the copy may have passed
- * that key already. Nor is one freed before all members know the floor, because any of them may copy it.
+ * The floor is stored as the ordinary promise of the key FLOOR_KEY, so journals, rewrites and
+ * copies carry it. Its record comes after the records of the promises that it replaces. No cell
+ * is freed while a member copies from this node, because that copy may have passed FLOOR_KEY
+ * already, and would miss the new floor. Nor is a cell freed until the releases of all members
+ * support floors, because any member may copy from this one.
  *
- * Only rounds below FLOOR_ROUNDS count. The ballots of members are higher, so the floor never refuses them.
+ * The floor applies only to rounds below FLOOR_ROUNDS. The ballots of members are higher, so the
+ * floor never refuses them.
  */
 #ifndef DECREE_REGISTER_FLOOR_H
 #define DECREE_REGISTER_FLOOR_H

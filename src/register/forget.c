@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* forget.c -- finds the latest version of a key, and asks all acceptors to drop those before a
- * given one, but never the latest (see COMPACTION in register_acceptor.h).
- */
+/* forget.c -- implements the operation "forget", which asks all acceptors to drop a key's
+ * versions below a given one. It first finds the latest version, because that one is never
+ * dropped; see COMPACTION in register_acceptor.h. */
 #include <assert.h>
 
 #include "operation.h"

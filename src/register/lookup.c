@@ -1,17 +1,19 @@
 /* SPDX-License-Identifier: MIT */
 /* lookup.c -- the two operations that read a register: get and history.
  *
- * GET asks for votes. A value that was chosen before the question has a vote in the answers of
- * every prepare quorum. So the highest version found is no older than the latest acknowledged set.
- * It is returned only when it is known to be chosen, so no later get returns an older one. This
- * takes one round trip, or two if the first leaves the outcome open (see HELP in round.h). A
- * vote inside a run is chosen only after those below it, and an orphan was not chosen before the
- * question (run.h), so both hold for runs too.
+ * GET asks the members for their votes. If a value was chosen before the question, every prepare
+ * quorum has a vote for it. So the highest version found is no older than the latest
+ * acknowledged set. That version is returned only when it is known to be chosen, so no later get
+ * returns an older one. A get takes one round trip, or two if the first leaves open whether the
+ * version is chosen (HELP in round.h).
  *
- * HISTORY finds the latest version and walks up to it. Versions that this node's acceptor knows to
- * be decided need no question; each of the others takes a get. Versions without a value are left
- * out. A history begins behind the last deletion. It ends before a lost version, and fails if that is
- * its first one.
+ * Both guarantees also hold for runs (run.h). A vote inside a run is chosen only after those
+ * below it. An orphan may be ignored, because it was not chosen before the question.
+ *
+ * HISTORY finds the latest version, and then collects the versions up to it. Each takes a get,
+ * unless this node's acceptor knows its decision. Versions without a value are left out. A
+ * history begins after the last deletion. It ends before a version whose value is lost, and
+ * fails if that is its first version.
  */
 #include <assert.h>
 
@@ -92,8 +94,9 @@ static bool history_add(struct operation *operation, uint64_t version, struct de
     return true;
 }
 
-/* Skips versions that are compacted or empty, but not the latest one: it was found before, and is
- * part of the history even if it is dropped meanwhile. */
+/* Advances a history to `version`, past versions that are compacted or empty. It never skips the
+ * latest version. That one was found at the beginning, and belongs to the history even if it has
+ * been dropped since. */
 static void history_skip_to(struct operation *operation, uint64_t version)
 {
     uint64_t last = operation->seen.version;

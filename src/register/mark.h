@@ -1,17 +1,21 @@
 /* SPDX-License-Identifier: MIT */
-/* mark.h -- the mark that each vote of a register carries. It names the vote's proposal, its place
- * in a run (run.h), and its kind.
+/* mark.h -- defines the mark that each vote of a register carries. A mark identifies the vote's
+ * proposal, and gives the vote's place in a run (run.h) and its kind.
  *
- * BYTES. The kind is bits 61 to 63 of the sequence, so it reaches every message, record and copy that has
- * the mark. Votes of the kinds after MARK_NAMED have an empty value. Release 0.2.0 would take them for
- * values, so they need registers_set_upgraded(). Commit aa5aff4a is the first that writes kinds.
+ * BYTES. The kind is stored in bits 61 to 63 of the mark's sequence, so it needs no field of its
+ * own in messages, records and copies. Votes of the kinds after MARK_NAMED have an empty value.
+ * Release 0.2.0 would take them for ordinary values, so they are proposed only after
+ * registers_set_upgraded(). Commit aa5aff4a is the first that writes kinds.
  *
- * BLANKS. A seal and a skip are blanks: votes for no value. A proposer may send one where it could send any
- * value, that is, when its prepare has shown that no lower ballot can choose at the version. A blank passes
- * this fact on. So a proposer whose best vote is a blank treats the version as empty, which is safe by the
- * rule of Paxos. A blank is never decided, and a set of that version replaces it. When a vote quorum has a
- * blank, every later prepare of that version finds it or a higher vote. So no value from a lower ballot is
- * proposed there again. A question for the latest version passes over blanks.
+ * BLANKS. A blank is a vote for no value; its kind is MARK_SEAL or MARK_SKIP. A proposer may
+ * send a blank wherever it is free to send any value. That is so when its prepare has shown that
+ * no lower ballot can choose a value for the version. The blank records this fact for later
+ * proposers. So if the highest vote that a proposer finds is a blank, it may safely treat the
+ * version as empty.
+ *
+ * A blank is never decided, and a set of that version replaces it. Once a vote quorum has a
+ * blank, every later prepare of that version finds it or a higher vote. So no value from a lower
+ * ballot is proposed there again. A question for the latest version ignores blanks.
  */
 #ifndef DECREE_REGISTER_MARK_H
 #define DECREE_REGISTER_MARK_H
@@ -51,8 +55,8 @@ static inline bool mark_has_value(struct decree_register_mark mark)
     return mark_is(mark, MARK_VALUE) || mark_is(mark, MARK_NAMED);
 }
 
-/* Returns true for a value whose version was given by a client, so that it may have jumped over
- * versions. Proposers outside the cluster always give one. */
+/* Returns true for a value whose version was given explicitly by a client. Such a set may have
+ * jumped over versions. Proposers outside the cluster always give the version. */
 static inline bool mark_is_named(struct decree_register_mark mark)
 {
     return mark_is(mark, MARK_NAMED) || (mark_is(mark, MARK_VALUE) && mark.node == 0);

@@ -197,8 +197,8 @@ static struct operation *operation_new(struct decree_registers *registers, struc
     return operation;
 }
 
-/* Returns the operation that serves a request. It is a new one, except that a get of the latest
- * version joins one that has not begun. */
+/* Returns the operation that will serve a request. Usually it creates a new one. But a get of
+ * the latest version shares the operation of another such get, if that has not begun yet. */
 static struct operation *operation_for(struct decree_registers *registers, struct cell *cell,
                                        const struct decree_register_request *request,
                                        const struct operation_rules *rules)
@@ -361,8 +361,8 @@ static void operation_leave(struct decree_registers *registers, struct operation
         operation_begin_in_turn(registers, cell->getting);
 }
 
-/* Answers all requests that wait for the operation. An append without any counts as open itself;
- * see append_give_up(). */
+/* Answers all requests that wait for the operation. An append that has outlived its requests is
+ * itself counted in registers->open (append_give_up()), so that count is lowered instead. */
 static void operation_answer_all(struct decree_registers *registers, struct operation *operation,
                                  int error, const struct round_vote *vote)
 {

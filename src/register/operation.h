@@ -1,26 +1,30 @@
 /* SPDX-License-Identifier: MIT */
-/* operation.h -- an operation of a client: a few rounds, one after the other, until it has an
- * answer.
+/* operation.h -- defines an operation, which serves a client's request by running rounds (round.h),
+ * one after the other, until it has an answer.
  *
- * For one key, and asked at this node:
+ * The requests for one key at this node run as follows:
  *
- *     set without version, compare-and-set,  in the order of arrival: each starts from the state
- *     delete                                 that the one before has left, but sets that wait
- *                                            side by side are proposed together, as a run
- *     get without version                    all that wait share the next round, since it begins
- *                                            after each of them was asked
- *     all others                             at once, independently
+ *     set without version, compare-and-set,  in the order of arrival. Each starts from the state
+ *     delete (the "appends")                 that the one before has left. Sets that wait next to
+ *                                            each other are proposed together, as a run.
+ *     get without version                    all that wait share the next round. That is safe,
+ *                                            because the round begins after all of them arrived.
+ *     all others                             at once, and independently
  *
  * Operations on different keys are independent. An operation whose deadline has passed is answered
- * with LOST and dropped. A value that it has proposed may still be chosen, if another proposer
- * finds and completes it. Inside a run it stays, without askers, while a later set of the run needs it.
+ * with LOST and dropped. A value that it has proposed may still be chosen, if another proposer finds
+ * and completes it. If the operation is part of a run, it is answered but kept, as long as a later
+ * set of the run needs it.
  *
- * CONTENDERS. Independent operations of one key can defeat each other's ballots: a promise may count for
- * the whole key (cell.h), and the completion of a run prepares all its versions (run.h). Random pauses
- * have a bound, so they separate a few proposers, but not dozens. Therefore operations that were refused
- * several times go on one after the other. The one that does is the key's contender, also while it
- * pauses, so the ballots of other nodes meet one rival here. The others wait without a timer. A repair
- * needs all voters and may wait long for one, so its resolutions have a contender of their own.
+ * CONTENDERS. Independent operations of one key can defeat each other's ballots: a promise may count
+ * for the whole key (cell.h), and the completion of a run prepares all its versions (run.h). Random
+ * pauses separate a few proposers, but they are too short to separate dozens. Therefore operations
+ * that were refused several times retry one at a time. The one whose turn it is, even while it
+ * pauses, is called the key's contender. The others wait without a timer. So other nodes compete
+ * with only one operation of this node.
+ *
+ * The resolutions of a repair have a separate contender, because they need all voters, and may wait
+ * long for one of them.
  */
 #ifndef DECREE_REGISTER_OPERATION_H
 #define DECREE_REGISTER_OPERATION_H
@@ -38,8 +42,9 @@ enum operation_step {
     /* The operation's first round. In it, an append asks for a promise for every version. */
     STEP_FIRST = 1,
     STEP_PEEK, /* An append asks whether the key exists. */
-    /* An append asks whether the value that it has proposed was chosen. A history asks for one
-     * version after the other. A set of a given version asks which version is the latest. */
+    /* The meaning depends on the operation. An append asks whether the value that it has
+     * proposed was chosen. A history asks for one version after the other. A set of a given
+     * version asks which version is the latest. */
     STEP_LOOK,
     /* An append prepares the version where it has proposed in vain, and proposes a blank (mark.h)
      * there. A set of a given version proposes a blank. */
@@ -80,17 +85,18 @@ struct operation {
     struct decree_register_mark mark;
     /* An append has proposed its value at this version, or nowhere if it is 0. */
     uint64_t tried;
-    /* If an append has proposed its value in a ballot that is older than its request, this is that
-     * ballot. Otherwise it is all zero. */
+    /* The ballot in which an append has proposed its value, if this node held that ballot before
+     * the request arrived. Otherwise it is all zero. */
     struct decree_ballot held;
-    /* An append was proposed together with others, or an operation of a copy has met a vote that
-     * was (run.h). */
+    /* For an append: it was proposed as part of a run (run.h). For an operation of a copy: it
+     * has found a vote that is part of a run. */
     bool in_run;
     /* An append has found that the key exists. */
     bool peeked;
     /* The operation's pause is over, but another one of this key retries first. */
     bool waits;
-    /* For an append: it has got the promise for the whole key in a round of its own. */
+    /* For an append: it has prepared the whole key itself, instead of reusing the ballot of an
+     * earlier append. */
     bool fresh;
     struct round_vote seen; /* the latest version that was found */
     uint64_t at;            /* the next version to add to a history */
@@ -104,9 +110,9 @@ int operation_add(struct decree_registers *registers, struct cell *cell,
                   const struct decree_register_request *request,
                   const struct operation_rules *rules);
 
-/* Adds a get for which no request waits. With a copy it resolves a version for that copy, and
- * without one it fetches a version for the catch-up. It counts as open, but has not begun. Returns
- * NULL if memory runs out. */
+/* Adds a get for which no request waits. If `copy` is not NULL, the get resolves a version for
+ * that copy. Otherwise it fetches a version for the catch-up. The operation is counted in
+ * registers->open, but the caller must still begin it. Returns NULL if memory runs out. */
 struct operation *operation_add_resolution(struct decree_registers *registers, struct cell *cell,
                                            uint64_t version, struct copy *copy,
                                            const struct operation_rules *rules);
@@ -139,8 +145,8 @@ void operation_finish_in_run(struct decree_registers *registers, struct operatio
 /* Moves an operation in its list before another one, or to the end if `before` is NULL. */
 void operation_move_before(struct operation *operation, struct operation *before);
 
-/* If this operation is the one of its key that may retry (CONTENDERS above), the next one that
- * waits takes its place. */
+/* If this operation is its key's contender, this passes that role to the next waiting operation.
+ * The contender is the only operation of a key that may retry after many refusals. */
 void operation_stop_contending(struct decree_registers *registers, struct operation *operation);
 
 /* Begins the operation, unless it is under way or must wait for others. */

@@ -27,8 +27,9 @@ static struct decree_register_message register_report(const struct cell *cell, u
                                                                   : cell->named,
                                              .ballot = cell_promised(cell, version)};
 
-    /* A proposer outside the cluster knows no votes without a value (mark.h). So a MARK_SKIP is
-     * hidden from it. A MARK_SEAL is shown, because it must not complete a vote below that. */
+    /* A proposer outside the cluster does not understand blanks (mark.h), so a MARK_SKIP is
+     * hidden from it. A MARK_SEAL is shown anyway. Otherwise that proposer could complete a vote
+     * of a lower ballot, which the seal is there to prevent. */
     if (found != NULL && found->value != NULL &&
         (asked->from != 0 || !mark_is(found->mark, MARK_SKIP))) {
         answer.voted = found->voted;
@@ -88,8 +89,9 @@ static uint64_t register_append(const struct register_acceptor *acceptor,
 
 /* --- promises and votes --- */
 
-/* Returns true if a promise for this version holds for every version of the key. Otherwise a
- * proposer that completes an old version would disturb one that sets new ones; see cell.h. */
+/* Returns true if a promise for this version counts for every version of the key. A promise for
+ * an old version does not, so that a proposer that completes it does not disturb one that sets
+ * new versions; see cell.h. */
 static bool register_counts_for_all(const struct cell *cell, uint64_t version)
 {
     return version == 0 || version >= cell->chosen;
@@ -165,9 +167,10 @@ static bool register_same_bytes(const struct decree_value *a, const struct decre
     return a->size == b->size && (a->size == 0 || memcmp(a->data, b->data, a->size) == 0);
 }
 
-/* Answers an accept for a version that has a vote in this ballot, or a decision. A member gets the
- * decided value. A proposer outside the cluster understands only accepted or refused, and may have
- * sent any value. */
+/* Answers an accept for a version that has a vote in this ballot, or is decided. If the version
+ * is decided, a member gets the decided value. A proposer outside the cluster understands only
+ * "accepted" and "refused". It may have sent any value, so it is refused unless its value equals
+ * the stored one. */
 static void register_confirm(const struct register_acceptor *acceptor, const struct cell *cell,
                              const struct cell_version *version,
                              const struct decree_register_message *message)
@@ -201,8 +204,9 @@ static void register_keep_few(const struct register_acceptor *acceptor, struct c
         cell_compact(cell, first);
 }
 
-/* Notes that this node's vote is for the chosen value. A decision of this node's own proposer gets
- * no record: after a restart the proposer finds it again with one query. */
+/* Notes that this node's vote is for the chosen value, and appends a record of that. No record
+ * is written if this node's own proposer made the decision, because after a restart it can find
+ * the decision again with one query. */
 static int register_decide_vote(const struct register_acceptor *acceptor, struct cell *cell,
                                 struct cell_version *version,
                                 const struct decree_register_message *message)
@@ -236,9 +240,9 @@ static int register_learn_value(const struct register_acceptor *acceptor, struct
     return 0;
 }
 
-/* Handles the news that the version was chosen in the message's ballot. Every vote in that ballot
- * or a higher one is for the chosen value. No reply waits for the records, so cell->record stays as
- * it is. */
+/* Handles a message that the version was chosen in the message's ballot. If this node's vote has
+ * that ballot or a higher one, it is for the chosen value. No reply has to wait for the records
+ * that are appended here, so cell->record does not change. */
 static int register_on_decided(const struct register_acceptor *acceptor, struct cell *cell,
                                const struct decree_register_message *message)
 {
@@ -263,8 +267,8 @@ static int register_on_decided(const struct register_acceptor *acceptor, struct 
     return 0;
 }
 
-/* Learns the decision of the version below, whose ballot each accept reports. If memory runs out,
- * this node learns of it later. */
+/* An accept also reports the ballot in which the previous version was chosen. This passes that
+ * decision to the acceptor. If memory runs out, this node learns the decision later. */
 static void register_learn_below(const struct register_acceptor *acceptor, struct cell *cell,
                                  const struct decree_register_message *message)
 {
@@ -339,8 +343,9 @@ static int register_on_accept(const struct register_acceptor *acceptor, struct c
         register_refuse(acceptor, cell, message);
         return 0;
     }
-    /* A vote given in this ballot is reported again, even if a higher ballot is promised since. So a
-     * reader can confirm a chosen value on a key that is never left alone. */
+    /* If this node has already voted in this ballot, it confirms that vote again, even if it has
+     * promised a higher ballot since. Otherwise a reader might never confirm a chosen value on a
+     * busy key. */
     if (version == NULL || (!version->decided && !ballot_equal(version->voted, message->ballot))) {
         if (ballot_compare(message->ballot, cell_promised(cell, message->version)) < 0) {
             register_refuse(acceptor, cell, message);
@@ -360,8 +365,9 @@ static int register_on_accept(const struct register_acceptor *acceptor, struct c
 
 /* --- compact --- */
 
-/* Drops the versions below `first`, with a record, so that they do not come back after a restart. A
- * record before it proves that a later version is chosen. */
+/* Drops the versions below `first`, and appends a record so that they do not come back after a
+ * restart. The decision of the latest chosen version is recorded first, because a compaction is
+ * valid only below a chosen version. */
 static int register_forget(const struct register_acceptor *acceptor, struct cell *cell,
                            uint64_t first)
 {
@@ -571,7 +577,8 @@ int register_acceptor_restore(struct register_acceptor *acceptor, struct cell *c
     int error = 0;
 
     if (record->version != 0 && record->version < cell->first) {
-        /* The node now keeps fewer versions than when it wrote the record. */
+        /* The record's version is already compacted, because the node now keeps fewer versions
+         * than when it wrote the record. A vote still counts as a promise for the key. */
         if (record->kind == REGISTER_VOTE)
             cell_promise(cell, NULL, true, record->ballot);
         if (record->kind == REGISTER_COMPACT && record->version > cell->forgotten)
@@ -580,7 +587,8 @@ int register_acceptor_restore(struct register_acceptor *acceptor, struct cell *c
         return 0;
     }
     if (acceptor->in_doubt && record->kind == REGISTER_COMPACT)
-        /* The decision that preceded this record may be lost. */
+        /* The record of the decision that allowed this compaction may be lost. So remember to
+         * compact once such a decision is known. */
         register_want_first(cell, record->version);
     if (acceptor->in_doubt && register_lacks_value(cell, record))
         return register_note_vote(cell, record);
@@ -600,7 +608,9 @@ int register_acceptor_restore(struct register_acceptor *acceptor, struct cell *c
     case REGISTER_COMPACT:
         cell_compact(cell, record->version);
         cell->forgotten = record->version;
-        if (record->version > cell->named + 1) /* the marks of the dropped versions may be gone */
+        /* Any dropped version may have been set explicitly, and the marks that would show this
+         * may be gone. */
+        if (record->version > cell->named + 1)
             cell->named = record->version - 1;
         break;
     case REGISTER_BOOT:

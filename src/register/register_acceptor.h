@@ -8,23 +8,24 @@
  *     decided                                  no answer
  *     compact  -> state                        drops versions below one that is chosen
  *
- * A promise, a vote or a compaction is answered when its record is durable. So is a state, because
- * the proposer may count it as a vote. A decision is true without a record; the record only saves a
- * query after a restart.
+ * A prepare, an accept or a compact is answered only when its record is durable. The answer to a
+ * query waits for the key's records too, because the proposer may count the vote in it. Nothing
+ * waits for the record of a decision, which only saves a query after a restart.
  *
- * RUNS (run.h). An accept that follows the version below is refused unless it has support. A member's
- * accept with number 0 is an inner part of a run, and gets no answer. A decision may name a run's first
- * version, and then holds for the whole run.
+ * RUNS (run.h). An accept that depends on the version below is refused unless it has support. A
+ * member's accept with the number 0 is for a version of a run other than the last, and gets no
+ * answer. A decision that also names a run's first version holds for the whole run.
  *
  * COMPACTION. An acceptor that has dropped a version never promises, votes or reports a vote there
- * again. To that instance it is an acceptor that has failed for good. Paxos tolerates this, so no
- * second value can be chosen there. An acceptor drops only versions below one that it knows to be
- * chosen, and reports that one, or a later one, for ever. So a proposer that asks for the latest
- * version misses nothing.
+ * again. For that instance of Paxos, it is like an acceptor that has failed for good. Paxos
+ * tolerates this, so no second value can be chosen there. An acceptor drops only versions below one
+ * that it knows to be chosen, and from then on always reports that version or a later one. So a
+ * proposer that asks for the latest version misses nothing.
  *
- * A proposer in the middle of a dropped version learns that it is compacted: a reader of that
- * version gives up, a reader of the latest version asks again, and a writer asks for a new promise.
- * A compaction without a record is undone by a restart: the versions come back with their votes.
+ * A proposer that is working on a dropped version is told that it is compacted. A reader of that
+ * version then gives up, a reader of the latest version asks again, and a writer asks for a new
+ * promise. If a compaction has no record, a restart undoes it: the versions come back with their
+ * votes.
  */
 #ifndef DECREE_REGISTER_ACCEPTOR_H
 #define DECREE_REGISTER_ACCEPTOR_H
@@ -39,8 +40,9 @@ struct register_acceptor {
     struct changes *changes;
     uint64_t *losses; /* counts the versions that this node has found to be lost since its start */
     uint64_t keep_versions; /* how many versions of each key are kept; 0 keeps all */
-    /* The beginning of the journal was deleted, so its first records may refer to deleted ones.
-     * Those records have no effect: what they changed comes again in a later record. */
+    /* The beginning of the journal was deleted, so the first remaining records may refer to
+     * deleted ones. Such records are ignored. Nothing is lost, because a later record repeats
+     * the state that they changed. */
     bool was_cut;
     bool in_doubt; /* any of this node's records may be lost; see copy.c */
 };
@@ -59,13 +61,15 @@ int register_acceptor_on_message(struct register_acceptor *acceptor, struct cell
 int register_acceptor_restore(struct register_acceptor *acceptor, struct cell *cell,
                               const struct register_record *record);
 
-/* Takes in a record of another member's state (copy_stream.h), and appends records only for what is
- * new to this node. Errors: NOMEM; CORRUPT if a copy has no such record. */
+/* Takes in a record of another member's state (copy_stream.h), and appends records only for what
+ * is new to this node. Errors: NOMEM; CORRUPT for a record that cannot occur in a copy. */
 int register_acceptor_adopt(struct register_acceptor *acceptor, struct cell *cell,
                             const struct register_record *record);
 
-/* Drops the versions below `first`, and below cell->first_wanted, if a later one is known to be
- * chosen. Versions that were dropped because of keep_versions get a record too. Errors: NOMEM. */
+/* Drops the versions below `first` or below cell->first_wanted, provided that this version or a
+ * later one is known to be chosen. The compaction is recorded in the journal. The record also
+ * covers versions that were dropped earlier, without a record, because of keep_versions. Errors:
+ * NOMEM. */
 int register_acceptor_compact(struct register_acceptor *acceptor, struct cell *cell,
                               uint64_t first);
 

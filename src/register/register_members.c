@@ -23,8 +23,8 @@ static bool registers_same_members(const struct membership *a, const struct memb
            memcmp(a->ids, b->ids, a->count * sizeof(a->ids[0])) == 0;
 }
 
-/* Restarts all rounds and copies after a change of members, because they know members by their
- * indexes in one configuration. */
+/* Restarts all rounds and copies after a change of members. They refer to members by index, and
+ * the indexes may have changed. */
 static void registers_begin_again(struct decree_registers *registers)
 {
     round_restart_all(registers);
@@ -69,8 +69,8 @@ void registers_set_upgraded(struct decree_registers *registers, bool upgraded)
     registers->upgraded = upgraded;
 }
 
-/* A copy appends no records for state that the node already has. So what it has salvaged from a
- * damaged journal must be durable too. */
+/* For a node in doubt, the salvaged records must be durable too. The copy relies on them,
+ * because it appends no records for state that the node already has. */
 bool registers_have_moved(const struct decree_registers *registers)
 {
     return copy_is_durable(registers, &registers->move) &&
@@ -124,8 +124,8 @@ void registers_end_doubt(struct decree_registers *registers, uint64_t now_ns)
     registers_begin_step(registers, now_ns);
     registers->acceptor.in_doubt = false;
     copy_stop(registers, &registers->repair);
-    /* Continue the copy for a change of voters at once, because this node may be the source that it
-     * still lacks. */
+    /* Continue the copy for a change of voters at once. This node now counts as a source again,
+     * which may be all that the copy was waiting for. */
     registers->move.due_ns = 0;
     round_restart_all(registers); /* The rounds then ask this node's acceptor at once. */
     registers_end_step(registers);

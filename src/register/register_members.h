@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 /* register_members.h -- lets the registers follow a change of members, and repairs those of a node
  * that has lost records. The engine passes in the configurations, in the order of the log. The
- * registers go through these states:
+ * registers are in one of two states:
  *
- *     settled   quorums of the voters
- *     moving    quorums of the voters before AND of the voters now; each voter copies the keys
- *     settled   when as many voters as the larger quorum has have a copy
+ *     settled   A round needs a quorum of the voters.
+ *     moving    A round needs a quorum of the old voters AND one of the new voters. Each new voter
+ *               copies all keys.
+ *
+ * A change of voters begins a move. The move settles when enough new voters have a complete copy:
+ * as many as the larger of the two quorums.
  */
 #ifndef DECREE_REGISTER_MEMBERS_H
 #define DECREE_REGISTER_MEMBERS_H
@@ -27,8 +30,8 @@ struct register_members {
 };
 
 /* Sets the members. This counts as a step, and may be called at any time, even before RESTORE.
- * Configurations may be skipped or repeated, and after a restart they begin with an earlier one.
- * config.self stays this node's id. */
+ * The caller may skip or repeat configurations. After a restart it may begin with an earlier one
+ * than before. config.self stays this node's id. */
 void registers_set_members(struct decree_registers *registers,
                            const struct register_members *members, uint64_t now_ns);
 
@@ -66,9 +69,9 @@ bool registers_are_salvaged(const struct decree_registers *registers);
  * and durable. */
 bool registers_are_repaired(const struct decree_registers *registers);
 
-/* Makes this node count in quorums again. This counts as a step. The registers must be repaired; or
- * they must be salvaged, and a whole move (copy.c) must have begun and settled since
- * registers_doubt(). */
+/* Makes this node count in quorums again. This counts as a step. It requires one of two
+ * conditions. Either registers_are_repaired() is true. Or registers_are_salvaged() is true, and
+ * a whole move (copy.c) has begun and settled since registers_doubt(). */
 void registers_end_doubt(struct decree_registers *registers, uint64_t now_ns);
 
 #endif

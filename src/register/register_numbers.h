@@ -2,16 +2,19 @@
 /* register_numbers.h -- ensures that the registers use no number and no ballot twice;
  * paxos/numbers.h does the same for the log.
  *
- * The numbers of requests count from incarnation * 2^40, which lasts for months. Long before the end, the core
- * records the next incarnation, and later counts on into the range of that one. Its marks and ballots keep
- * their incarnation.
+ * Each incarnation has 2^40 numbers for requests, beginning at incarnation * 2^40. They last for
+ * months. Long before they run out, the core records the next incarnation, and later continues
+ * into the numbers of that one. Its marks and ballots still carry the incarnation with which it
+ * started.
  *
- * The low 24 bits of a ballot's round only have to differ between the starts of a node. They are the incarnation,
- * which an old copy of the journal repeats. So while the engine cannot exclude such a copy, they are: a set bit,
- * 16 random bits, and the low 7 bits of the incarnation.
+ * The low 24 bits of a ballot's round must differ between the starts of a node. Normally they
+ * are the incarnation. But a start on an old copy of the journal repeats an incarnation. So
+ * while the engine cannot rule out such a copy, the 24 bits are a 1, then 16 random bits, then
+ * the low 7 bits of the incarnation.
  *
- * A key for which members compete all the time reaches round 2^62 after some years. From there on a round has only
- * the low 16 of these bits, so the rest lasts for more than a century.
+ * If members compete for a key all the time, its rounds reach 2^62 after some years. From there
+ * on, a round includes only the low 16 of these 24 bits. Rounds then grow more slowly, and the
+ * remaining ones last for more than a century.
  */
 #ifndef DECREE_REGISTER_NUMBERS_H
 #define DECREE_REGISTER_NUMBERS_H

@@ -7,12 +7,12 @@
  *     acceptor -- reply --> [ held until its record is durable ] --> [ messages ] --> peers
  *                                                               \--> [ to_proposer ] --> proposer
  *
- * A reply states what was true when it was made. Later promises and votes do not make it false, so
- * it is kept as it is.
+ * A held reply is sent unchanged. It states what was true when it was made, and later promises and
+ * votes do not make that false.
  *
- * The outbox holds references on keys and values until the step after the take. Memory is reserved
- * before a unit of work begins, by register_outbox_reserve(), so that adding to the outbox never
- * fails.
+ * The outbox holds references on keys and values. It drops them at the first step after the owner
+ * has taken the output. Adding to the outbox never fails, because register_outbox_reserve() reserves
+ * the memory before each message or timer is handled.
  */
 #ifndef DECREE_REGISTER_OUTBOX_H
 #define DECREE_REGISTER_OUTBOX_H
@@ -65,7 +65,8 @@ struct register_outbox {
 
 void register_outbox_release(struct register_outbox *outbox);
 
-/* Frees the room for messages, as far as it is empty. The next unit of work reserves it again. */
+/* Frees the message buffers that are empty. The next register_outbox_reserve() allocates them
+ * again. */
 void register_outbox_rest(struct register_outbox *outbox);
 
 /* Drops the output that the owner has taken last. Call it before a step. */
@@ -106,11 +107,12 @@ bool register_outbox_release_held(struct register_outbox *outbox);
 bool message_queue_take(struct message_queue *queue, struct queued_message *ret_queued);
 void queued_message_drop(struct queued_message *queued);
 
-/* Points the answers to their values, which stay in place until the next step. Call it when the
- * owner takes the output. */
+/* Sets the pointers from the answers to their values. The pointers are valid until the next
+ * step. Call this when the owner takes the output. */
 void register_outbox_show_answers(struct register_outbox *outbox);
 
-/* Adds an answer for the caller to fill in. Its values go to the same index of answer_values. */
+/* Adds an answer for the caller to fill in. The caller stores the answer's values in
+ * answer_values, at the same index as the answer. */
 struct decree_register_answer *register_outbox_answer(struct register_outbox *outbox);
 
 #endif

@@ -10,13 +10,14 @@
  *              6 learned   key, version, ballot, mark, value: chosen, without a vote of this node
  *              7 compact   key, version: the versions below it are dropped
  *              8 fence     era: members' requests of lower eras are ignored
- *              9 salvage   nothing: later records may refer to those of a damaged journal
+ *              9 salvage   no fields: later records may refer to those of a damaged journal
  *
  * Numbers are varints: 7 bits a byte, lowest first, with the high bit set if more follow. A key is
  * its size and its bytes. A ballot is a round and a node. A mark is a node, an incarnation and a
  * sequence; the incarnation also holds the place in a run (run.h). A value takes the rest of the
- * record. The journal has checksums; a record that contradicts those before it counts as damage all
- * the same.
+ * record.
+ *
+ * A record that contradicts earlier ones counts as damage, even if the journal's checksum is right.
  */
 #ifndef DECREE_REGISTER_RECORD_H
 #define DECREE_REGISTER_RECORD_H

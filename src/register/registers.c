@@ -41,8 +41,8 @@ static struct operation *registers_find_operation(const struct decree_registers 
 {
     size_t place = hash_table_begin(&registers->rounds, number);
 
-    /* The table's hash of a round is the round's number, and the round is the first field of its
-     * operation. */
+    /* A round's number is its hash, so the first entry with that hash is the round. The cast
+     * works because the round is the first field of its operation. */
     return number == 0
                ? NULL
                : (struct operation *)(void *)hash_table_next(&registers->rounds, number, &place);
@@ -78,8 +78,9 @@ static int registers_to_acceptor(struct decree_registers *registers,
     return error;
 }
 
-/* Passes a message to its operation or to the acceptor. A decision is an answer if it has the
- * number of a round, and otherwise an announcement. */
+/* Passes a message to its operation or to the acceptor. A DECIDED message goes to an operation
+ * if it carries the number of that operation's round. Otherwise it is an announcement, and goes
+ * to the acceptor. */
 static int registers_deliver(struct decree_registers *registers,
                              const struct decree_register_message *message)
 {
@@ -111,8 +112,9 @@ static bool registers_sender_is_sane(const struct decree_registers *registers,
            message->ballot.round <= OUTSIDER_ROUND_MAX && message->version != 0;
 }
 
-/* The size limit applies only to proposers outside the cluster. Members may have other limits than
- * this node, and to refuse their value would block the key. */
+/* Returns true if the message's value has an acceptable size. The configured limit applies only
+ * to proposers outside the cluster. Another member may have a higher limit, and refusing its
+ * value would block the key. */
 static bool registers_value_fits(const struct decree_registers *registers,
                                  const struct decree_register_message *message)
 {
@@ -275,8 +277,8 @@ int registers_restore_record(struct decree_registers *registers,
                (record->incarnation < registers->incarnation && !registers->acceptor.in_doubt)) {
         return DECREE_CORRUPT;
     } else if (record->incarnation >= registers->incarnation) {
-        /* The incarnation may repeat, because it is appended again before the journal's beginning
-         * is deleted. */
+        /* Two records may have the same incarnation, because a rewrite appends it again before
+         * the journal's beginning is deleted. */
         registers->incarnation = record->incarnation;
     }
     return 0;
@@ -390,8 +392,8 @@ static bool registers_settle_one(struct decree_registers *registers)
     if (!message_queue_take(&outbox->to_proposer, &queued) &&
         !message_queue_take(&outbox->to_acceptor, &queued))
         return register_outbox_release_held(outbox);
-    (void)registers_deliver(registers,
-                            &queued.message); /* if memory runs out it is lost, as on a network */
+    /* if memory runs out it is lost, as on a network */
+    (void)registers_deliver(registers, &queued.message);
     queued_message_drop(&queued);
     return true;
 }

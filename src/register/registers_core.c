@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* registers_core.c -- finds the state of a key, appends records, and raises the fence against
- * earlier eras. All parts of a register core use it. */
+/* registers_core.c -- has the functions that all parts of a register core share. They find the
+ * state of a key, append records, and raise the fence, which makes the node ignore requests from
+ * earlier eras. */
 #include "registers_core.h"
 
 #include <assert.h>

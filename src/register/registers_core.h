@@ -73,7 +73,8 @@ struct decree_registers {
     struct prng prng;
     uint64_t hash_seed;
     uint64_t retry_after_ns;
-    uint64_t trip_ns; /* the mean time of recent rounds in which a quorum has synced */
+    /* The mean duration of recent rounds that had to wait for the disks of a quorum. */
+    uint64_t trip_ns;
     uint32_t requests_max, value_bytes_max;
 
     struct rewrite rewrite;
@@ -102,11 +103,12 @@ struct decree_registers {
     struct catch_up catch_up;
 
     uint64_t era;
-    /* These are the voters and quorums before a change of voters; the other fields are unused. When
-     * no change is under way, it is all zeros, so that any set is a quorum. */
+    /* The voters and quorums from before the present change of voters. The struct's other fields
+     * are unused. When no change is under way it is all zeros, so that any set counts as a
+     * quorum of the old voters. */
     struct membership before;
-    /* Members' requests from eras below `fence` are ignored. The journal has a record of
-     * fence_recorded. */
+    /* Members' requests from eras below `fence` are ignored. fence_recorded is the latest value
+     * of `fence` that has a record in the journal. */
     uint64_t fence, fence_recorded;
     uint64_t incarnation_min; /* the lowest incarnation that this start may take */
     uint64_t salvaged;        /* the last record that was salvaged from a damaged journal, or 0 */
@@ -144,12 +146,13 @@ int registers_restore_record(struct decree_registers *registers,
 /* These append a record, and return false if memory runs out. */
 bool registers_append(struct decree_registers *registers, const struct register_record *record);
 bool registers_append_fence(struct decree_registers *registers);
-/* Makes this node ignore members' requests from eras below this one, and appends a record of that
- * unless there is one. Returns false if memory runs out. */
+/* Makes this node ignore members' requests from eras below this one. It also records the fence
+ * in the journal, unless that is done already. Returns false if memory runs out. */
 bool registers_raise_fence(struct decree_registers *registers, uint64_t era);
 
-/* Returns false if this node must not answer the request: a member has sent it in an earlier era,
- * or this node is no member, or it may have lost records and the request is not for a repair. */
+/* Returns false if this node must not answer the request. There are three such cases. A member
+ * has sent the request in an earlier era. Or this node is not a member. Or this node may have
+ * lost records, and the request is not part of a repair. */
 bool registers_may_answer(const struct decree_registers *registers,
                           const struct decree_register_message *request);
 

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* resolve.c -- finds the outcome of a version with an undecided vote, for a copy (copy.c).
+/* resolve.c -- finds the outcome of a version with an undecided vote, for a copy (copy.c). It
+ * prepares the version, with one of these results:
  *
- *     prepare --> chosen      this node's acceptor learns the value, with a record
- *             --> nothing     no lower ballot can choose a value; a query would not ensure that
- *                             a blank is proposed again, and a loss is marked (copy.c)
- *             --> compacted   the acceptor learns the latest version, and drops this one too
+ *     chosen      This node's acceptor learns the value, and records it.
+ *     nothing     No lower ballot can choose a value any more, which a mere query would not ensure.
+ *                 If a blank was found, it is proposed again. If the chosen value is lost, a
+ *                 MARK_LOSS is proposed (LOSS in copy.c).
+ *     compacted   The acceptor learns the key's latest version, and drops this version too.
  */
 #include <assert.h>
 
@@ -35,8 +37,9 @@ void resolve_end(struct decree_registers *registers, struct operation *operation
     operation_free(registers, operation);
 }
 
-/* Makes the copy skip the empty versions directly below the one that this operation has found
- * empty. Its round has covered them too. */
+/* Makes the copy skip the empty versions directly below this operation's version, which has
+ * turned out to be empty. The operation has prepared the whole run, so these versions are
+ * resolved too. */
 static void resolve_skip_empty(const struct operation *resolution)
 {
     struct copy *copy = resolution->copy;
@@ -50,8 +53,9 @@ static void resolve_skip_empty(const struct operation *resolution)
     for (uint64_t version = lowest; version < resolution->version; version++) {
         const struct cell_version *known = cell_find(copy->cell, version);
 
+        /* This version was chosen but lacks its value, so it is not skipped; see LOSS in copy.c. */
         if (known != NULL && known->was_chosen)
-            lowest = version + 1; /* The version needs a round of its own; see LOSS in copy.c. */
+            lowest = version + 1;
     }
     if (lowest < copy->below)
         copy->below = lowest;

@@ -1,26 +1,27 @@
 /* SPDX-License-Identifier: MIT */
-/* rewrite.c -- appends the state of all keys to the journal again, so that its beginning can be
- * deleted.
+/* rewrite.c -- appends the state of all keys to the journal again, so that the journal's beginning
+ * can be deleted.
  *
- * The records are of the same kinds as always, and each states what is true at that time. Together with
- * the old records they change nothing, so a crash in between does no harm. Without the old ones they
- * are complete:
+ * A rewrite uses the ordinary kinds of records, and each states what is true when it is appended.
+ * Replayed after the old records, the new ones change nothing, so a crash during a rewrite does no
+ * harm. Without the old records, the new ones are enough. They are:
  *
- *     of the node     its incarnation, and its fence
- *     of each key     the promise for every version
- *                     the latest chosen version, as learned
+ *     for the node    its incarnation, and its fence
+ *     for each key    the promise for every version
+ *                     the latest chosen version, as a `learned` record
  *                     the first version that is not compacted
- *                     each other version: its value, as learned if it is chosen, else as a vote; and its
- *                     own promise, if that is higher
+ *                     each other version: its value, as `learned` if it is chosen, else as a vote;
+ *                     and its own promise, if that is higher
  *
- * The keys come in slices, newest first. A slice waits until the one before is durable, so that
- * promises and votes, which share the journal, do not wait for all of them. A key that is added
- * meanwhile has only new records. A key that changes meanwhile may have new records before its state
- * is appended, and these may refer to deleted ones; see register_acceptor.h.
+ * The keys are written in slices, newest first. A slice waits until the one before is durable, so
+ * new promises and votes never wait in the journal behind a whole rewrite. A key that is added
+ * meanwhile needs no rewrite. A key that changes meanwhile may get new records before it is
+ * rewritten. These may refer to records that are deleted later; see was_cut in register_acceptor.h.
  *
- * Versions that were dropped by count only are recorded as compacted. Otherwise they would come back
- * after a restart without their votes, and the acceptor could vote a second time. For the same reason,
- * the compaction is appended again at the end of a key whose versions were dropped meanwhile.
+ * Versions that were dropped because of keep_versions have no record of that, so the rewrite records
+ * them as compacted. Otherwise they would come back after a restart without their votes, and the
+ * acceptor could vote a second time. For the same reason, if more versions are dropped while their
+ * key is rewritten, the compaction is appended again at the end of that key.
  */
 #include <assert.h>
 
@@ -59,8 +60,9 @@ static bool rewrite_version(struct decree_registers *registers, const struct cel
            registers_append(registers, &promise);
 }
 
-/* Appends what concerns the key as a whole: its promise, its compaction, and the latest chosen
- * version, which the compaction needs. */
+/* Appends the records about the key as a whole: its promise, its latest chosen version, and its
+ * compaction. The chosen version is needed because a compaction is valid only below a chosen
+ * one. */
 static bool rewrite_cell(struct decree_registers *registers, const struct cell *cell)
 {
     struct register_record promise = register_record_of(cell, REGISTER_PROMISE, 0, cell->promised);
@@ -148,8 +150,9 @@ bool decree_registers_is_rewriting(const struct decree_registers *registers)
     return registers->rewrite.cell != NULL;
 }
 
-/* The salvaged state is appended by the rewrite that START has begun, or by a later REWRITE that
- * replaces it. */
+/* The salvaged state reaches the new journal through a rewrite. START begins that rewrite, and a
+ * later REWRITE may replace it. When the rewrite has ended, this notes its last record in
+ * registers->salvaged. */
 void registers_sync_salvaged(struct decree_registers *registers)
 {
     if (!registers->acceptor.in_doubt || !registers->started || registers->salvaged != 0)

@@ -11,9 +11,9 @@
 #define INTERVAL_DOUBLINGS 3u
 /* After a first refusal, a round pauses for up to retry_after_ns / PAUSE_PARTS. */
 #define PAUSE_PARTS 16u
-/* The pause after a refusal may last for this many round trips, if that is longer. A competing
- * proposer needs as many: for its prepare, for the completion of an open vote, and for its own
- * accept. */
+/* The pause after a refusal may last for this many round trips, if that is longer than the limit
+ * from PAUSE_PARTS. A competing proposer needs three round trips to finish: one to prepare, one
+ * to complete an open vote, and one for its own accept. */
 #define PAUSE_TRIPS 3u
 /* Each further refusal doubles the longest pause, up to this many times retry_after_ns. */
 #define PAUSE_RETRIES_MAX 4u
@@ -22,8 +22,9 @@
 /* The announcement of a decision waits for retry_after_ns / ANNOUNCE_PARTS, in case an accept can
  * carry it. */
 #define ANNOUNCE_PARTS 16u
-/* A reader that repeats another proposer's accept waits for retry_after_ns / UNSUPPORTED_PARTS if a
- * member lacks the version below (run.h). */
+/* A reader may repeat another proposer's accept, and be refused by a member that lacks the
+ * version below (SUPPORT in run.h). It then waits for retry_after_ns / UNSUPPORTED_PARTS for the
+ * other members' votes, before it gives up the round. */
 #define UNSUPPORTED_PARTS 16u
 #define REFUSED_READS_MAX 2u /* After more refusals than this, a read takes a ballot of its own. */
 
@@ -186,8 +187,9 @@ static void round_send_run(struct decree_registers *registers, const struct cell
         round_send_run_accepts(registers, cell, round, members, message);
 }
 
-/* Sends the question to the members that have not answered. An acceptor drops versions only below
- * one that it knows to be chosen, so before a compact it gets that decision. */
+/* Sends the round's question to the members that have not answered. In a compact round, they
+ * first get the decision in round->best, because an acceptor drops versions only below one that
+ * it knows to be chosen. */
 static void round_ask(struct decree_registers *registers, const struct cell *cell,
                       struct round *round)
 {
@@ -274,9 +276,11 @@ void round_query(struct decree_registers *registers, struct cell *cell, struct r
     round_begin(registers, cell, round, ROUND_QUERY, version);
 }
 
-/* Returns a ballot that was never used before. While the node runs, the counter of a key only
- * grows. Each start has its own incarnation, which is durable before it sends anything. Each node
- * has its own id, and the ids of proposers outside the cluster have a bit that no node's id has. */
+/* Returns a ballot that was never used before. It differs from earlier ballots of this start,
+ * because the key's counter only grows. It differs from those of other starts by the
+ * incarnation, which is durable before a start sends anything. It differs from those of other
+ * proposers by the node's id. The ids of proposers outside the cluster have a bit set that no
+ * node's id has. */
 static struct decree_ballot round_new_ballot(const struct decree_registers *registers,
                                              struct cell *cell, uint64_t version)
 {
@@ -298,8 +302,9 @@ void round_prepare(struct decree_registers *registers, struct cell *cell, struct
     round_begin(registers, cell, round, ROUND_PREPARE, version);
 }
 
-/* An undecided vote may be in a ballot below one that was promised since, so that no acceptor votes
- * in it again. Then only a ballot of the reader's own can complete it. */
+/* A query completes an undecided vote by repeating it in its old ballot. That can never succeed
+ * if the acceptors have promised a higher ballot since. So after some refusals, the reader
+ * prepares a ballot of its own. */
 void round_read(struct decree_registers *registers, struct cell *cell, struct round *round,
                 uint64_t version)
 {
@@ -357,8 +362,9 @@ void round_compact(struct decree_registers *registers, struct cell *cell, struct
     round_begin(registers, cell, round, ROUND_COMPACT, version);
 }
 
-/* Updates the mean time of rounds with a round for which a quorum has synced. A round with a lost
- * message may take any time, so it counts as one retry interval at most. */
+/* Adds the duration of this round to the mean, registers->trip_ns. The round must be one that
+ * has waited for the disks of a quorum. A lost message can make a round arbitrarily long, so the
+ * duration is capped at one retry interval. */
 static void round_measure(struct decree_registers *registers, const struct round *round)
 {
     uint64_t trip_ns = registers->now_ns - round->began_ns;
@@ -368,9 +374,10 @@ static void round_measure(struct decree_registers *registers, const struct round
     registers->trip_ns = (registers->trip_ns * (TRIP_WEIGHT - 1) + trip_ns) / TRIP_WEIGHT;
 }
 
-/* Returns the limit for the random pause after a refusal. The competing proposer needs a prepare,
- * the completion of an open vote, and its own accept. A shorter pause would end with a ballot that
- * interrupts it, and then neither has gained anything. */
+/* Returns the limit for the random pause after a refusal. The pause should let the competing
+ * proposer finish, which takes a prepare, the completion of an open vote, and its own accept.
+ * After a shorter pause, this node's next ballot would interrupt that proposer, and neither
+ * would make progress. */
 static uint64_t round_longest_pause(const struct decree_registers *registers,
                                     const struct round *round)
 {
@@ -435,8 +442,9 @@ enum round_outcome round_wake(struct decree_registers *registers, struct cell *c
         round->phase = ROUND_IDLE;
         return ROUND_RESUMED;
     }
-    /* A member lacks the vote for the version below. A reader cannot supply that, but a proposer
-     * sends its whole run once more. */
+    /* A member has refused the accept, because it lacks the vote for the version below. A
+     * proposer of a run sends the whole run once more before it gives up. A reader does not have
+     * the missing vote, so it gives up now. */
     if (round->unsupported && (round->run == NULL || round->sendings > 1))
         return round_end(registers, round, ROUND_REFUSED);
     if (round->stale)
@@ -462,9 +470,9 @@ void round_announce(struct decree_registers *registers, struct cell *cell)
     timer_stop(&registers->timers, &cell->announce_timer);
 }
 
-/* Delays the announcement of a decision. Other nodes need not hear of it at once: the accept for
- * the next version reports it too, and after a short wait the announcements of several keys leave
- * in one turn. */
+/* Delays the announcement of a decision to the other members, which saves messages. The accept
+ * for the next version may report the decision meanwhile. Otherwise the announcements of several
+ * keys can at least leave in the same turn. */
 static void round_announce_later(struct decree_registers *registers, struct cell *cell,
                                  const struct round *round)
 {
@@ -488,9 +496,9 @@ static void round_announce_later(struct decree_registers *registers, struct cell
               registers->now_ns + registers->retry_after_ns / ANNOUNCE_PARTS);
 }
 
-/* Decides all versions of a run, because its last one is chosen by votes; see (R) in run.h. All
- * members hear of it at once, because the proposers of these values look them up in their own
- * acceptors. */
+/* Marks all versions of a run as decided, because a quorum has voted for the last one; see (R)
+ * in run.h. The decision is sent to all members at once. Other members may have proposed these
+ * values first, and they look up the outcome in their own acceptors. */
 static void round_choose_run(struct decree_registers *registers, struct cell *cell,
                              const struct round *round)
 {
@@ -506,8 +514,8 @@ static void round_choose_run(struct decree_registers *registers, struct cell *ce
 }
 
 /* Ends the round with round->best as the chosen value. This node's acceptor gets the decision at
- * once. The others hear of it only if this round has chosen the value: if a member reported it as
- * decided, another proposer announces it. */
+ * once. The other members are told only if the votes of this round have chosen the value. If the
+ * value was already decided, announcing it is left to the proposer that chose it. */
 static enum round_outcome round_choose(struct decree_registers *registers, struct cell *cell,
                                        struct round *round)
 {
@@ -567,8 +575,8 @@ static enum round_outcome round_prepare_run(struct decree_registers *registers, 
     return ROUND_GOES_ON;
 }
 
-/* Decides how to go on, once a quorum has answered for each version of the run. A question for the
- * latest version passes over empty ones. */
+/* Decides how to go on, once a quorum has answered for each version of the run. If the round
+ * asks for the latest version, it skips the empty versions at the end of the run. */
 static enum round_outcome round_conclude_run(struct decree_registers *registers, struct cell *cell,
                                              struct round *round)
 {
@@ -584,8 +592,8 @@ static enum round_outcome round_conclude_run(struct decree_registers *registers,
         return round_end(registers, round, ROUND_COMPACTED);
     if (round->version != 0 && mark_is_blank(versions[last].vote.mark))
         round_vote_set(&round->best, &versions[last].vote);
-    if (!round_vote_is_filled(
-            &versions[last].vote)) /* the version below a run is chosen, so it is never empty */
+    /* a run begins above a chosen version, so unless it begins at 1, the key cannot be empty */
+    if (!round_vote_is_filled(&versions[last].vote))
         return round_end(registers, round,
                          round->version != 0 || run->first == 1 ? ROUND_NOTHING : ROUND_REFUSED);
     if (versions[last].vote.decided) {
@@ -597,8 +605,9 @@ static enum round_outcome round_conclude_run(struct decree_registers *registers,
     return ROUND_GOES_ON;
 }
 
-/* Counts a promise for a version of the run. A refusal counts too, if that version is chosen or
- * compacted. */
+/* Counts a member's answer to the prepare of one version of the run. A refusal ends the round,
+ * unless it shows that this version is chosen or compacted. In that case it counts like a
+ * promise. */
 static enum round_outcome round_gather_run(struct decree_registers *registers, struct cell *cell,
                                            struct round *round, uint32_t bit,
                                            const struct decree_register_message *message)
@@ -639,7 +648,9 @@ static enum round_outcome round_conclude(struct decree_registers *registers, str
     if (best->decided || round_has_vote_quorum(registers, round))
         return round_choose(registers, cell, round);
     if (round->phase == ROUND_QUERY) {
-        round->ballot = best->ballot; /* the members in agreed have voted in it */
+        /* Repeat the accept in the vote's own ballot. The members in `agreed` have already voted
+         * in it. */
+        round->ballot = best->ballot;
     } else {
         best->ballot = round->ballot;
         round->agreed = 0;
@@ -724,7 +735,9 @@ static enum round_outcome round_on_refused(struct decree_registers *registers, s
         cell->highest = message->ballot;
     if (round->phase == ROUND_PREPARE && round->run != NULL)
         return round_gather_run(registers, cell, round, bit, message);
-    /* A chosen value needs no promises. But it needs a quorum of answers, since it may be compacted or deleted. */
+    /* If the version is known to be chosen, a refusal counts as an answer, because no promise is
+     * needed. A quorum must still answer, since one member may know that the version is
+     * compacted or deleted. */
     if (round->phase == ROUND_PREPARE && round->version != 0 &&
         (round_vote_is_chosen(&vote) || round_vote_is_chosen(&round->best)))
         return round_gather(registers, cell, round, bit, message);

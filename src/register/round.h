@@ -8,25 +8,27 @@
  *     compact  drop old versions  --state-->      done
  *
  * A value is known to be chosen, without a further round, if a member reports it as decided, or if
- * a vote quorum reports votes in the same ballot. Votes inside a run are an exception: they must be
- * confirmed, and a prepare that finds one asks about the whole run (run.h).
+ * a vote quorum reports votes in the same ballot. Votes inside a run are an exception (run.h). They
+ * count only when an accept confirms them, and a prepare that finds one asks about the whole run.
  *
- * HELP. A query may find a vote that may or may not be chosen. The reader then sends the accept of
- * that vote's proposer again, in the same ballot, to the members that have not voted so. That is a
- * copy of a message that was sent before, and copies do no harm. So the reader ends the doubt
- * without a ballot of its own, and does not disturb a writer that is still at work. Only if a
- * higher ballot refuses it does the reader begin a ballot itself.
+ * HELP. A query may find a vote that may or may not be chosen. The reader then repeats the accept
+ * that caused this vote, in the same ballot, to the members that lack the vote. That is only a
+ * duplicate of an earlier message, and duplicates do no harm. So the reader ends the doubt without a
+ * ballot of its own, and does not disturb a writer that is still at work. The reader begins a ballot
+ * itself only if members refuse the accept because they have promised a higher one.
  *
- * DELETION. A deletion is a version like any other (mark.h). A round that finds it chosen goes on with a
- * compact of all lower versions, and has its outcome only when a vote quorum has dropped them. So nobody
- * learns of a deletion, or appends behind it, while a reader can still get a deleted version. The deletion
- * itself stays as the latest version. It outranks all that an absent member or an old message can bring back.
+ * DELETION. A deletion is a version like any other (mark.h). A round that finds a chosen deletion
+ * goes on to compact all lower versions. It has its outcome only when a vote quorum has dropped them.
+ * So nobody learns of a deletion, or appends after it, while a reader can still get a deleted
+ * version. The deletion itself stays as the latest version. So an absent member or an old message
+ * can bring back only lower versions, which do not count.
  *
  * Every round has a number, so that answers to earlier rounds are ignored. The number contains the
- * incarnation, so answers from before a restart are ignored too. The question goes again to the members
- * that have not answered, after retry_after_ns and then at growing intervals. A refusal ends the
- * round. The operation pauses for a random time, which grows with each refusal and with the time
- * that rounds take, and then begins another round.
+ * incarnation, so answers from before a restart are ignored too. The question goes again to the
+ * members that have not answered, after retry_after_ns and then at growing intervals.
+ *
+ * A refusal ends the round. The operation then pauses for a random time, and begins another round.
+ * The pause grows with each refusal, and with the time that rounds take.
  */
 #ifndef DECREE_REGISTER_ROUND_H
 #define DECREE_REGISTER_ROUND_H
@@ -98,10 +100,12 @@ struct round {
     struct run *run;             /* the versions below `best` that are proposed with it, or NULL */
     uint32_t answered;           /* members that have answered, as a set */
     uint32_t agreed; /* members that have voted for best, or have dropped old versions */
-    uint64_t first;  /* the highest `first` (not compacted) version that a member has reported */
-    uint64_t next;   /* the lowest later version that a member has reported, or 0 */
-    /* In a question for the latest version, this is the highest reported version that a client has
-     * named in a set. */
+    /* The highest cell->first that a member has reported. That member has compacted the versions
+     * below it. */
+    uint64_t first;
+    uint64_t next; /* the lowest version above the round's that a member has a vote for, or 0 */
+    /* In a question for the latest version, this is the highest cell->named that a member has
+     * reported. It bounds the versions that clients have set explicitly. */
     uint64_t named;
     /* In an accept, this is the ballot in which the version below was chosen, or all zero. */
     struct decree_ballot below;
@@ -145,8 +149,8 @@ void round_propose_mark(struct decree_registers *registers, struct cell *cell, s
  * marked as decided in round->run. */
 void round_propose_run(struct decree_registers *registers, struct cell *cell, struct round *round,
                        struct run *run, struct decree_ballot below);
-/* Asks acceptors to drop the versions below this one. best must be chosen, and not below
- * version. */
+/* Asks the acceptors to drop the versions below `version`. round->best must be a chosen vote for
+ * that version or a later one. */
 void round_compact(struct decree_registers *registers, struct cell *cell, struct round *round,
                    uint64_t version);
 /* Waits before the next round, longer after each refusal. */

@@ -1,14 +1,20 @@
 /* SPDX-License-Identifier: MIT */
-/* set_version.c -- the set of a given version: one instance of Paxos, from prepare to accept.
+/* set_version.c -- implements the set of a given version, which runs one instance of Paxos, from
+ * prepare to accept.
  *
- * If the version has a vote already, that value is completed, and the set ends in a conflict. It
- * succeeds if both values have the same bytes, so a client that lost the answer can ask again.
+ * If the version has a vote already, the set completes that value instead of its own, and ends
+ * with a conflict. But if both values have the same bytes, it succeeds. So a client that has
+ * lost the answer can ask again.
  *
- * JUMPS. Another node may hold the key, and not hear of this set. Its next append goes to the version behind
- * the latest one, and a minority may vote for it. If that vote were completed, an append would land below a
- * version that was set before it. So a set that may jump over versions prepares the whole key, completes the
- * latest version, and has a quorum vote for a blank (mark.h) behind that one. All this happens in the
- * ballot of its own value, which outranks every ballot that was held before.
+ * JUMPS. A set may jump over versions while another node holds the key (append.c) and does not
+ * hear of the set. That node proposes its next append directly after the old latest version, and
+ * a minority may vote for it. If that vote were completed later, the append would land below a
+ * version that was set before it.
+ *
+ * To prevent this, a set that may jump first prepares the whole key, and completes the latest
+ * version. It then has a quorum vote for a blank (mark.h) at the next version. All this happens
+ * in the same ballot as the set's own value, which is higher than any ballot that was held
+ * before.
  */
 #include <assert.h>
 
@@ -67,8 +73,9 @@ static void set_on_chosen(struct decree_registers *registers, struct operation *
                          operation_has_bytes(operation, best->value) ? 0 : DECREE_CONFLICT, best);
 }
 
-/* Turns an unexpected outcome into a refusal while the set prepares its jump, because it means that
- * another proposer has gone on. */
+/* Returns the outcome as the set should treat it. While the set prepares its jump, a version may
+ * turn out to be compacted, or a value may be chosen in place of its blank. Both mean that
+ * another proposer has moved on, so they count as a refusal. */
 static enum round_outcome set_outcome_of_jump(struct operation *operation,
                                               enum round_outcome outcome)
 {
