@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* appender.c -- copies appended bytes into whole blocks for direct I/O.
  *
- * Between writes, the first block of the buffer is a copy of the block that holds the end of the data. So a write
- * repeats the earlier bytes of that block exactly, and a power failure leaves them whole, wherever it tears the write.
+ * Between writes, the first block of the buffer is a copy of the file's last, partly filled
+ * block. So the next write repeats the earlier bytes of that block exactly. Those bytes stay
+ * intact even if a power failure tears the write.
  */
 #include "appender.h"
 
@@ -12,8 +13,9 @@
 
 #include "fs_util.h"
 
-/* A write is extended with zeros, to make later writes quicker (fs_direct.h), only if it has at
- * most FS_AHEAD_BYTES / AHEAD_PART bytes. For a larger one the zeros do not pay. */
+/* A small write is extended with zeros, to make later writes quicker (fs_direct.h). It counts as
+ * small up to FS_AHEAD_BYTES / AHEAD_PART bytes. For a larger write, the zeros would cost more
+ * than they save. */
 #define AHEAD_PART 8u
 
 _Static_assert(FS_BEGIN_BYTES_MAX + 2 * FS_BLOCK_BYTES <= FS_AHEAD_BYTES,
@@ -86,8 +88,8 @@ static size_t appender_pad(struct fs_appender *appender, size_t first, size_t us
     return bytes - appender->skipped;
 }
 
-/* Moves the buffer on after `used` of its bytes were written. It keeps only the block in which they
- * end. */
+/* Advances the buffer after its first `used` bytes were written. Only the last, partly filled
+ * block is kept, and moves to the front. */
 static void appender_advance(struct fs_appender *appender, size_t used)
 {
     size_t done = used / FS_BLOCK_BYTES * FS_BLOCK_BYTES;

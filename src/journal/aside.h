@@ -34,8 +34,9 @@ int aside_find(const struct directory *directory, struct aside_list *ret_list);
 /* Sets a file aside durably, if it exists. Errors: IO, NOMEM. */
 int aside_add(const struct directory *directory, const char *original);
 
-/* Renames all files that were set aside to NAME.NUMBER.kept, durably. The newest is renamed first, so
- * the files that a crash leaves aside are the beginning of a journal. Errors: IO, NOMEM. */
+/* Renames all files that were set aside to NAME.NUMBER.kept, durably. The newest is renamed
+ * first. So if a crash interrupts this, the files that are still set aside form the beginning of
+ * a journal. Errors: IO, NOMEM. */
 int aside_keep_all(const struct directory *directory);
 
 #endif

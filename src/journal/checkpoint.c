@@ -395,9 +395,12 @@ static void writer_close(struct checkpoint_writer *writer)
     writer->piece = NULL;
 }
 
-/* Deletes the older checkpoints. The writer does that, because deleting a large file takes long,
- * and the journal must not wait for it. Freeing much space at once also delays the journal's syncs
- * on some disks. So the previous file stays open, and shrinks in steps. */
+/* Deletes the older checkpoints. This is done here and not on the journal's thread, because
+ * deleting a large file takes long.
+ *
+ * On some disks, freeing much space at once also delays the journal's syncs. So the previous
+ * checkpoint is kept open while its name is removed, and later steps shrink it little by little.
+ */
 static void writer_remove(struct checkpoint_writer *writer)
 {
     struct fs *fs = writer->place.fs;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* checkpoint.h -- a file with the whole state of a node. It replaces the journal before a certain
- * record, which can then be deleted.
+/* checkpoint.h -- a file with the whole state of a node. It replaces the journal's records before a certain
+ * lsn, so those records can be deleted.
  *
  *     0000000007.checkpoint    the latest number counts; older ones are worthless
  *     checkpoint.new           being written; worthless after a crash
@@ -19,13 +19,14 @@
  *                  40  8  bytes of the contents
  *                  48  8  digest of the contents: the checksum that ends the last piece
  *                  56  8  checksum of bytes 0 to 55; seed 0
- *                 All versions have bytes 0 to 11 and this checksum, so rot is not taken for a later one.
+ *                 All versions have bytes 0 to 11 and this checksum, so that a damaged version number is not
+ *                 mistaken for a later version.
  *     byte 64     8 bytes of zeros, which are the checksum before the first piece
  *     byte 72     pieces: 131072 bytes of the contents each, the last may be shorter; behind each the
  *                 checksum of these bytes, seeded with the 8 bytes before the piece
  *
- * So each piece can be checked alone, and equal contents have equal digests in all directories. Except for that
- * mark, the code in journal/ does not interpret the contents.
+ * So each piece can be checked alone, and equal contents have equal digests in all directories. The code in
+ * journal/ does not interpret the contents, except that it looks for the mark of a local checkpoint.
  *
  * A checkpoint gets its name when it is durable and was read back without an error. The rename is the
  * one step that makes it count.
@@ -133,9 +134,12 @@ int checkpoint_writer_open(struct checkpoint_writer *writer, const struct checkp
 int checkpoint_writer_add(struct checkpoint_writer *writer, const uint8_t *data, size_t size,
                           struct store_error *ret_error);
 
-/* Does the next step of finishing the file. After the last one the stage is NONE, and the caller may delete the
- * records before first_lsn. read_number names an older checkpoint that a reader has open, which must keep its
- * bytes; UINT64_MAX means that a reader may have any of them open. */
+/* Does the next step of finishing the file. After the last step the stage is CHECKPOINT_NONE,
+ * and the caller may delete the records before first_lsn.
+ *
+ * read_number is the number of an older checkpoint that a reader has open, so that the writer
+ * does not shrink that file. UINT64_MAX means that a reader may have any older checkpoint open.
+ */
 int checkpoint_writer_step(struct checkpoint_writer *writer, decree_lsn first_lsn,
                            uint64_t read_number, struct store_error *ret_error);
 

@@ -4,14 +4,14 @@
 
 #include <assert.h>
 
-/* A checkpoint is due when the journal has grown by the size of the last one divided by DUE_PART,
- * but by at least CHECKPOINT_DUE_BYTES and at most DUE_BYTES_MAX. */
+/* A checkpoint is due when the journal has grown by 1/DUE_PART of the last checkpoint's size.
+ * That threshold is at least CHECKPOINT_DUE_BYTES, and at most DUE_BYTES_MAX. */
 #define DUE_BYTES_MAX (3 * CHECKPOINT_DUE_BYTES)
 #define DUE_PART 8u
 /* After a failed checkpoint, the next one waits until the journal has grown by this much. */
 #define AFTER_FAILURE_BYTES (CHECKPOINT_DUE_BYTES / 4)
-/* The warning that checkpoints are not permitted waits this long, because members take a while to
- * start. */
+/* The warning that checkpoints are not permitted is logged only after this time, because the
+ * members take a while to start. */
 #define PERMISSION_NS (UINT64_C(60) * 1000000000)
 
 bool burst_holds_checkpoint(struct burst *burst, const struct burst_sizes *sizes, uint64_t now_ns)

@@ -2,13 +2,18 @@
 /* checkpoint_policy.h -- decides when a checkpoint is due. It does no I/O, and is a part of
  * journal_schedule.h.
  *
- * A checkpoint is due when a restart would have to read too much of the journal. A larger state waits
- * for more: writing it costs more, and a restart takes longer anyway. Records that were appended again
- * for a cut count as state, or many registers would make the next checkpoint due at once.
+ * A checkpoint frees space, and shortens a restart. It is due when a restart would have to read
+ * too much of the journal. The larger the state, the more the journal may grow first, because a
+ * large checkpoint costs more to write, and its restart takes longer anyway.
  *
- * A checkpoint frees space, and shortens a restart. While the state grows with the journal, as in a bulk
- * load, it frees nothing, and is out of date when it is complete. So it waits until the writes slow down,
- * or it would free space, or the journal has reached a limit, which bounds the time of a restart.
+ * Some records are not replaced by a checkpoint, such as those of registers. They are appended
+ * again before the old segments are deleted. They count as part of the state, and not as growth
+ * of the journal. Otherwise many registers would make the next checkpoint due at once.
+ *
+ * During a bulk load, the state grows as fast as the journal. A checkpoint would then free
+ * nothing, and be out of date as soon as it is complete. So it is postponed until the writes
+ * slow down, or until it would free space. A limit on the journal's growth ends the wait in any
+ * case, and so bounds the time of a restart.
  */
 #ifndef DECREE_STORE_CHECKPOINT_POLICY_H
 #define DECREE_STORE_CHECKPOINT_POLICY_H
@@ -24,8 +29,8 @@
 struct journal_sizes {
     uint64_t bytes;        /* the size of all segments in use */
     uint64_t replay_bytes; /* the size of the records that a restart would read */
-    /* This is replay_bytes without the records that the last checkpoint could not replace, and that
-     * were appended again. */
+    /* How much the journal has grown since the last checkpoint. This is replay_bytes without the
+     * records that were appended again because that checkpoint could not replace them. */
     uint64_t grown_bytes;
     bool replays_damage; /* a restart would read a segment that is known to be damaged */
 };
@@ -39,8 +44,8 @@ struct journal_state {
 };
 
 struct checkpoint_policy {
-    /* A checkpoint is due at this size of the journal. With 0, that depends on the size of the last
-     * one. */
+    /* If not 0, a checkpoint is due when the journal has grown by this much. With 0, the
+     * threshold depends on the size of the last checkpoint. */
     uint64_t chosen_bytes;
     uint64_t weight; /* Each byte counts this many times. It is more than 1 in a simulation. */
     struct journal_state state; /* the state as last reported to the journal's owner */
@@ -49,7 +54,7 @@ struct checkpoint_policy {
     uint64_t state_bytes;       /* the size of a checkpoint that began now; 0 if unknown */
     /* After a failure, the next checkpoint waits until a restart would read more than this. */
     uint64_t after_bytes;
-    uint64_t after_ns; /* An urgent checkpoint waits at most until this time. */
+    uint64_t after_ns; /* After a failure, an urgent checkpoint waits at most until this time. */
     struct burst burst;
     uint64_t unpermitted_ns; /* since when a checkpoint has been due but not permitted */
     bool has_warned;

@@ -2,16 +2,16 @@
 /* disk_journal.c -- appending to the journal: frames, segments, syncs and what happens when they
  * fail.
  *
- * The place where the next frame goes is always followed by zeros, or by old sectors of a reused
- * segment (format.h). A write that failed half-way
- * breaks that, so the next write first puts the zeros back and syncs them; only then may anything,
- * even the same frame, be written again. recovery.c relies on it.
+ * recovery.c relies on an invariant: the journal's end is followed only by zeros, or by old
+ * sectors of a reused segment (format.h). A write that fails half-way breaks this invariant. So
+ * the next write first puts the zeros back and syncs them, even if it writes the same frame
+ * again. journal_resume_refused() has the one exception.
  *
  * A segment is synced as a whole before the next one is written to.
  *
- * Frames go past the page cache where the file system can do that (fs_direct.h). Such a write is also
- * the sync of its frame, and writes earlier frames of its first block again. So each error in it
- * but a full disk counts as a failed sync.
+ * Frames bypass the page cache where the file system allows that (fs_direct.h). Such a direct
+ * write is also the sync of its frame, and it rewrites the earlier frames in its first block. So
+ * any error of a direct write counts as a failed sync, except for a full disk.
  */
 #include "disk_journal.h"
 
@@ -109,8 +109,8 @@ static uint64_t whole_units(uint64_t bytes)
     return (bytes + SEGMENT_UNIT - 1) & ~(uint64_t)(SEGMENT_UNIT - 1);
 }
 
-/* Returns the size of the smallest segment worth making when the disk is nearly full. It has room
- * for a frame of any usual size. */
+/* Returns the smallest size that a new segment may get when the disk is nearly full. Such a
+ * segment still has room for a frame of any usual size. */
 static uint64_t segment_bytes_min(const struct disk_journal *journal)
 {
     uint64_t frame = (uint64_t)journal->value_bytes_max + FRAME_HEADER_BYTES + RECORD_BYTES_MAX;
@@ -211,7 +211,7 @@ static int journal_roll(struct disk_journal *journal, uint64_t frame_bytes,
         return fs_fail(error, result, "stat", path);
     }
     /* Drop the full segment from the page cache, so that the next segment can reuse its pages.
-     * Touching memory that was never used costs several times as much as writing to it. */
+     * The first use of a fresh page costs several times as much as the write itself. */
     if (fs->ops->uncache != NULL)
         fs->ops->uncache(fs, journal->file);
     fs->ops->close(fs, journal->file);
@@ -332,8 +332,8 @@ static int journal_write_frame(struct disk_journal *journal, const struct decree
     }
     if (!is_direct) {
         journal->has_cached_frames = true;
-        /* In a reused segment, writing whole pages also saves the kernel from reading the old
-         * ones. */
+        /* In a reused segment, the frame is padded to whole pages. The kernel then need not read
+         * the old contents of a page before it writes a part of it. */
         if (frame->salt != 0)
             frame_pad(frame, journal->offset);
         result = fs_write_pieces(journal->fs, journal->file, frame->pieces, frame->piece_count,
@@ -346,8 +346,9 @@ static int journal_write_frame(struct disk_journal *journal, const struct decree
     return 0;
 }
 
-/* Returns the number of records for the next frame. A frame that the kernel has refused is written
- * again with the same bytes, so that a partial write of it needs no repair. */
+/* Returns the number of records for the next frame, which is usually `count`. But if the kernel
+ * has refused a direct write, the next frame gets just the records of that write. The same bytes
+ * then overwrite whatever part was written, so no zeros need to be put back. */
 static uint32_t journal_resume_refused(struct disk_journal *journal, uint32_t count)
 {
     bool is_refused = journal->frame_is_refused;

@@ -38,14 +38,15 @@ struct disk_journal_options {
     /* This is the size of the very first segment, which is small so that a new directory opens
      * fast. The default is 8 MiB, or segment_bytes if that is smaller. */
     uint64_t first_segment_bytes;
-    /* This is the largest value of a usual record, 2 MiB by default. A segment must hold it. A
-     * larger record gets a larger segment. */
+    /* The size of the largest value in a usual record, 2 MiB by default. segment_bytes must
+     * leave room for such a record. A larger record is allowed too, and gets a larger segment. */
     uint32_t value_bytes_max;
-    /* Set this if the process has many journals. Opening and closing then do not sync the marks
-     * that say how far the journal is durable (format.h, end_mark.h). They leave them to the page
-     * cache, as a journal in use does. */
+    /* Set this to save syncs if the process has many journals. Opening and closing then still
+     * write the marks that say how far the journal is durable (format.h, end_mark.h), but leave
+     * them in the page cache. A journal treats the marks that way while it runs, too. */
     bool spares_syncs;
-    /* disk_journal_recover() calls this after the last record, before it changes any file, and fails with its error. May be NULL. */
+    /* If set, disk_journal_recover() calls this after it has read the last record, and before it
+     * changes any file. If it returns an error, the recovery fails with that error. */
     int (*check)(void *context);
     void *check_context;
 };
@@ -62,10 +63,10 @@ uint64_t disk_journal_folder_id(const struct disk_journal *journal);
 /* Returns true if this open has made the directory's identity. */
 bool disk_journal_is_new(const struct disk_journal *journal);
 
-/* Makes the closed directory of a member that has never voted new again. It deletes the segments
- * and the files "identity", "members" and "synced". After a crash the next open finds the directory
- * unchanged, or makes it new. fs may be NULL. Errors: IO; INVALID if the directory has a
- * checkpoint. */
+/* Erases the closed directory of a member that has never voted, so that it counts as new again.
+ * This deletes the segments and the files "identity", "members" and "synced". After a crash, the
+ * next open either finds the directory unchanged, or completes the erasing. fs may be NULL.
+ * Errors: IO; INVALID if the directory has a checkpoint. */
 int disk_journal_erase(struct fs *fs, const char *directory, struct store_error *ret_error);
 
 /* Takes in the next bytes of a checkpoint whose whole size is `bytes`. A result other than 0 ends
@@ -83,10 +84,13 @@ int disk_journal_load_checkpoint(struct disk_journal *journal, disk_journal_load
  * the value, take a reference. A result other than 0 ends the recovery with that code. */
 typedef int disk_journal_restore(void *context, const struct decree_record *record);
 
-/* Reads the whole journal, passes every record that is needed to `restore` in order, drops a torn
- * tail, and makes these records durable. Call it once, before any function below. Errors: CORRUPT
- * (damage that may hide what was promised: the text has file and offset; nothing was changed),
- * VERSION, IO, NOMEM, or what restore returned. */
+/* Reads the whole journal, and passes every record that is needed to `restore`, in order. It
+ * drops a torn tail, and makes the remaining records durable. Call it once, before any function
+ * below.
+ *
+ * Errors: VERSION, IO, NOMEM, CORRUPT, or what restore() returned. CORRUPT means damage that may
+ * hide a promise. The error's text then names the file and the offset, and no file was changed.
+ */
 int disk_journal_recover(struct disk_journal *journal, disk_journal_restore *restore, void *context,
                          struct store_error *ret_error);
 
@@ -109,17 +113,20 @@ bool disk_journal_is_direct(const struct disk_journal *journal);
  * an empty text. */
 const char *disk_journal_file_system(const struct disk_journal *journal);
 
-/* Begins to write and sync all records, without waiting. When the write ends, the kernel adds 1 to
- * the eventfd `event`. Until disk_journal_end() has reported that, no other function may be called.
- * After an error, use disk_journal_write() for the same records. Errors: FULL (the batch is large,
- * or the journal has other work first), IO (the kernel refuses). */
+/* Begins to write and sync all records, without waiting. When the write ends, the kernel adds 1
+ * to the eventfd `event`. No other function may be called until disk_journal_end() has reported
+ * the end.
+ *
+ * Errors: FULL: the batch is too large, or the journal has other work to do first; IO: the
+ * kernel has refused the write. After either, use disk_journal_write() for the same records.
+ */
 int disk_journal_begin(struct disk_journal *journal, const struct decree_record *records,
                        uint32_t count, int event);
 
-/* Checks for the end of the write that disk_journal_begin() has begun with the same records.
- * *ret_count is the number of records that are durable. It is 0 if the write has not ended, which
- * happens only without `wait`. After the error IO, use write() for the same records, which reports
- * a lasting fault. */
+/* Checks whether the write of disk_journal_begin() has ended. Pass the same records. *ret_count
+ * is the number of records that are durable. It is 0 if the write has not ended, which happens
+ * only without `wait`. After the error IO, pass the same records to disk_journal_write(), which
+ * reports the fault if it lasts. */
 int disk_journal_end(struct disk_journal *journal, const struct decree_record *records, bool wait,
                      uint32_t *ret_count);
 
@@ -128,9 +135,10 @@ int disk_journal_end(struct disk_journal *journal, const struct decree_record *r
 int disk_journal_append(struct disk_journal *journal, const struct decree_record *records,
                         uint32_t count, struct store_error *ret_error);
 
-/* Writes the seal, which records on disk how far the journal is synced, and does not wait for it.
- * Recovery can then tell later damage there from a torn write. Call it when the journal is idle;
- * close() does so too. A failure is harmless and is not reported. */
+/* Writes the seal, which records on disk how far the journal is synced. The seal itself is not
+ * synced. With it, recovery can tell damage in the synced part from a write that a crash has
+ * torn. Call this when the journal is idle; closing does so too. A failure is harmless and is
+ * not reported. */
 void disk_journal_seal(struct disk_journal *journal);
 
 decree_lsn disk_journal_written_lsn(const struct disk_journal *journal);
@@ -143,13 +151,15 @@ uint64_t disk_journal_frame_bytes(const struct disk_journal *journal);
  * ended cleanly. */
 uint64_t disk_journal_dropped_bytes(const struct disk_journal *journal);
 
-/* Reads back the last accepted pvalue of each slot from first to last. It stops at the first slot
- * without one, after pvalues_max of them (at least 1), or when their values exceed about 1 MiB. If
- * the slot `first` is stored, the result has at least that one. Each pvalue has its own value with
- * one reference, which the caller drops.
+/* Reads back the last accepted pvalue of each slot from first to last. It stops at the first
+ * slot without one, after pvalues_max of them (at least 1), or when their values exceed about 1
+ * MiB. If the slot `first` is stored, the result has at least that one. Each pvalue has its own
+ * value with one reference, which the caller drops.
  *
- * The function sees only what write() has taken so far, and a slot's latest accept may not be among
- * that. Returns 0, even if it finds no slot. After an error it returns no pvalues. Errors: IO,
+ * The function sees only the records that disk_journal_write() has written. If a slot's latest
+ * accept is not written yet, an older one may be returned.
+ *
+ * Returns 0, even if it finds no slot. After an error it returns no pvalues. Errors: IO,
  * CORRUPT, NOMEM.
  */
 int disk_journal_fetch(struct disk_journal *journal, decree_slot first, decree_slot last,
@@ -160,18 +170,22 @@ int disk_journal_fetch(struct disk_journal *journal, decree_slot first, decree_s
  * written to it, and disk_journal_cut() deletes it as soon as a checkpoint replaces it. */
 uint64_t disk_journal_damaged_segment(const struct disk_journal *journal);
 
-/* These functions make the next segment before it is needed. order_segment() says whether one is
- * wanted by now, and fills in the order. segment.h carries the order out, on any thread, and
- * order_done() reports whether the segment was made. Between these two calls, no write() may need a
- * new segment; that is asserted, see needs_segment(). If the caller never orders a segment, write()
- * makes each one when it is needed. */
+/* These functions make the next segment before it is needed:
+ *
+ *     1. disk_journal_order_segment() returns true if a segment is wanted by now, and fills in the order.
+ *     2. segment.h carries the order out, on any thread.
+ *     3. The caller reports with disk_journal_order_done() whether the segment was made.
+ *
+ * Between steps 1 and 3, no write may need a new segment. That is asserted; disk_journal_needs_segment() tells
+ * in advance. If the caller never orders a segment, disk_journal_write() makes each one when it is needed.
+ */
 bool disk_journal_wants_segment(const struct disk_journal *journal);
 bool disk_journal_order_segment(struct disk_journal *journal, struct segment_order *ret_order);
 void disk_journal_order_done(struct disk_journal *journal, bool made);
 
 /* Changes an order from disk_journal_order_segment() to reuse the file of the oldest segment, if
- * possible. The file must have the right size, and must be one that disk_journal_cut() would delete
- * if it kept tail_bytes and no spares. */
+ * possible. The file must have the right size. A checkpoint must have replaced that segment, and
+ * it must not be among the tail_bytes that disk_journal_cut() keeps for other members. */
 void disk_journal_reuse_segment(struct disk_journal *journal, uint64_t tail_bytes,
                                 struct segment_order *order);
 
@@ -179,8 +193,9 @@ void disk_journal_reuse_segment(struct disk_journal *journal, uint64_t tail_byte
 bool disk_journal_needs_segment(const struct disk_journal *journal,
                                 const struct decree_record *records, uint32_t count);
 
-/* Permits checkpoints in this directory from now on: notes it in the identity, so that programs which
- * do not know them refuse the directory with a clear error. Does nothing if it is noted. Errors: IO. */
+/* Permits checkpoints in this directory from now on. This is recorded in the file "identity", so
+ * that a release without checkpoints refuses the directory with a clear error. Does nothing if
+ * they are permitted already. Errors: IO. */
 int disk_journal_permit_checkpoints(struct disk_journal *journal, struct store_error *ret_error);
 bool disk_journal_permits_checkpoints(const struct disk_journal *journal);
 
@@ -189,11 +204,13 @@ struct checkpoint_place;
 void disk_journal_checkpoint_place(const struct disk_journal *journal,
                                    struct checkpoint_place *ret_place);
 
-/* Deletes what a checkpoint has replaced: older checkpoints, and the segments that have only
- * records before needed_lsn, oldest first. The newest of these segments stay, up to tail_bytes, for
- * members that are a little behind. Returns the number of bytes that were deleted. A call takes a
- * bounded time, so repeat it until it returns 0. Pass 0 as needed_lsn then, which keeps the
- * previous value. */
+/* Deletes the segments that a checkpoint has replaced, oldest first. Those are the segments that
+ * have only records before needed_lsn. The newest of them stay, up to tail_bytes, for members
+ * that are a little behind. Returns the number of bytes that were deleted.
+ *
+ * One call deletes only a few segments, so repeat it until it returns 0. In the repeated calls,
+ * pass 0 as needed_lsn, which keeps the previous value.
+ */
 uint64_t disk_journal_cut(struct disk_journal *journal, decree_lsn needed_lsn, uint64_t tail_bytes);
 
 /* Makes disk_journal_cut() keep this many bytes of replaced segments for reuse, in addition to
@@ -207,8 +224,9 @@ uint64_t disk_journal_checkpoint_bytes(const struct disk_journal *journal);
 /* Returns the first lsn that no checkpoint replaces, which is 1 before any cut. */
 decree_lsn disk_journal_needed_lsn(const struct disk_journal *journal);
 
-/* Notes that about this many bytes of records were appended again, because the next checkpoint does
- * not replace them and they must outlive their old segments. */
+/* Reports that about this many bytes of old records were appended again. Such records are not
+ * replaced by the next checkpoint, so they need new copies before their old segments are
+ * deleted. */
 void disk_journal_appended_again(struct disk_journal *journal, uint64_t bytes);
 
 void disk_journal_measure(const struct disk_journal *journal, struct journal_sizes *ret_sizes);

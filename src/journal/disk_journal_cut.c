@@ -2,13 +2,16 @@
 /* disk_journal_cut.c -- loads a journal's latest checkpoint, and deletes the segments that a
  * checkpoint replaces.
  *
- * A segment may go when a checkpoint has its name, and the records that outlive the cut were appended
- * again and are durable. Segments go oldest first. But after a crash the directory may still have an
- * old one and lack a newer one, because a directory is not synced name by name. So recovery.c begins
- * at the segment that it needs, and deletes what is left before it.
+ * A segment may be deleted once the checkpoint has its final name. Any of its records that the
+ * checkpoint does not replace must also have been appended again, and be durable.
  *
- * A segment that may go can also stay as a spare. It is an ordinary segment, from which peers fetch,
- * until its file is reused. For recovery that is the same as a deletion.
+ * Segments are deleted oldest first, but the directory is not synced after each. After a crash,
+ * an old segment may therefore still exist while a newer one is gone. So recovery.c begins at
+ * the first segment that it needs, and deletes all before it.
+ *
+ * A replaced segment can also stay as a spare. It remains an ordinary segment, from which peers
+ * can fetch, until its file is reused. To recovery, reusing a file looks the same as deleting
+ * it.
  */
 #include <assert.h>
 
@@ -16,7 +19,8 @@
 #include "checkpoint_policy.h"
 #include "disk_journal_inside.h"
 
-/* While a checkpoint is loaded, the page cache gets the hint read_once() after this many pieces. */
+/* While a checkpoint is loaded, read_once() drops the bytes that were read from the page cache,
+ * each time after this many pieces. */
 #define PIECES_PER_HINT 32u
 /* One call deletes at most this many segments, because deleting much at once delays the next
  * sync. */
@@ -99,8 +103,9 @@ static bool first_may_go(const struct disk_journal *journal, uint64_t tail_bytes
                        segments->first <= journal->damaged_segment);
 }
 
-/* Returns true if the oldest segment's file can be reused. Reuse appends a table to the file (the
- * edges in format.h), and the file must still stay within the largest size. */
+/* Returns true if the oldest segment's file can be reused. Reuse appends a table to the file
+ * (format.h), so the segment must be small enough to stay within SEGMENT_BYTES_MAX with that
+ * table. */
 static bool first_is_reusable(const struct disk_journal *journal)
 {
     return journal->segments.entries[0].bytes == journal->segment_bytes &&
@@ -110,7 +115,8 @@ static bool first_is_reusable(const struct disk_journal *journal)
 
 static void forget_dropped(struct disk_journal *journal)
 {
-    /* An open file would keep the space of a deleted segment. */
+    /* If the file that is open for fetches has been deleted, close it. Otherwise its disk space
+     * would not be freed. */
     if (journal->window.segment != 0 && journal->window.segment < journal->segments.first)
         fetch_window_release(&journal->window, journal->fs);
     slot_index_cut(&journal->index, position_make(journal->segments.first, 0));
@@ -121,8 +127,8 @@ void disk_journal_keep_spares(struct disk_journal *journal, uint64_t bytes)
     journal->spare_bytes = bytes;
 }
 
-/* A file that cannot be renamed is deleted. Otherwise it would keep the later segments from being
- * reused. */
+/* If the oldest segment's file cannot be renamed for reuse, it is deleted. Only the oldest
+ * segment is ever reused, so that file would otherwise block the reuse of all later ones. */
 void disk_journal_reuse_segment(struct disk_journal *journal, uint64_t tail_bytes,
                                 struct segment_order *order)
 {

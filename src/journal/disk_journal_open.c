@@ -2,10 +2,12 @@
 /* disk_journal_open.c -- opens a data directory: locks it, checks its identity, and creates the
  * files of a new one.
  *
- * Order of a new directory: the directory itself, the lock, the first segment, the identity; each
- * durable before the next. So an identity without segments means that segments were lost, and
- * segments without an identity are either one that was never used, which is made again, or evidence
- * of a lost identity.
+ * A new directory is made in this order: the directory itself, the lock, the first segment, the
+ * identity. Each is durable before the next.
+ *
+ * So if there is an identity but no segment, segments were lost. If there is only an unused
+ * first segment and no identity, the creation was interrupted, and is repeated. Any other
+ * segment without an identity means that the identity was lost.
  */
 #include <assert.h>
 #include <errno.h>
@@ -43,7 +45,8 @@ static int erase_segments(const struct directory *directory)
 /* Completes an interrupted disk_journal_erase(), if any, in a directory without an identity. */
 static int finish_erasing(const struct directory *directory)
 {
-    /* The removal of the identity must be durable before anything else is deleted. */
+    /* The identity comes first in this list, because its removal must be durable before anything
+     * else is deleted. */
     static const char *const names[] = {IDENTITY_NAME, IDENTITY_NAME ".new", MEMBERS_NAME,
                                         MEMBERS_NAME ".new", END_MARK_NAME};
     bool erasing;
@@ -83,7 +86,9 @@ static int lock_directory(struct disk_journal *journal, struct store_error *erro
     struct fs *fs = journal->fs;
     struct directory directory = disk_journal_directory(journal, error);
     char path[FS_PATH_MAX];
-    bool is_made = false; /* an identity is written only into a directory that is durable */
+    /* If the directory has an identity, it is already durable, and need not be made or synced
+     * again. */
+    bool is_made = false;
     int result;
 
     if (journal->spares_syncs && directory_has(&directory, IDENTITY_NAME, &is_made) != 0)

@@ -24,8 +24,8 @@ void disk_journal_rest(struct disk_journal *journal)
     fetch_window_release(&journal->window, journal->fs);
 }
 
-/* Makes a segment with a single frame. It is never replayed, so the frame need not continue the
- * chain of checksums. */
+/* Makes a segment with a single frame. This segment is only ever salvaged and never replayed, so
+ * the frame need not continue the chain of checksums. */
 static int write_lone_frame(const struct segment_order *order, struct frame *frame,
                             const struct decree_record *records, struct store_error *error)
 {
@@ -51,8 +51,8 @@ static int write_lone_frame(const struct segment_order *order, struct frame *fra
     return result == 0 ? 0 : fs_fail(error, result, "write to", path);
 }
 
-/* It creates the file SALVAGING_NAME, because recovery refuses a directory that has it
- * (salvage.c). */
+/* The directory is marked as damaged by creating the file SALVAGING_NAME. Recovery refuses a
+ * directory that has this file (salvage.c). */
 int disk_journal_condemn(struct fs *fs, const char *directory, uint64_t folder,
                          const struct decree_record *records, uint32_t count,
                          struct store_error *ret_error)

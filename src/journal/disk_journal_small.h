@@ -13,9 +13,10 @@ void disk_journal_grow_slowly(struct disk_journal *journal, uint64_t bytes_max);
 /* Frees the buffers of writes and fetches. Do not call it for a journal with direct writes. */
 void disk_journal_rest(struct disk_journal *journal);
 
-/* Makes a closed directory count as damaged, because it may lack records. The next start sets its
- * journal aside, and salvages these records after its own. `folder` is the result of
- * disk_journal_folder_id(), and may be 0 if no records are given. Errors: IO, NOMEM. */
+/* Marks a closed directory as damaged, for a caller that knows that its journal may lack
+ * records. The next start sets the journal aside, and salvages its records, followed by
+ * `records`. `folder` is the result of disk_journal_folder_id(), and may be 0 if no records are
+ * given. Errors: IO, NOMEM. */
 int disk_journal_condemn(struct fs *fs, const char *directory, uint64_t folder,
                          const struct decree_record *records, uint32_t count,
                          struct store_error *ret_error);

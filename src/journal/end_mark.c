@@ -48,8 +48,8 @@ static bool is_unreadable(const struct directory *directory, int result)
     return result == DECREE_IO && directory->error->system_errno == EIO;
 }
 
-/* The file is smaller than a block, so one lost block takes all of it. An unreadable file is
- * therefore treated like a missing one. */
+/* An unreadable file is treated like a missing one. The file is smaller than a block, so a
+ * single bad block makes all of it unreadable. */
 int end_mark_read(const struct directory *directory, const char *name, uint64_t incarnation,
                   struct end_mark *ret_mark)
 {

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* end_mark.h -- the file "synced", which records how far the journal was durable. It is outside of
- * the segments, so it outlives the loss of the journal's end.
+/* end_mark.h -- the file "synced", which records how far the journal was durable. It is separate from the
+ * segments, so that recovery can notice if the end of the journal was lost.
  *
- *     byte 0      a mark, overwritten after each sync and before that is reported; not synced itself
+ *     byte 0      a mark. It is overwritten after each sync of the journal, before that sync is reported.
+ *                 This write itself is not synced.
  *                   0  8  "decreeE\n"
  *                   8  8  everything before this position (format.h) was on stable storage
  *                  16  8  the highest slot of an accept record before that position
@@ -10,9 +11,11 @@
  *     byte 512    another mark, written and synced at open, at close, and after the first sync in each
  *                 segment. It counts if a power failure tears the first one.
  *
- * Numbers are little-endian, and the bytes between the marks are zero. A mark is written only after it
- * has become true. So an old, torn or missing one hides a loss at worst, and failed writes are ignored.
- * But a folder with slab files and no checkpoint counts as damaged without a mark (recovery.c).
+ * Numbers are little-endian, and the bytes between the marks are zero.
+ *
+ * A mark is written only after the journal is durable up to it, so it never claims too much. At worst, a mark
+ * that is old, torn or missing lets a loss go unnoticed. Failed writes of marks are therefore ignored. There is
+ * one case in which a mark is required: in a directory with slab files and no checkpoint (recovery.c).
  */
 #ifndef DECREE_STORE_END_MARK_H
 #define DECREE_STORE_END_MARK_H

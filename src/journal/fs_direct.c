@@ -11,9 +11,10 @@
 #include "fs_util.h"
 #include "os.h"
 
-/* The write buffer is large enough that a usual frame needs only one write. Pages that no write
- * reaches take no memory. Its first part is for small writes. The rest has huge pages, because the
- * kernel and the disk handle each page of a write on its own. */
+/* The sizes of the write buffer. It is large enough that a usual frame needs only one write, but
+ * its pages take no memory until they are used. The buffer's first part is for small writes. The
+ * rest uses huge pages, which make large writes cheaper, because the kernel and the disk have
+ * work for each page. */
 #define HUGE_PAGE_BYTES ((size_t)2 << 20)
 #define SMALL_PART_BYTES ((size_t)FS_AHEAD_BYTES)
 #define BUFFER_BYTES (SMALL_PART_BYTES + 2 * HUGE_PAGE_BYTES)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* fs_direct.h -- appending to a file past the page cache: each write is durable when it ends.
+/* fs_direct.h -- appends to a file with direct I/O, bypassing the page cache. Each write is durable when it ends.
  *
  * A disk takes whole blocks. So an appender writes the earlier bytes of the first block again, and
  * zeros up to the end of the last block, as the page cache would:
@@ -8,17 +8,18 @@
  *     |#########===========|====================|======00000000000000|
  *      again    ^ offset    the pieces                 zeros
  *
- * The first write to a block that is only reserved changes metadata, and can take three times as long. So
- * a small write to such a block adds zeros, up to FS_AHEAD_BYTES in all, and the next ones are quick.
+ * The first write to a block that is only reserved changes metadata, and can take three times as long. So a
+ * small write to such a block is extended with zeros, to FS_AHEAD_BYTES in all. The following writes then go
+ * to blocks that were written before, and are quick.
  *
- * Whole blocks would add a block to each write, on average: 40 % to one of 10 KB. So a write of at least
- * FS_SECTORS_BYTES_MIN that changes no metadata covers only whole sectors, if the device has a unit
- * below the block. A smaller write waits for latency and not for bandwidth, so it keeps to whole blocks,
- * which no disk has to read first.
+ * Rounding to whole blocks adds one block to each write, on average. That is 40 % for a write of 10 KB. So a
+ * write of at least FS_SECTORS_BYTES_MIN is rounded only to whole sectors, if the device allows that and the
+ * write changes no metadata. A smaller write still uses whole blocks. Its time depends on latency and not on
+ * bandwidth, and a disk may have to read a block before it can write a part of it.
  *
- * The file's bytes behind the offset must not matter, up to the given end. A write can
- * also run in the kernel, without a thread that waits for it. Errors are negative errnos, as in fs.h.
- * One thread at a time uses an appender.
+ * The appender may overwrite any bytes from the offset up to the given end. With begin(), a write runs in the
+ * kernel, without a thread that waits for it. Errors are negative errnos, as in fs.h. One thread at a time
+ * uses an appender.
  */
 #ifndef DECREE_STORE_FS_DIRECT_H
 #define DECREE_STORE_FS_DIRECT_H
@@ -36,8 +37,9 @@
 struct fs_appender;
 
 struct fs_direct_ops {
-    /* Returns true if direct writes in this directory are known to be durable. Some file systems take them and
-     * sync nothing. ret_kind gets the name of the file system, in FS_KIND_BYTES. */
+    /* Returns true if direct writes in this directory are known to be durable. Some file systems
+     * accept direct writes without making them durable. ret_kind has FS_KIND_BYTES, and gets the
+     * name of the file system. */
     bool (*is_durable)(struct fs *fs, const char *directory, char *ret_kind);
 
     /* Returns an appender without a file, or NULL. */

@@ -10,8 +10,8 @@
 
 #include "fs_util.h"
 
-/* Gives a file of root to `owner`. In a container, root may lack the right to use the files of
- * others, and then takes the file back. */
+/* Gives a file that root owns to `owner`. In a container, root may lack the right to use other
+ * users' files. If root can no longer read and write the file, the change is undone. */
 static void give_away(int directory, const char *name, const struct stat *owner)
 {
     int file = openat(directory, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);

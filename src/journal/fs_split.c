@@ -61,8 +61,9 @@ static int split_unlink(struct fs *fs, const char *path)
     return split->inner->ops->unlink(split->inner, located(split, path, room));
 }
 
-/* Renames a file within its directory. A file of the new name in the data directory is removed,
- * because it would hide the renamed one. */
+/* Renames a file within the directory where it lies. After a rename in the segments' directory,
+ * any file with the new name in the data directory is removed. Lookups would otherwise find that
+ * file instead of the renamed one. */
 static int split_rename(struct fs *fs, const char *from, const char *to)
 {
     const struct fs_split *split = split_of(fs);
@@ -71,7 +72,7 @@ static int split_rename(struct fs *fs, const char *from, const char *to)
     int result;
 
     if (source == from && strcmp(strrchr(to, '/') + 1, SEGMENT_NEW_NAME) == 0)
-        return -EXDEV; /* new segments belong to the other directory */
+        return -EXDEV; /* A new segment must not be made in the data directory. */
     if (source == from)
         return split->inner->ops->rename(split->inner, from, to);
     result = split->inner->ops->rename(split->inner, source, moved(split, to, to_room));
@@ -156,8 +157,8 @@ static void split_destroy(struct fs_appender *appender)
     free(appender);
 }
 
-/* A segment may still lie in the data directory, whose disk may not support durable direct
- * writes. */
+/* An old segment may still lie in the data directory, which may be on another disk. Direct
+ * writes to such a segment are refused unless they are durable on that disk too. */
 static int split_attach(struct fs_appender *appender, const char *path, uint64_t offset,
                         uint64_t end)
 {

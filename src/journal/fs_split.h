@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* fs_split.h -- a file system on which the segments of a data directory lie in a directory of their own, as on a faster disk.
- * The journal still sees one directory.
+/* fs_split.h -- a file system that keeps the journal's segments in a second directory, for
+ * example on a faster disk. The journal still sees only its data directory.
  *
- * New segments are made in the second directory. Those that the data directory already has stay there until they are deleted. No
- * file ever moves between the two, so each rename remains atomic.
+ * New segments are made in the second directory. Those that the data directory already has stay
+ * there until they are deleted. No file ever moves between the two, so each rename remains
+ * atomic.
  */
 #ifndef DECREE_STORE_FS_SPLIT_H
 #define DECREE_STORE_FS_SPLIT_H
@@ -19,9 +20,9 @@ struct fs_split {
     const char *directory, *segments;
 };
 
-/* Sets up the file system on top of `inner`, and returns it. The operations of `inner` must not use
- * the struct fs that they are called with; those of fs_system() do not. All arguments are borrowed.
- * Both directories must exist, and their paths must leave room for FS_NAME_MAX. */
+/* Sets up the file system on top of `inner`, and returns it. The operations of `inner` must
+ * ignore their struct fs argument, as those of fs_system() do. All arguments are borrowed. Both
+ * directories must exist, and their paths must leave room for FS_NAME_MAX. */
 struct fs *fs_split_init(struct fs_split *split, struct fs *inner, const char *directory,
                          const char *segments);
 

@@ -229,7 +229,8 @@ static int trial_hand_out(struct fs_trial *trial, struct trial_file *file, int r
     return 0;
 }
 
-/* A real file is opened in the caller's mode, so a missing right to write shows in the trial. */
+/* The real file is opened in the caller's mode, although nothing is written to it. So the trial
+ * also finds out if the permission to write is missing. */
 static int trial_open(struct fs *fs, const char *path, enum fs_open_mode mode, int *ret_handle)
 {
     struct fs_trial *trial = trial_enter(fs);
@@ -245,8 +246,8 @@ static int trial_open(struct fs *fs, const char *path, enum fs_open_mode mode, i
     return trial_leave(trial, result != 0 ? result : trial_hand_out(trial, file, real, ret_handle));
 }
 
-/* A missing lock file counts as locked without a real lock. Nobody else can hold it, and a real
- * lock would create the file. */
+/* If the lock file does not exist, locking succeeds without a real lock. No other process can
+ * hold a lock on a missing file, and taking a real lock would create the file. */
 static int trial_lock(struct fs *fs, const char *path, int *ret_handle)
 {
     struct fs_trial *trial = trial_enter(fs);

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* fs_trial.h -- a file system that shows the files of another one, but keeps all changes in memory.
+/* fs_trial.h -- a file system that shows the files of another one, but keeps all changes in
+ * memory.
  *
- * A command that repairs a data directory runs on it first. If it refuses halfway, the real files
- * are as they were. Only locks are real, so that no other process changes the files during the
- * trial.
+ * A command that repairs a data directory first makes a trial run on this file system. If the
+ * command gives up halfway, the real files are unchanged. Only locks are real, so that no other
+ * process changes the files during the trial.
  */
 #ifndef DECREE_STORE_FS_TRIAL_H
 #define DECREE_STORE_FS_TRIAL_H

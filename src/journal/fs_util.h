@@ -16,12 +16,13 @@
  * errno. */
 ssize_t fs_read_all(struct fs *fs, int file, void *data, size_t size, uint64_t offset);
 
-/* Works like fs_read_all(), but reads lost sectors as zeros. It is for callers that keep only the
- * data whose checksum is right.
+/* Works like fs_read_all(), but reads lost sectors as zeros. It is for callers that keep only
+ * the data whose checksum is right.
  *
- * A sector counts as lost if its read fails twice with EIO, while the first or the last byte of its
- * file can be read. If no part of the file can be read, the disk or its link is more likely down,
- * and nothing is given up. */
+ * A sector counts as lost if its read fails twice with EIO, while the first or the last byte of
+ * its file can be read. If neither can be read, it is more likely that the whole disk or its
+ * link is down. No sector counts as lost then, and the error is returned.
+ */
 ssize_t fs_read_around(struct fs *fs, int file, void *data, size_t size, uint64_t offset);
 
 /* Writes all pieces, in as few calls as possible; a file that takes no bytes counts as ENOSPC.
@@ -38,8 +39,9 @@ void fs_path(char *path, const char *directory, const char *name);
 /* Describes a negative errno as "cannot WHAT PATH: ...". Returns DECREE_IO. */
 int fs_fail(struct store_error *error, int result, const char *what, const char *path);
 
-/* Describes the negative errno of a read of these bytes. Returns DECREE_IO, or CORRUPT if a sector among them is lost, because
- * only a repair helps then. In both cases the error has the errno and its text. data is overwritten. */
+/* Fills in `error` for a failed read of these bytes; `result` is the read's negative errno.
+ * Returns CORRUPT if a sector among the bytes is lost, because only a repair helps then.
+ * Otherwise returns IO. In both cases `error` has the errno and its text. `data` is overwritten. */
 int fs_fail_read(struct store_error *error, ssize_t result, struct fs *fs, int file,
                  const char *path, void *data, size_t size, uint64_t offset);
 
@@ -48,8 +50,8 @@ int fs_fail_read(struct store_error *error, ssize_t result, struct fs *fs, int f
 void fs_numbered_name(char *name, uint64_t number, const char *ending);
 uint64_t fs_name_number(const char *name, const char *ending);
 
-/* The store's slab files (machines/kv/records/slab_file.h) have 16 hexadecimal digits and this
- * ending. The function returns the number in such a name, or 0. */
+/* The name of a slab file (machines/kv/records/slab_file.h) consists of 16 hexadecimal digits
+ * and this ending. fs_slabs_number() returns the number in such a name, or 0 for another name. */
 #define FS_SLABS_ENDING ".slabs"
 uint64_t fs_slabs_number(const char *name);
 

@@ -10,9 +10,9 @@
 
 #define IDENTITY_TEXT_MAX 255u /* the longest cluster token or member name, in bytes */
 
-/* The version of a directory is 1 plus the sum of its features, so a program refuses a directory with a
- * feature that it does not know. Commit 19582cf is the first that writes version 2, and 90d2e17 the first
- * with versions 3 and 4. */
+/* The version of a directory is 1 plus the sum of its features (enum identity_feature). Each new
+ * feature thus raises the version, and an older program refuses the directory. Commit 19582cf is
+ * the first that writes version 2, and 90d2e17 the first with versions 3 and 4. */
 #define IDENTITY_VERSION 1u
 #define IDENTITY_VERSION_MAX 4u
 

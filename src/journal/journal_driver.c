@@ -47,8 +47,8 @@ static void count_batch(struct journal_metrics *metrics, uint64_t sync_ns, uint6
     histogram_add(&metrics->batch_records, records);
 }
 
-/* Collects the metrics and the answer of the writer's last job, for the owner. A direct write
- * counts as its own sync. */
+/* Collects the metrics and the answer of the writer's last job, for the owner. With direct
+ * writes, the time of the write counts as the time of the sync. */
 static void collect_from_writer(struct journal_driver *driver, const struct job *job,
                                 uint64_t now_ns)
 {
@@ -66,8 +66,9 @@ static void collect_from_writer(struct journal_driver *driver, const struct job 
 #define FULL_DISK_HINT \
     " hint=\"free space on the disk or enlarge it, or stop the member and move its folder to a larger one\""
 
-/* Logs that writes to the journal fail, or succeed again. Only the writer's jobs change that state,
- * so the writer reads it without the lock. */
+/* Logs that writes to the journal fail, or that they succeed again. It reads schedule.trouble
+ * without the lock. That is safe, because this runs on the writer's thread, and only the
+ * writer's jobs change that state. */
 static void log_trouble(const struct journal_driver *driver)
 {
     const struct store_error *error = &driver->schedule.trouble.error;
@@ -293,7 +294,8 @@ void driver_trim(struct journal_driver *driver)
     driver_unlock(driver);
 }
 
-/* The schedule gets a copy of the contents, so no count of references is shared between threads. */
+/* The schedule gets its own copy of the contents. Reference counts are not atomic, so two
+ * threads must not share a value. */
 static void port_keep_members(struct journal *journal, const struct journal_members *members)
 {
     struct journal_driver *driver = driver_of(journal);

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 /* journal_driver.h -- implements the journal's interface (journal.h). It connects the schedule, its
- * jobs and the owner's callbacks. An executor adds a lock, a clock, and workers that run this loop
- * with the lock held:
+ * jobs and the owner's callbacks. An executor, such as journal_thread.c, adds a lock, a clock, and workers.
+ * Each worker runs this loop with the lock held:
  *
  *     job = schedule_next()    if there is one: driver_work(); else sleep until asleep_until_ns or a wake
  *
- * No system call is made under the lock. Values are counted on the owner's thread only: a reference is taken by
- * append(), and dropped by the poll that reports the record persisted.
+ * No system call is made under the lock. Only the owner's thread changes the reference counts of values: append()
+ * takes a reference, and the poll that reports the record as persisted drops it.
  */
 #ifndef DECREE_STORE_JOURNAL_DRIVER_H
 #define DECREE_STORE_JOURNAL_DRIVER_H
@@ -64,7 +64,8 @@ void driver_init(struct journal_driver *driver, const struct journal_executor *e
 uint64_t driver_work(struct journal_driver *driver, enum worker worker);
 
 /* Delivers finished writes, fetches and errors to the owner's callbacks. The owner calls it.
- * Returns true if the owner's event loop has to run a turn for them. */
+ * Returns true if the owner's event loop must run a turn for what was delivered. A call of
+ * trouble() alone does not count. */
 bool driver_poll(struct journal_driver *driver);
 
 /* The owner calls this to delete the segments that stay only for peers or for reuse. */

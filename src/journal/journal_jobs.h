@@ -25,8 +25,8 @@ struct journal_jobs {
     struct segment_maker segment;
     struct checkpoint_writer checkpoint;
 
-    /* These fields belong to the writer's thread. During a JOB_DIRECT, the journal's owner uses the
-     * disk instead. */
+    /* These fields belong to the writer's thread. Only during a JOB_DIRECT does the owner's
+     * thread use `disk`, and the writer does not. */
     struct disk_journal *disk;
     struct checkpoint_reader sending;
     struct journal_answer *answer; /* the answer of the last job, which the caller takes, or NULL */

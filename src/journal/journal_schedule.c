@@ -23,11 +23,11 @@
 
 /* The worker that makes segments pauses for at least this long between two steps. */
 #define REST_MIN_NS MS_NS
-/* A new segment gets this many steps of zeros before segment_hurries() compares its progress with
- * the journal's, because a single large batch proves nothing. */
+/* segment_hurries() compares a new segment's progress with the journal's writes only after this
+ * many steps of filling it. Any earlier, a single large batch could make the journal look busy. */
 #define COMPARED_STEPS_MIN 2u
-/* The journal counts as busy if it writes more than 1 / BUSY_PART of the zeros that a new segment
- * gets in the same time. */
+/* The journal counts as busy if, while a new segment is being filled, it writes more than
+ * 1/BUSY_PART as many bytes as that filling does. */
 #define BUSY_PART 4u
 
 static bool is_lent(const struct journal_schedule *schedule)
@@ -107,7 +107,7 @@ void schedule_lack_memory(struct journal_schedule *schedule)
     fail(schedule, &error);
 }
 
-/* Each write that has failed gets one more attempt. */
+/* Any write that has failed and waits for a retry gets one last attempt, at once. */
 void schedule_stop(struct journal_schedule *schedule)
 {
     assert(!schedule->is_stopping);
@@ -227,8 +227,8 @@ static void swap_lists(struct journal_schedule *schedule)
     schedule->queued = batch;
 }
 
-/* Fills the job with the next records to write. The worker reads the batch without a lock, so the
- * owner appends to the other list. */
+/* Fills the job with the next records to write. There are two lists of records, `batch` and
+ * `queued`. The writer reads `batch` without the lock, so the owner appends only to `queued`. */
 static void give_records(struct journal_schedule *schedule, struct job *job)
 {
     if (schedule->batch.count == 0) {
@@ -243,8 +243,8 @@ static void give_records(struct journal_schedule *schedule, struct job *job)
     job->u.write.has_order = schedule->segment.state >= SEGMENT_FILLING;
 }
 
-/* Notes a successful write, and asks for the next segment if one is wanted. So after a failure, a
- * segment is ordered again only when the journal is in use. */
+/* Notes a successful write, and asks for the next segment if one is wanted. This is also the
+ * only retry after making a segment has failed, so an idle journal does not keep trying. */
 static void note_written(struct journal_schedule *schedule, const struct job_outcome *outcome,
                          uint64_t now_ns)
 {
@@ -327,8 +327,9 @@ static void done_write(struct journal_schedule *schedule, const struct job *job,
  * A file system may still make the owner wait, for example to update the times of a file. So the disk must have
  * finished a write in the last idle_ns, and after one long wait the writer takes over for a while. */
 
-/* Returns true if the owner's thread may write directly now. The last sync must not be sealed yet
- * (format.h), because the writer then wakes soon, and seals the owner's writes too. */
+/* Returns true if the owner's thread may write directly now. One condition is that the last sync
+ * is not sealed yet (format.h). The writer is then due to wake soon to write that seal, and the
+ * seal will cover the owner's writes too. */
 static bool may_borrow(const struct journal_schedule *schedule, uint64_t now_ns)
 {
     return schedule->is_direct && schedule->workers[WORKER_WRITER].asleep_until_ns != 0 &&
@@ -363,8 +364,8 @@ bool schedule_note_wait(struct journal_schedule *schedule, uint64_t began_ns, ui
     return true;
 }
 
-/* Takes in the outcome of the owner's direct write. The writer repeats one that has failed, and so
- * finds out whether the error is fatal. */
+/* Handles the outcome of the owner's direct write. If the write has failed, the writer's thread
+ * repeats it, and so finds out whether the error is fatal. */
 static void done_direct(struct journal_schedule *schedule, const struct job *job, uint64_t now_ns)
 {
     if (job->outcome.result == 0) {
@@ -377,8 +378,8 @@ static void done_direct(struct journal_schedule *schedule, const struct job *job
     }
     if (job->outcome.result == DECREE_IO && ++schedule->direct_refusals >= REFUSALS_MAX)
         schedule->direct_ns = now_ns + DIRECT_AGAIN_SECONDS * schedule->limits.second_ns;
-    /* Put the records back into the queue, so that those that arrive until the writer wakes join
-     * the same batch. */
+    /* Put the records back into the queue. Further records that arrive before the writer wakes
+     * then join the same batch. */
     if (schedule->queued.count == 0)
         swap_lists(schedule);
     wake(schedule, WORKER_WRITER);
@@ -433,8 +434,8 @@ static void done_fill(struct journal_schedule *schedule, const struct job *job, 
 
 /* ---- the file "members" ---- */
 
-/* Drops contents for the file "members" that were never written. Their flags pass to the later
- * contents. */
+/* Drops `earlier`, which are contents for the file "members" that were not written yet, in
+ * favour of `later`. The flags of `earlier` are added to `later`. */
 static void members_supersede(struct journal_members *later, const struct journal_members *earlier)
 {
     decree_value_unref(earlier->contents);
@@ -523,7 +524,8 @@ static uint64_t job_due_ns(const struct journal_schedule *schedule, enum job_typ
     case JOB_DROP_CHECKPOINT:
         return due_if(is_cancelled && !schedule->checkpoint.is_named, 0);
     case JOB_PIECE:
-    /* A checkpoint that has its final name is not dropped, but finished without pauses. */
+    /* A cancelled checkpoint that already has its final name is not dropped. It is finished
+     * without pauses instead. */
     case JOB_FINISH:
         return due_if(schedule->checkpoint.type == type && !is_ending(schedule) &&
                           (!is_cancelled || schedule->checkpoint.is_named),
@@ -599,9 +601,10 @@ static void job_give(struct journal_schedule *schedule, struct job *job)
     }
 }
 
-/* Returns how long the writer sleeps while the owner writes directly. If the writer has work, the
- * end of that write wakes it. Otherwise it wakes later by itself, because a writer that is awake
- * keeps the owner from its next direct write. */
+/* Returns until when the writer sleeps while a direct write of the owner is under way. If the
+ * writer has work, this returns NEVER, and the end of the owner's write wakes the writer.
+ * Otherwise the writer is left to wake later by itself. Waking it without need would block the
+ * owner's next direct write, which requires a sleeping writer. */
 static uint64_t lender_sleeps_until(const struct journal_schedule *schedule, uint64_t now_ns)
 {
     uint64_t until_ns = now_ns + schedule->limits.idle_ns;

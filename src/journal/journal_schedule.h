@@ -5,7 +5,7 @@
  *     owner    -- append, fetch, ... -->  schedule  -- next: a job -->  writer, maker of segments,
  *              <-- news ----------------            <-- done --------   maker of checkpoints
  *
- * Each worker has one job at a time, and takes those that are due in a round, so no kind of job starves another.
+ * Each worker has one job at a time. It serves the kinds of jobs round-robin, so no kind starves another.
  * While one batch is synced new records pile up, and the next batch takes all of them. Records that nobody waits
  * for are part of the next batch, or are written alone after idle_ns.
  *
@@ -13,23 +13,28 @@
  *
  *  1. `written` grows only by the records of a write that has succeeded. After a failed write the same records are
  *     written again, and no later ones before them.
- *  2. `synced` grows only when a sync has succeeded, or a direct write, which is a sync too. Only one of the writer
- *     and the owner uses the segments at a time. So no write ends during a sync, and a sync covers all that is
+ *  2. `synced` grows only when a sync has succeeded, or a direct write, which is a sync too. The writer and the owner
+ *     never use the segments at the same time. So no write ends during a sync, and a sync covers all that is
  *     written. A direct write covers only its own records, so it begins only when synced == written.
  *  3. After a failed sync, of any file, pages may be lost although they look clean. So the schedule fails: it begins
  *     no further write or sync.
- *  4. The file "members" is written when the records before it are durable, and a fetch reads when they are written.
+ *  4. The file "members" is written only when the records that were appended before it are durable. A fetch runs
+ *     only when the records that were appended before it are written.
  *
- * A cut removes only what no start needs. It deletes segments that have only records before a first_lsn.
+ * A cut deletes the segments that have only records before a checkpoint's first_lsn. It never removes anything that
+ * a restart needs:
  *
- *  5. The owner finishes a checkpoint only when all that must outlive the cut is durable, from first_lsn on.
- *  6. A first_lsn reaches a cut only after the last step of its checkpoint has succeeded. By then the file is durable
- *     under its name, so each later start loads it or a later one, and reads no record before first_lsn. A checkpoint
- *     that has failed may have its name all the same. That is harmless, because nothing was deleted for it.
- *  7. A full disk changes only how much is kept: the segments that a cut has left for peers give way, and so does a
- *     checkpoint without a name. A write that waits for space delays no cut, because the cut may free that space.
- *     The file of a segment is reused only if a cut without spares would delete it at that moment.
- *  8. The checkpoint before loses its bytes only after its name, and only if no peer's reader has it or may open it.
+ *  5. The owner finishes a checkpoint only when all records that must outlive the cut are durable, at lsns from
+ *     first_lsn on.
+ *  6. A cut uses a first_lsn only after the last step of its checkpoint has succeeded. By then the file is durable
+ *     under its final name, so each later start loads it or a later one, and reads no record before first_lsn.
+ *     A checkpoint that has failed may have got its final name too. That is harmless, because nothing was deleted.
+ *  7. A full disk changes only how much is kept. The replaced segments that were kept for peers are deleted, and so
+ *     is a checkpoint that does not have its final name yet. A write that waits for space delays no cut, because the
+ *     cut may free that space. The file of a segment is reused only if a cut that keeps no spares would delete it at
+ *     that moment.
+ *  8. The previous checkpoint's file is shrunk only after its name was deleted, and only if no reader for a peer has
+ *     it open or may be opening it.
  */
 #ifndef DECREE_STORE_JOURNAL_SCHEDULE_H
 #define DECREE_STORE_JOURNAL_SCHEDULE_H
@@ -48,8 +53,8 @@ struct schedule_limits {
     uint64_t second_ns; /* the unit of the pauses after failures */
     /* A checkpoint that is being sent stays open until the peer has been silent for this long. */
     uint64_t hold_ns;
-    /* A checkpoint is due at this size of the journal. With 0, that depends on the size of the last
-     * one. */
+    /* If not 0, a checkpoint is due when the journal has grown by this much. With 0, the
+     * threshold depends on the size of the last checkpoint. */
     uint64_t checkpoint_bytes;
     /* Each byte counts this many times towards a checkpoint; see checkpoint_policy.h. */
     uint64_t weight;
@@ -206,7 +211,7 @@ struct journal_schedule {
     struct record_list queued, batch;
     uint32_t batch_written; /* the number of the batch's records that are written */
     decree_lsn appended, written, synced, sync_wanted;
-    /* Records up to this one must be written, but need no sync; see schedule_write(). */
+    /* Records up to this lsn must be written, but need no sync; see schedule_write(). */
     decree_lsn write_wanted;
     uint64_t queued_ns, unsynced_ns; /* the arrival of the oldest queued and unsynced record */
     uint64_t batch_ns, synced_ns;
@@ -215,7 +220,9 @@ struct journal_schedule {
     struct {
         decree_lsn lsn; /* the last synced record at the last measurement */
         uint64_t ns;    /* the time of that measurement */
-        bool is_hasty;  /* Records arrived at the rate of hasty_records, or faster, until then. */
+        /* Before that measurement, records arrived at the rate of limits.hasty_records or
+         * faster. */
+        bool is_hasty;
     } pace;
 
     struct {
@@ -235,13 +242,13 @@ struct journal_schedule {
     } segment;
     struct {
         struct checkpoint_order order;
-        /* This is the job that `order` needs. It is JOB_NONE if there is no order, or it is carried
-         * out. */
+        /* The job that carries out `order`. It is JOB_NONE if there is no order, or if the order
+         * is done. */
         enum job_type type;
         bool is_named, is_cancelled, is_news;
         uint64_t due_ns, bytes;
-        struct store_error
-            error; /* the error to report to the owner; its code is 0 if there was none */
+        /* the error to report to the owner; its code is 0 if there was none */
+        struct store_error error;
     } checkpoint;
     struct {
         /* `number` is 0 while no checkpoint is open for sending. */
@@ -281,11 +288,12 @@ struct schedule_start {
 };
 
 struct schedule_news {
-    /* The records up to `synced` are durable, and the schedule no longer uses the values of those
-     * up to `released`. */
+    /* The records up to `synced` are durable. The values of the records up to `released` are no
+     * longer in use, so the owner may drop them. */
     decree_lsn synced, released;
     bool has_trouble, has_report;
-    struct store_error trouble; /* code 0: the journal writes again; fatal: it has failed */
+    /* The code 0 means that writes succeed again. If `fatal` is set, the journal has failed. */
+    struct store_error trouble;
     /* This is the result of the last schedule_checkpoint(). The code 0 means success. */
     struct store_error report;
     uint64_t checkpoint_bytes; /* the size of the checkpoint, if that call has finished it */
@@ -303,7 +311,8 @@ void schedule_release(struct journal_schedule *schedule);
 bool schedule_append(struct journal_schedule *schedule, const struct decree_record *records,
                      uint32_t count, decree_lsn sync_lsn, uint64_t now_ns);
 
-/* Has the queued records written, to release their values, although nobody waits for a sync. The caller wakes the writer. */
+/* Asks for the queued records to be written now, although nobody waits for a sync. Their values
+ * can then be released sooner. The caller wakes the writer. */
 void schedule_write(struct journal_schedule *schedule);
 
 void schedule_fetch(struct journal_schedule *schedule, const struct decree_fetch *fetch);
@@ -341,8 +350,8 @@ void schedule_take_news(struct journal_schedule *schedule, struct schedule_news 
 
 /* ---- the workers ---- */
 
-/* Returns the worker's next job. With NULL, the worker has ended, or should sleep until
- * asleep_until_ns or until it is woken. It may ask earlier. */
+/* Returns the worker's next job. NULL means that the worker has ended, or that it should sleep
+ * until asleep_until_ns or until it is woken. A worker may call this again before that time. */
 struct job *schedule_next(struct journal_schedule *schedule, enum worker worker, uint64_t now_ns);
 bool schedule_has_ended(const struct journal_schedule *schedule, enum worker worker);
 

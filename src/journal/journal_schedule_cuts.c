@@ -14,8 +14,8 @@
 #define SPARE_SECONDS 10u
 /* The deletion of old segments pauses for this long between its steps. */
 #define CUT_AGAIN_NS (20 * MS_NS)
-/* A checkpoint that is being sent stays open this much longer for each of its bytes, because the
- * peer checks its copy before it asks for the slots that follow. */
+/* A checkpoint that is being sent stays open longer, by this time for each of its bytes. That
+ * gives the peer time to check its copy before it asks for the slots that follow. */
 #define HOLD_NS_PER_BYTE 50u
 /* The worker that writes checkpoints makes no pauses if the journal has not synced for this
  * long. */
@@ -107,15 +107,16 @@ void schedule_done_permit(struct journal_schedule *schedule, const struct job *j
 }
 
 /* Returns true if the checkpoint begins with a section that earlier releases cannot read
- * (member/checkpoint/loader.h). These are written only when no member has such a release. */
+ * (member/checkpoint/loader.h). Such sections are written only once no member runs such a
+ * release. */
 static bool has_new_head(const struct decree_value *piece)
 {
     return piece->size >= 4 &&
            (memcmp(piece->data, "DSUM", 4) == 0 || memcmp(piece->data, "DLOC", 4) == 0);
 }
 
-/* A checkpoint with a peer's state comes without a first_lsn, because it replaces no records of
- * this node. */
+/* If the checkpoint holds a state that came from a peer, its order has no first_lsn, because it
+ * replaces no records of this node. The previous first_lsn then stays in force. */
 void schedule_checkpoint(struct journal_schedule *schedule, const struct checkpoint_order *order)
 {
     assert(schedule->checkpoint.type == JOB_NONE && !schedule->checkpoint.is_news);
@@ -134,9 +135,10 @@ void schedule_checkpoint(struct journal_schedule *schedule, const struct checkpo
     wake_by(schedule, WORKER_CHECKPOINTS, schedule->checkpoint.due_ns);
 }
 
-/* Fills in a checkpoint job, and names the older checkpoint that must keep its bytes (rule 8). A
- * send that begins after the rename finds the new file, but one that is under way may be opening
- * the old one. */
+/* Fills in a checkpoint job. This includes the number of the older checkpoint that is open for a
+ * peer, and so must not be shrunk (rule 8 in journal_schedule.h). If a JOB_SEND is just opening
+ * a checkpoint, it may get the old file or the new one, so no older checkpoint may be shrunk
+ * then. */
 void schedule_give_checkpoint(struct journal_schedule *schedule, struct job *job)
 {
     const struct job *writers = &schedule->workers[WORKER_WRITER].job;
@@ -166,8 +168,9 @@ void schedule_done_checkpoint(struct journal_schedule *schedule, const struct jo
     wake_owner(schedule);
 }
 
-/* Reports the result of a checkpoint job to the owner. Old segments are deleted only from now on,
- * so no fetch misses slots before the owner knows of the checkpoint (rule 6). */
+/* Reports the result of a checkpoint job to the owner. Only now may the segments that a finished
+ * checkpoint replaces be deleted (rule 6 in journal_schedule.h). So the owner knows of the
+ * checkpoint before any fetch finds slots missing. */
 void schedule_take_report(struct journal_schedule *schedule, struct schedule_news *news)
 {
     schedule->checkpoint.is_news = false;
@@ -197,9 +200,13 @@ void schedule_keep_tail(struct journal_schedule *schedule, uint64_t bytes)
     schedule->kept_bytes = bytes;
 }
 
-/* Sets how many bytes of old segments a cut keeps. While a peer receives a checkpoint, at least
- * that checkpoint's size is kept. The peer needs what is written meanwhile, which is less if its
- * link is faster than the journal grows. So it needs no second checkpoint. */
+/* Sets how many bytes of replaced segments a cut keeps. While a peer receives a checkpoint, the
+ * cut keeps at least as many bytes as that checkpoint has.
+ *
+ * The peer will need the records that are written during the transfer. If its link is faster
+ * than the journal grows, those are smaller than the checkpoint. So they are still there, and
+ * the peer needs no second checkpoint.
+ */
 void schedule_give_tail(const struct journal_schedule *schedule, struct job *job)
 {
     bool may_reuse = schedule->is_upgraded || !schedule->limits.may_go_back;
@@ -212,7 +219,8 @@ void schedule_give_tail(const struct journal_schedule *schedule, struct job *job
         job->u.cut.tail_bytes = schedule->kept_bytes;
 }
 
-/* Returns when the spare segments are deleted. A journal that nobody writes to needs none. */
+/* Returns the time at which the spare segments are deleted. They are deleted when the journal is
+ * idle, because it then needs no files for reuse. */
 uint64_t schedule_spares_end_ns(const struct journal_schedule *schedule)
 {
     return schedule->synced_ns + SPARE_SECONDS * schedule->limits.second_ns;

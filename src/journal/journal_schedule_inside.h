@@ -21,8 +21,8 @@ static inline uint64_t due_if(bool condition, uint64_t at_ns)
     return condition ? at_ns : NEVER;
 }
 
-/* Makes sure that the worker is awake by at_ns. Waking a worker is expensive, so one that is awake,
- * or will be in time, is left to find the work itself. */
+/* Makes sure that the worker is awake by at_ns. Waking a worker is expensive. So nothing is done
+ * if the worker is awake already, or will wake by itself in time. */
 static inline void wake_by(struct journal_schedule *schedule, enum worker worker, uint64_t at_ns)
 {
     if (schedule->workers[worker].asleep_until_ns <= at_ns)

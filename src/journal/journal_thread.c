@@ -13,8 +13,8 @@
  * two checkpoints. */
 #define SPARE_BYTES (4 * CHECKPOINT_DUE_BYTES)
 #define SECOND_NS UINT64_C(1000000000)
-/* Without threads, the writer does at most this many jobs at a time. The other workers have longer
- * jobs, and do only one. */
+/* With has_no_threads, one call of journal_thread_work() does at most this many jobs of the
+ * writer. It does only one job of each other worker, because those take longer. */
 #define WRITER_JOBS_MAX 8u
 
 struct worker_thread {
@@ -138,8 +138,7 @@ int journal_thread_start(struct journal_thread **ret_thread, struct disk_journal
         .tail_bytes = chosen != 0 && chosen < CHECKPOINT_DUE_BYTES ? chosen : CHECKPOINT_DUE_BYTES,
         .spare_bytes = chosen != 0 && chosen < SPARE_BYTES / 2 ? 2 * chosen : SPARE_BYTES,
         .fill_bytes = SEGMENT_STEP_BYTES,
-        /* Records are counted for idle_ns, which is 20 ms. So 1500 of them are 75,000 in a
-         * second. */
+        /* 1500 records within idle_ns, which is 20 ms, are a rate of 75,000 a second. */
         .hasty_records = 1500,
         .fetch_slots = 4096,
         .may_go_back = options->may_go_back};
@@ -153,7 +152,7 @@ int journal_thread_start(struct journal_thread **ret_thread, struct disk_journal
     pthread_mutex_init(&thread->mutex, NULL);
     for (enum worker worker = WORKER_WRITER; worker < WORKERS_END; worker++)
         thread_condition_init(&thread->workers[worker].woken);
-    /* The writer starts last, so a failure leaves the disk as it was. */
+    /* The writer's thread starts last, so the disk is unchanged if any thread fails to start. */
     for (enum worker worker = WORKER_CHECKPOINTS; worker >= WORKER_WRITER; worker--) {
         struct worker_thread *own = &thread->workers[worker];
 

@@ -4,12 +4,14 @@
  *
  *     owner's thread                          the journal's threads
  *     append(), fetch()   -- queue -->        write, sync, read back
- *     journal_thread_poll()  <-- wake() --    what has become of it
+ *     journal_thread_poll()  <-- wake() --    the results
  *
- * When a write fails, the sink's trouble() gets the errno and a sentence, the batch is kept and
- * tried again after a while, up to one second apart, until it works. When a sync of any file fails, what the
- * kernel holds cannot be trusted. The journal has then failed: it writes nothing more, and reports no
- * further record as persisted. It also fails if it has no memory for a record.
+ * When a write fails, the sink's trouble() gets the errno and a sentence. The batch is kept, and is tried
+ * again until it succeeds, with pauses of up to one second.
+ *
+ * When a sync of any file fails, the page cache cannot be trusted any more. The journal has then failed: it
+ * writes nothing more, and reports no further record as persisted. It also fails if it has no memory for a
+ * record.
  */
 #ifndef DECREE_STORE_JOURNAL_THREAD_H
 #define DECREE_STORE_JOURNAL_THREAD_H
@@ -28,9 +30,9 @@ struct journal_thread_options {
      * may call it. Like uv_async_send(), it must not block or call back into the journal. */
     void (*wake)(void *context);
     void *wake_context;
-    /* If this is set, the owner calls the journal's flush() after its appends, and polls when the
-     * eventfd wake_descriptor is readable. The owner's thread then begins small direct writes
-     * itself. */
+    /* Lets the owner's thread begin small direct writes itself. An owner that sets this must
+     * call the journal's flush() after its appends, and must poll whenever the eventfd
+     * wake_descriptor is readable. */
     bool is_flushed;
     int wake_descriptor;
     /* This is called once, on the journal's thread, when the journal has failed. It is for an owner
@@ -38,12 +40,14 @@ struct journal_thread_options {
     void (*fatal)(void *context, const char *sentence);
     void *fatal_context;
     const struct logger *logger; /* may be NULL */
-    /* A checkpoint is due when a restart would read this much of the journal. With 0, that depends
-     * on the size of the last checkpoint. */
+    /* If not 0, a checkpoint is due when the journal has grown by this much. With 0, the
+     * threshold depends on the size of the last checkpoint. */
     uint64_t checkpoint_bytes;
     bool has_no_threads; /* The owner does the work of the threads, with journal_thread_work(). */
-    /* Until all members are upgraded, an earlier release must be able to open the directory. So no segment is reused
-     * until the owner writes a checkpoint that those releases cannot read either. */
+    /* Set this if an earlier release must be able to open the directory, as it must until all
+     * members are upgraded. Earlier releases cannot read reused segments, so no segment is
+     * reused then. That restriction ends when the owner writes a checkpoint that those releases
+     * cannot read anyway. */
     bool may_go_back;
 };
 
@@ -52,9 +56,9 @@ struct journal_thread_options {
 int journal_thread_start(struct journal_thread **ret_thread, struct disk_journal *disk,
                          const struct journal_thread_options *options);
 
-/* Returns the interface for the engine. Its close() writes and syncs what is queued if the disk
- * lets it, joins the threads, drops all references and frees the journal; no callback comes from it
- * or after it. */
+/* Returns the interface for the engine. Its close() first writes and syncs the queued records,
+ * if the disk allows that. It then joins the threads, drops all references, and frees the
+ * journal. No callback is made during or after close(). */
 struct journal *journal_thread_port(struct journal_thread *thread);
 
 /* Measurements of the disk. Each batch that was made durable adds to them. */
@@ -90,13 +94,14 @@ struct journal_growth journal_thread_growth(const struct journal_thread *thread)
 /* Deletes the segments that a checkpoint has replaced, and that stay only for peers or for reuse. */
 void journal_thread_trim(struct journal_thread *thread);
 
-/* Delivers what has happened since the last call: persisted, fetched, trouble. Call it on the
- * owner's thread, with or without a wake. It is cheap when nothing has happened. Returns true if it
- * has delivered something. */
+/* Delivers what has happened since the last call, through the sink's persisted(), fetched() and
+ * trouble(). Call it on the owner's thread, with or without a wake. It is cheap when nothing has
+ * happened. Returns true if it has delivered anything other than trouble(). */
 bool journal_thread_poll(struct journal_thread *thread);
 
-/* For a journal with has_no_threads, this does some of the work that is due, and waits for the
- * disk. Returns the time at which more is due, unless the port is used before that. */
+/* For a journal with has_no_threads, this does some of the work that is due, and blocks on the
+ * disk meanwhile. Returns the time at which more work is due. Any call of the journal's
+ * interface may make work due earlier. */
 uint64_t journal_thread_work(struct journal_thread *thread);
 
 /* Returns why the journal has failed, once a poll has found that; else NULL. Call it on the owner's

@@ -86,7 +86,8 @@ int members_file_read(struct fs *fs, const char *directory, struct decree_value 
     struct identity identity = {.version = IDENTITY_VERSION};
     int result = directory_check_path(&files);
 
-    /* Without an identity the directory is new or being erased, or disk_journal_open() refuses it. */
+    /* A directory without an identity counts as having no file "members". Such a directory is
+     * new or being erased, or else disk_journal_open() will refuse it. */
     if (result == 0)
         result = identity_read(files.fs, directory, &identity, ret_error);
     if (result == 0)

@@ -31,9 +31,12 @@ int members_file_read(struct fs *fs, const char *directory, struct decree_value 
 int members_file_read_named(const struct directory *directory, const char *name,
                             struct decree_value **ret_contents);
 
-/* Replaces the contents durably, at any time after disk_journal_open(), and then does what the
- * flags in `members` ask for. Only the flag `recovered` acts first, so that no start after a crash
- * deletes the files that were set aside. Errors: IO, NOMEM. */
+/* Replaces the contents of the file durably, and then does what the flags in `members` ask for.
+ * Call it at any time after disk_journal_open(). Errors: IO, NOMEM.
+ *
+ * The flag `recovered` is handled first, before the file is replaced. It renames the files that
+ * were set aside to NAME.NUMBER.kept, so that a start after a crash cannot delete them.
+ */
 int members_file_write(struct disk_journal *journal, const struct journal_members *members,
                        struct store_error *ret_error);
 

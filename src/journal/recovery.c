@@ -2,12 +2,13 @@
 /* recovery.c -- reads the journal back after a stop of any kind.
  *
  *  0. If a checkpoint replaces the beginning, find the segment with the first record that is needed.
- *  1. Look at every segment from there on, in order: follow the chain of checksums as far as it
- *     goes, deliver its records, and collect the marks of everything that comes after its end.
- *  2. Judge: is the end of the chain the end of the journal, or is something missing there? In the
- *     second case stop; nothing on disk was changed.
- *  3. Mend: write once more what no mark vouches for, put zeros behind the end, sync, seal; delete what
- *     a cut has left.
+ *  1. Read every segment from there on, in order. Follow the chain of checksums as far as it goes, and
+ *     deliver its records. Beyond the end of the chain, collect the marks, which say how far the journal
+ *     was synced.
+ *  2. Judge whether the end of the chain is the end of the journal. If records are missing there, stop
+ *     with an error. Nothing on disk has been changed so far.
+ *  3. Mend. Write the frames again that no mark shows to be synced, put zeros behind the end, sync, and
+ *     write the seal. Delete the files that an interrupted cut has left.
  *
  * The rules and their reasons are in format.h.
  */
@@ -234,8 +235,9 @@ static int restore_frame(struct recovery *recovery, const struct frame_found *fo
     return 0;
 }
 
-/* Restores the valid frames of the loaded segment, and sets `end` and `end_state`. A segment whose
- * first frame was cut off counts as not begun, so the end stays in the one before. */
+/* Restores the valid frames of the loaded segment, and sets `end` and `end_state`. A segment
+ * whose first frame was cut off counts as unused, so the journal then ends in the previous
+ * segment. */
 static int follow_chain(struct recovery *recovery)
 {
     uint64_t offset = SEGMENT_FRAMES_AT;
@@ -328,10 +330,10 @@ static int note_slab_file(void *context, const char *name)
     return 0;
 }
 
-/* Refuses a directory that has lost the file "synced" (end_mark.h), and has slab files but no
- * checkpoint. Without that file, a journal that has lost its later segments looks whole. But slab
- * files show that the member had much data, and the start would delete them, because no checkpoint
- * names them. */
+/* Refuses a directory that has slab files, but neither a checkpoint nor the file "synced"
+ * (end_mark.h). Without "synced", a journal that has lost its later segments looks complete. The
+ * slab files show that the member had much data, so such a loss is plausible. If the start went
+ * on, it would delete the slab files, because no checkpoint names them. */
 static int check_no_later_state(struct recovery *recovery, const struct directory *directory)
 {
     bool has_slab_files = false;
@@ -472,7 +474,8 @@ static int open_last(struct recovery *recovery)
 static int mend(struct recovery *recovery)
 {
     struct disk_journal *journal = recovery->journal;
-    bool is_durable = journal->spares_syncs && journal->is_new; /* this open has made all files */
+    /* If this open has just created the directory, all of its files are synced already. */
+    bool is_durable = journal->spares_syncs && journal->is_new;
     int result;
 
     if ((result = open_last(recovery)) != 0)
@@ -532,8 +535,9 @@ static int read_first_frame(const struct recovery *recovery, uint64_t number,
  * exists. */
 #define FIND_TRIES 1024u
 
-/* Finds the segment with the first record that is needed. Its first frame says at which checksum
- * and lsn the journal continues, because the segment before it may be gone. */
+/* Finds the segment with the first record that is needed, where recovery begins. The initial
+ * checksum and lsn are taken from that segment's first frame, because the previous segment may
+ * be deleted. */
 static int find_first(struct recovery *recovery, uint64_t highest)
 {
     const struct disk_journal *journal = recovery->journal;
@@ -543,7 +547,7 @@ static int find_first(struct recovery *recovery, uint64_t highest)
     if (journal->needed_lsn == 1)
         return 0;
     for (uint64_t number = highest, tries = 1; number > 0; number--, tries++) {
-        /* A stray file can have a number that is billions above the others. */
+        /* Do not try every number: a stray file can have one that is billions above the others. */
         int result = tries % FIND_TRIES != 0
                          ? 0
                          : fs_find_numbered(journal->fs, journal->directory, SEGMENT_ENDING,
@@ -571,8 +575,9 @@ static int find_first(struct recovery *recovery, uint64_t highest)
                            journal->directory, journal->needed_lsn);
 }
 
-/* Deletes what a crash or an earlier cut has left. The process before may have ended between the checkpoint's rename
- * and the sync that makes its name durable, so that sync comes first. */
+/* Deletes the files that a crash or an earlier cut has left. It first syncs the directory. The
+ * previous process may have ended just after renaming the checkpoint, and that name must be
+ * durable before anything that it replaces is deleted. */
 static int remove_leftovers(const struct recovery *recovery)
 {
     const char *directory = recovery->journal->directory;

@@ -4,8 +4,9 @@
  * Each step is durable before the next one:
  *
  *  1. The empty file "salvaging" is made. Recovery refuses a directory that has it.
- *  2. The segments are set aside, oldest first, and then the end mark.
- *  3. Checkpoints are set aside until the latest one is whole. If none is left, so are the store's files that they name.
+ *  2. The segments are set aside, oldest first, and then the file "synced".
+ *  3. Checkpoints are set aside until the latest remaining one is intact. If that leaves no checkpoint, the
+ *     store's slab files are set aside too.
  *  4. A new journal is made, which begins with the first lsn that the checkpoint needs.
  *  5. "salvaging" is deleted.
  *
@@ -51,8 +52,8 @@ static int note_slab_file(void *context, const char *name)
     return 0;
 }
 
-/* Sets the store's slab files aside. They may be the last copy of the values, and the store would
- * delete them. */
+/* Sets the store's slab files aside. They may hold the last copy of the values, and the store
+ * would delete them once no checkpoint names them. */
 static int set_slab_files_aside(const struct directory *directory)
 {
     for (;;) {
@@ -92,8 +93,8 @@ static int set_checkpoints_aside(struct disk_journal *journal, const struct dire
     return result == 0 && has_moved && bytes == 0 ? set_slab_files_aside(directory) : result;
 }
 
-/* Writes a dummy record into the new journal. Only a frame can say at which lsn a journal begins,
- * and a frame needs a record. */
+/* Writes a dummy record into the new journal, in order to record the lsn at which that journal
+ * begins. Only a frame's header can hold that lsn, and a frame needs at least one record. */
 static int write_placeholder(struct disk_journal *journal, uint64_t segment,
                              struct store_error *error)
 {

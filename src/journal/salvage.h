@@ -10,19 +10,25 @@
 
 #include "disk_journal.h"
 
-/* Call this after disk_journal_load_checkpoint() or disk_journal_recover() has returned CORRUPT. It
- * sets all segments aside, beside those of earlier calls, and begins an empty journal with the same
- * identity. The latest checkpoint stays in force if it is whole. Close the journal then, and open
- * it again. After a crash or an error in between, the directory is still CORRUPT, and another call
- * completes the work. Only if the last step is cut off, the work may be complete: so note the
- * repair in the file "members" before this call. If the checkpoint needs a first lsn above 1, the
- * new journal has a BOOT record with incarnation 0 there, which salvage_read() never returns.
- * Errors: IO, NOMEM. */
+/* Sets all segments aside, beside those of earlier calls, and begins an empty journal with the
+ * same identity. The latest checkpoint stays in force if it is intact. Call this after
+ * disk_journal_load_checkpoint() or disk_journal_recover() has returned CORRUPT. Afterwards,
+ * close the journal and open it again. Errors: IO, NOMEM.
+ *
+ * Before this call, record in the file "members" that a repair is needed. After a crash or an
+ * error, the directory is usually still CORRUPT, and another call completes the work. But a
+ * crash in the very last step may leave the work complete, and the empty journal then shows no
+ * sign of the loss.
+ *
+ * If the checkpoint needs a first lsn above 1, the new journal has a dummy BOOT record with
+ * incarnation 0 at that lsn. salvage_read() never returns that record.
+ */
 int salvage_set_aside(struct disk_journal *journal, struct store_error *ret_error);
 
-/* Works like salvage_set_aside(), but sets all checkpoints aside too. It is for a directory whose
- * files are intact but wrong. Call it right after disk_journal_open(). Before this call, note in
- * the file "members" that it is needed. Repeat the call until it has succeeded. */
+/* Works like salvage_set_aside(), but sets all checkpoints aside too. It is for a directory
+ * whose files are intact but hold a wrong state. First record in the file "members" that this
+ * step is needed. Then call it right after disk_journal_open(), and repeat the call until it has
+ * succeeded. */
 int salvage_set_all_aside(struct disk_journal *journal, struct store_error *ret_error);
 
 struct salvage_summary {
@@ -38,9 +44,9 @@ struct salvage_summary {
 int salvage_read(struct disk_journal *journal, disk_journal_restore *restore, void *context,
                  struct salvage_summary *ret_summary, struct store_error *ret_error);
 
-/* Works like salvage_read(), and also passes to `damaged` the accepts that have a wrong checksum
- * but can still be read. Each of their fields may be wrong, so they are only for people. Intact
- * records may be among them. */
+/* Works like salvage_read(). In addition, it passes to `damaged` the accept records that have a
+ * wrong checksum but can still be parsed. Any field of those may be wrong, so they are only to
+ * be shown to people. Some of them may in fact be intact. */
 int salvage_read_with_damaged(struct disk_journal *journal, disk_journal_restore *restore,
                               disk_journal_restore *damaged, void *context,
                               struct salvage_summary *ret_summary, struct store_error *ret_error);

@@ -1,20 +1,23 @@
 /* SPDX-License-Identifier: MIT */
-/* salvage_read.c -- finds the whole records in the files that were set aside, in linear time.
+/* salvage_read.c -- finds the intact records in the files that were set aside, in linear time.
  *
- * A right checksum does not prove a record, because a value may hold a copy of a journal. But the header
- * of a frame checks only at its own position. So a record counts if its checksum is right, and
+ * A right checksum alone does not prove a record, because a client's value may contain a copy of a journal. A frame
+ * header cannot be imitated that way, because its checksum is right only at its own position. So a record counts if
+ * its checksum is right, and one of these rules ties it to a frame:
  *
- *  1. a chain of records leads to it from the beginning of a frame; or
- *  2. a chain leads from it to the end of a frame. A chain inside a value ends too early for that; or
- *  3. it lies between two such chains, and the lengths of the records there add up to the bytes and to
- *     the number of records that the frame's header names.
+ *  1. A chain of records leads to it from the beginning of a frame.
+ *  2. A chain leads from it to the end of a frame. A chain inside a value always ends before that.
+ *  3. It lies between two such chains, and the records there add up to the size and to the number of records
+ *     that the frame's header names.
  *
- * The old records in a reused segment have no right checksum, because the seeds depend on its number.
+ * The old records in a reused segment have no right checksum, because the seeds depend on the segment's number.
  *
- * A checksum is the seed of the next record. If only the checksum has rotted, it is computed again, and
- * a lost frame header is rebuilt from the frame before. Two kinds of untouched records cannot be proven,
- * and are left out: the one after damage that took both a checksum and the bytes that it covers; and
- * those between two damaged places of a frame, if a length or the frame's header is lost.
+ * Each record's checksum is the seed for the next record's. If only a stored checksum is damaged, it is computed
+ * again. A lost frame header is rebuilt from the previous frame. Some undamaged records cannot be proven, and are
+ * left out:
+ *
+ *     - the record that follows damage to both a checksum and the bytes that this checksum covers;
+ *     - the records between two damaged places in a frame, if a record's length or the frame's header is lost.
  */
 #include <assert.h>
 #include <stdlib.h>
@@ -40,8 +43,9 @@ struct salvage_scan { /* the caller sets the first three fields, and zeros the o
     void *context;
     int result;
     struct segment_scan segment;
-    struct frame_header next; /* first_lsn, previous and synced that the next frame should have */
-    uint64_t last_end;        /* the position after the last frame */
+    /* The values of first_lsn, previous and synced that are expected in the next frame's header. */
+    struct frame_header next;
+    uint64_t last_end; /* the position after the last frame */
 };
 
 struct run { /* records without gaps, at bytes [start, end) of the segment */
@@ -106,8 +110,9 @@ static void run_hand_out(struct salvage_scan *scan, struct run run)
         scan->result = scan->found(scan->context, &record.image);
 }
 
-/* Returns the intact records that follow each other from `start` on (rule 1 above). The seeds are
- * computed, so a right checksum proves all records before it too. */
+/* Returns the intact records that follow each other from `start` on. Each record's seed is
+ * computed from the earlier records, and not read from the file. So one right checksum proves
+ * all records before it too. */
 static struct run run_forward(const struct salvage_scan *scan, uint64_t start, uint64_t limit,
                               uint64_t seed)
 {
@@ -124,8 +129,8 @@ static struct run run_forward(const struct salvage_scan *scan, uint64_t start, u
     return run;
 }
 
-/* Returns the intact records that lead up to `end` (rule 2 above). The last one ends at most
- * `padding` bytes before it. */
+/* Searches backwards from `end`, and returns the chain of intact records that leads up to it.
+ * The last record may end up to `padding` bytes before `end`. */
 static struct run run_backward(const struct salvage_scan *scan, uint64_t lowest, uint64_t end,
                                uint64_t padding)
 {
@@ -158,8 +163,8 @@ static bool lengths_add_up(const struct salvage_scan *scan, struct run gap)
     return record.end == gap.end && count == gap.count;
 }
 
-/* Delivers the intact records between two damaged places, if their lengths add up (rule 3
- * above). */
+/* Delivers the intact records between two damaged places in a frame. It does so only if the
+ * records there exactly fill the gap, and their number is the expected one. */
 static void scan_gap(struct salvage_scan *scan, struct run gap)
 {
     struct run run = {.end = gap.start};
@@ -256,9 +261,10 @@ static struct run run_with_rebuilt_header(const struct salvage_scan *scan, uint6
                        frame_header_encode(&header, scan->segment.incarnation, position, data));
 }
 
-/* Returns the intact records after a damaged frame header. It tries each checksum that the header
- * may have had, as their seed. The stored checksum does not depend on the position, so it counts
- * only where a frame is known to begin. */
+/* Returns the intact records after a damaged frame header. The header's checksum is the seed of
+ * the first record, so this tries each value that it may have had: recomputed, as stored, and
+ * from a rebuilt header. The stored value proves nothing about the position, because a copy
+ * inside a value has it too. So it is tried only where a frame is known to begin. */
 static struct run run_after_damaged_header(const struct salvage_scan *scan, uint64_t at,
                                            uint64_t limit, bool is_frame)
 {
@@ -277,7 +283,8 @@ static struct run run_after_damaged_header(const struct salvage_scan *scan, uint
     return run;
 }
 
-/* Scans frames without a whole header, from their beginnings. Returns the end of the last record. */
+/* Scans frames whose headers are damaged, each forwards from its beginning. Returns the end of
+ * the last record. */
 static uint64_t scan_without_headers(struct salvage_scan *scan, uint64_t start, uint64_t limit)
 {
     uint64_t done = start;
@@ -325,8 +332,9 @@ static bool is_another_segment(const struct segment_scan *segment)
            (header.incarnation != segment->incarnation || header.number != segment->number);
 }
 
-/* Returns true if the segment's file was reused. Its header says so. If that is damaged, any frame
- * with an intact first record shows it, or else the file's length. */
+/* Returns true if the segment's file was reused. The segment's header says so. If the header is
+ * damaged, the checksum of any frame's first record shows it, because reused files have other
+ * seeds. As a last resort, the file's length decides. */
 static bool is_reused(struct salvage_scan *scan)
 {
     struct segment_header segment;
@@ -456,8 +464,8 @@ static int salvage_read_mark(const struct salvage *salvage, const struct aside *
     return 0;
 }
 
-/* Finds where the last frame of a segment ends, from the next file of the same journal that has a
- * synced position. */
+/* Finds where the last frame of a segment ends. That position is recorded in a later file of the
+ * same journal: in the first frame of a later segment, or in the file "synced". */
 static int salvage_find_end(const struct salvage *salvage, size_t index, uint64_t *ret_position)
 {
     const struct aside *files = salvage->list.files;

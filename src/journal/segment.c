@@ -198,8 +198,9 @@ static int reuse_read_edges(struct segment_maker *maker, uint64_t bytes, struct 
     return 0;
 }
 
-/* Appends the last byte of each old sector (the edges in format.h) to a reused file. The file must
- * end up with exactly the length of a reused one. */
+/* Completes a reused file by appending its table of edges, which are the last bytes of its old
+ * sectors (format.h). The file must then have exactly the expected length, because the length
+ * marks it as reused. */
 static int reuse_complete(struct segment_maker *maker, struct store_error *error)
 {
     size_t size = (size_t)segment_edges_bytes(maker->bytes);
@@ -234,8 +235,9 @@ static int reuse_advance(struct segment_maker *maker, uint64_t bytes, bool hurri
 
 /* ---- steps ---- */
 
-/* Does one step of making a new file. Reserved space reads as zeros too, but the first write to
- * each of its blocks changes metadata, so its sync takes longer. */
+/* Does one step of making a new file, which usually writes some zeros. Merely reserved space
+ * would read as zeros too. But the first write to a reserved block changes metadata, which would
+ * slow down the journal's syncs. */
 static int segment_advance(struct segment_maker *maker, uint64_t bytes, bool hurries,
                            struct store_error *error)
 {

@@ -54,10 +54,15 @@ void segment_remove_unfinished(struct fs *fs, const char *directory);
  * again. Errors: IO. */
 int segment_prepare(const struct segment_order *order, struct store_error *ret_error);
 
-/* Makes the segment in steps, so that others can use the disk in between. Call it until is_complete
- * is set or it fails. A step writes and syncs `bytes` zeros. With `hurries`, the rest is only
- * reserved, if the file system can do that. In a reused file, a step instead reads that many bytes
- * to learn their edges (format.h), and with `hurries` the remaining edges stay unknown. */
+/* Makes the segment in steps, so that others can use the disk in between. Call it until
+ * maker->is_complete is set, or until it fails.
+ *
+ * For a new file, a step writes and syncs `bytes` zeros. With `hurries`, the rest of the file is
+ * only reserved, if the file system can do that.
+ *
+ * For a reused file, a step reads `bytes` bytes, and notes the last byte of each sector (the
+ * edges in format.h). With `hurries`, the rest is not read, and its edges stay unknown.
+ */
 int segment_step(struct segment_maker *maker, uint64_t bytes, bool hurries,
                  struct store_error *ret_error);
 

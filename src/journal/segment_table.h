@@ -22,8 +22,9 @@ void segment_table_release(struct segment_table *table);
 /* Makes room up to the segment with this number. Returns false if memory runs out. */
 bool segment_table_reserve(struct segment_table *table, uint64_t number);
 
-/* Adds a segment after the last one. Room must have been reserved. Segments between the two have no
- * records: a large record did not fit into them. */
+/* Adds a segment at the end of the table. Room must have been reserved. If its number skips some
+ * segments, those are added as empty. They were skipped because a large record did not fit into
+ * them. */
 void segment_table_add(struct segment_table *table, uint64_t number, decree_lsn first_lsn,
                        uint64_t file_bytes);
 

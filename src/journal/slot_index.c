@@ -6,7 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The index does not follow a jump over more than this many chunks, which hold 67 million slots. */
+/* A slot is not indexed if it lies more than this many chunks ahead. That many chunks hold 67
+ * million slots. */
 #define CHUNKS_AHEAD_MAX 16384u
 /* An empty index leaves room for this many chunks before its first slot, because slots arrive
  * nearly in order, but not quite. */
@@ -114,7 +115,8 @@ void slot_index_cut(struct slot_index *index, uint64_t position)
         last--;
     while (gone < last && chunk_is_cut(index->chunks[gone], chunk_slots(index, gone), position))
         free(index->chunks[gone++]);
-    /* The next slots may be far ahead, after a peer's state was loaded. */
+    /* If no chunk is left, the index starts afresh. The next slots may be far ahead, for example
+     * after a peer's state was loaded. */
     if (gone == last) {
         free(index->chunks);
         *index = (struct slot_index){.lowest = position};

@@ -23,9 +23,9 @@ __attribute__((format(printf, 4, 5))) int store_error_set(struct store_error *er
 /* Returns true for the errno of a full disk or an exhausted quota. */
 bool store_errno_is_full(int system_errno);
 
-/* Takes the filled-in error of a sync or a direct write, and makes it fatal unless the disk is
- * full. A bad medium reports many errnos besides EIO, such as ENODATA, EREMOTEIO, ENOLINK and
- * ETIMEDOUT. Returns the error's code. */
+/* Marks the error of a sync or a direct write as fatal, unless it means that the disk is full.
+ * All other errnos count, because a bad medium reports many besides EIO, such as ENODATA,
+ * EREMOTEIO, ENOLINK and ETIMEDOUT. `error` must be filled in already. Returns its code. */
 int store_error_of_sync(struct store_error *error);
 
 #endif
