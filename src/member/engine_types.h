@@ -29,7 +29,8 @@ enum engine_difference {
 enum engine_fate {
     ENGINE_FATE_NONE = 0,
     ENGINE_FATE_REMOVED,
-    /* The member had another data directory. This one is unused, and can be erased. */
+    /* The peers know this member with another data directory. The present one is unused, and can
+     * be erased. */
     ENGINE_FATE_EMPTIED,
     ENGINE_FATE_FOREIGN,    /* The data directory belongs to another member or another cluster. */
     ENGINE_FATE_SUPERSEDED, /* a new cluster was recovered from this one */
@@ -140,8 +141,9 @@ struct machine_trouble {
     struct version_range range;    /* for MACHINE_UNFIT: the versions that the program has */
 };
 
-/* Random offsets for a node's counters. A start skips this many numbers of each kind, so that it
- * repeats none, even if its data directory is an old copy (marks.h). They may all be 0. */
+/* Random offsets for a node's counters. At a start, each counter skips that many numbers. So the
+ * node does not reuse a number, even if its data directory is an old copy (marks.h). The offsets
+ * may all be 0. */
 struct engine_numbers {
     uint64_t sequences; /* for commands and register proposals; below 2^60 */
     uint64_t rounds;    /* for heartbeats and reads; below 2^32 */

@@ -25,22 +25,39 @@
  * that it does not know.
  *
  *     1 greeting    flags; the numbers of struct greeting in their order; the sender's contact; and, if the receiver
- *                   is behind, the sender's roster (roster.h). Flags: 1 asks, 2 can_load, 4 has_registers, 8 is_fresh,
- *                   16 wants_renewal, 32 lacks_base, 128 is_volatile, 1024 recognises, 2048 can_exchange,
- *                   4096 leads_first, 8192 leads_last, 16384 is_stalled (from commit 89cd0750); and 64, 256, 512 and 2^17 for the levels
- *                   from FEATURES_USERS up to the sender's. A machine with versions adds 2^20 agrees, 2^21 is_before_oldest,
- *                   and its oldest and its newest version in the 16 bits from bit 32 and from bit 48 on (commit f5ac819d)
+ *                   is behind, the sender's roster (roster.h)
  *     3 samples     run, epoch, base, kind, the number of samples. Then, for each sample in the order of slots: slot,
  *                   backed, and 8 bytes, little-endian, for each of its digests. Later releases may add bytes at the
  *                   end. Commit eca6e676 is the first that sends these notes
  *     4 registers   see register/catch_up.h
  *
- * MESSAGES OF STREAMS (taker.h) go only to peers that greet with can_exchange. Numbers are little-endian.
+ * The flags of a greeting:
+ *
+ *     1    asks               32     lacks_base        4096    leads_first
+ *     2    can_load           128    is_volatile       8192    leads_last
+ *     4    has_registers      1024   recognises        16384   is_stalled (from commit 89cd0750)
+ *     8    is_fresh           2048   can_exchange
+ *     16   wants_renewal
+ *
+ *     64, 256, 512, 2^17      one for each feature level, from FEATURES_USERS up to the sender's
+ *
+ * If the sender's machine has versions, the flags also have (from commit f5ac819d):
+ *
+ *     2^20                    agrees
+ *     2^21                    is_before_oldest
+ *     bits 32 to 47           its oldest version
+ *     bits 48 to 63           its newest version
+ *
+ * MESSAGES OF STREAMS (taker.h) go only to peers that greet with can_exchange. Numbers are little-endian, and struct
+ * stream_message explains the fields.
  *
  *      0  8  XXH3 of all bytes after these, seed 0
  *      8  1  kind: enum stream_kind
  *      9  1  flags: 1 is_part, 2 is_repeated, 4 is_last
- *     10  8  request, 18  8  making, 26  8  index, 34  8  number; see struct stream_message
+ *     10  8  request
+ *     18  8  making
+ *     26  8  index
+ *     34  8  number
  *     42     the body
  */
 #ifndef DECREE_MEMBER_MESSAGES_H
@@ -60,8 +77,8 @@
 
 struct packed { /* a message for a peer; it can be copied until packed_seal() */
     struct decree_message message;
-    struct decree_pvalue
-        carrier; /* carries the message's bytes, if any, and has a reference on them */
+    /* carries the message's bytes, if any, and has a reference on them */
+    struct decree_pvalue carrier;
 };
 
 /* packed_seal() completes the message for the transport. packed_release() drops the reference on
@@ -96,8 +113,9 @@ struct greeting { /* what a node reports of itself to a peer, and what it rememb
      * applied slot. */
     bool is_before_oldest;
     bool asks; /* The sender asks for a greeting in return. */
-    /* The sender has checked what the receiver remembers of its journal, and has all of that. So
-     * its data directory is no old copy as far as the receiver knows (marks.h). */
+    /* The sender has checked that its journal has everything that the receiver remembers of it.
+     * So as far as the receiver can know, the sender's data directory is not an old copy
+     * (marks.h). */
     bool recognises;
     uint64_t identity, former, epoch; /* These describe the sender's latest roster. */
     uint64_t applied_epoch;
@@ -109,7 +127,7 @@ struct greeting { /* what a node reports of itself to a peer, and what it rememb
     /* The ids of the receiver's start and of its data directory, as the sender remembers them. 0
      * means that it knows none. */
     uint64_t your_run, your_folder;
-    /* How far the sender has last seen the receiver's journal come; see marks.h. */
+    /* The latest point in the receiver's journal that the sender has seen; see marks.h. */
     struct greeting_mark your_mark;
     struct roster_contact contact;
 };
@@ -150,8 +168,9 @@ const struct decree_value *note_unpack(const struct decree_message *message);
 /* ---- additions to the messages of the cores ---- */
 
 struct heartbeat_extra {
-    bool greets;                   /* the sender's release has greetings */
-    bool can_load, has_checkpoint; /* Earlier releases read has_checkpoint as can_load. */
+    bool greets; /* the sender's release has greetings */
+    /* To an earlier release, has_checkpoint means only that the sender can load. */
+    bool can_load, has_checkpoint;
 };
 
 void heartbeat_extra_pack(struct heartbeat_extra extra, struct decree_message *heartbeat);
@@ -172,8 +191,9 @@ struct stamp { /* the short form of the sender's struct greeting_mark */
     uint64_t run; /* only the bits of STAMP_RUN_MASK */
 };
 
-/* Returns true if messages of this type carry a struct stamp. These are votes, and the messages
- * that announce a decision in which the leader's vote counts. */
+/* Returns true if messages of this type carry a struct stamp. These are the messages that reveal
+ * a vote of their sender. That includes the leader's announcements of decisions, because its own
+ * vote counts in these. */
 static inline bool stamp_travels_with(enum decree_message_type type)
 {
     return type == DECREE_P2A || type == DECREE_P2B || type == DECREE_DECISION;
@@ -251,8 +271,9 @@ struct stream_message {
     bool is_part;
     bool is_repeated; /* This STREAM_ASK is repeated, because no answer has come. */
     bool is_last;     /* This piece is the last one. */
-    /* Two ids identify a stream. The receiver chooses `request`, and the sender chooses `making`
-     * for each attempt to answer it. 0 means unknown. */
+    /* Two ids identify a stream. The receiver chooses `request` when it asks for a state. The
+     * sender chooses a new `making` for each of its attempts to answer that request. 0 means
+     * unknown. */
     uint64_t request, making;
     uint64_t index, number;
     const uint8_t *body; /* borrowed */

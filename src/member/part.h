@@ -169,8 +169,8 @@ static inline void effects_send_stream(struct effects *out, decree_node_id to,
         effects_send(out, stream_pack(to, bytes, false));
 }
 
-/* Returns when to call the machine again during a state transfer, given the result of its last
- * step: in the owner's next turn, or in a millisecond. */
+/* Returns when to call the machine again during a state transfer. `step` is the result of the
+ * last call. After EXCHANGE_WAIT it is in a millisecond, and otherwise in the owner's next turn. */
 static inline uint64_t stream_next_ns(const struct view *view, int step)
 {
     return view->now_ns + (step == EXCHANGE_WAIT ? UINT64_C(1000000) : UINT64_C(1000));

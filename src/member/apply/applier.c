@@ -183,7 +183,8 @@ static void applier_end_apply(struct applier *applier)
             applier_complete_read(applier, item);
             continue;
         }
-        /* Without open proposals, the table of waiters may not exist. */
+        /* Skip this if no proposal is open, because the table of open proposals may not exist
+         * then. */
         if (applier->log->proposals_open > 0)
             log_core_complete(applier->log, &decision, 0, entry->result);
         entry++;
@@ -197,7 +198,7 @@ static void applier_end_digest(struct applier *applier, struct apply_item item)
         return;
     applier->digest = applier->job.number;
     applier->digest_slot = applier->machine_slot;
-    if (applier->digest == 0) /* The next comparison of members asks again. */
+    if (applier->digest == 0) /* Without a digest, let the next comparison ask again. */
         applier->digest_slot = applier->digest_asked = NO_SLOT;
     compare_on_digest(applier->compare, item.slot, applier->digest);
 }
@@ -226,8 +227,8 @@ void applier_end_stream(struct applier *applier)
     applier->stream = (struct applier_stream){.state = STREAM_NONE};
 }
 
-/* Finishes the job that converts the machine to a new version. It aborts any save that is under
- * way, so a peer that waits for the state must ask again. */
+/* Finishes the job that converts the machine to a new version. If the state is being sent to a
+ * peer, that transfer fails, and the peer must ask again. */
 static void applier_end_convert(struct applier *applier)
 {
     struct applier_stream *stream = &applier->stream;
@@ -296,8 +297,9 @@ static bool applier_is_own(const struct applier *applier, const struct decree_co
            command->incarnation == applier->view->incarnation;
 }
 
-/* Fills the job with the next commands of the queue. A read between them does not end the batch,
- * because it may be answered from a later state. Returns false without memory. */
+/* Fills the job with the next commands of the queue. Returns false without memory. A read
+ * between two commands does not end the batch: it is answered after the whole batch, because a
+ * later state is valid for it too. */
 static bool applier_fill_batch(struct applier *applier)
 {
     struct machine_job *job = &applier->job;
@@ -441,9 +443,12 @@ static void applier_enter(struct applier *applier, uint32_t version)
         (void)applier_push(applier, (struct apply_item){.kind = JOB_ENTER, .version = version});
 }
 
-/* Returns true if the machine's files already contain the step at applier->last, so that it must
- * not be applied again. When the log arrives at the machine's position, this checks that both have
- * the same history, and gives the machine `version`. */
+/* Returns true if the command or version switch at applier->last must be skipped, because the
+ * machine's files contained it already when they were opened.
+ *
+ * When the log reaches the position of those files, this checks that both have the same history.
+ * It then tells the machine that its state has the version `version`.
+ */
 static bool applier_skips(struct applier *applier, uint32_t version)
 {
     if (applier->found.slot == 0)
@@ -458,8 +463,9 @@ static bool applier_skips(struct applier *applier, uint32_t version)
     return true;
 }
 
-/* The files that the machine had at the start cannot contain a command that was proposed after the
- * start. If they seem to, they belong to another history. */
+/* A command that this node has proposed since its start cannot be in the files that the machine
+ * had at the start. If the files are still ahead of the log at such a command, they belong to
+ * another history, which is fatal. */
 void applier_on_command(struct applier *applier, const struct decree_pvalue *decision)
 {
     const struct decree_value *value = decision->command.value;
@@ -500,8 +506,9 @@ void applier_on_switch(struct applier *applier, decree_slot slot, uint32_t versi
                                                     .version = version});
 }
 
-/* By now the log has every slot that was decided before the read. A machine whose files are still
- * ahead of the log must therefore have other commands, which is fatal. */
+/* When a read gets here, the log has every slot that was decided before the read began. So if
+ * the machine's files are still ahead of the log, they contain commands that this cluster has
+ * never decided. That is fatal. */
 void applier_on_read(struct applier *applier, uint64_t name)
 {
     assert(!applier->lacks_state);

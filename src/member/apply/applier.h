@@ -5,31 +5,33 @@
  *     syncs, digests,    -->  queue  -->  (machine_runner.h)  -->  completions
  *     saves and loads
  *
- * The rest of the engine treats a command as applied when it is in the queue. Whatever needs the state after a slot
- * waits in the queue behind that slot's command. So a checkpoint is complete only after its sync, and the journal is
- * never cut beyond the machine's durable slot.
+ * The rest of the engine treats a command as applied when it is in the queue. Work that needs the state after a slot
+ * waits in the queue behind that slot's command. That includes the machine's sync for a checkpoint, and the checkpoint
+ * is complete only after this sync. So the journal never loses a slot that the machine has not made durable.
  *
- * THE BOUND. While the queue is full, the engine drops the messages that bring new commands, as a network might. So the
- * queue exceeds its bound by the votes that the core had at that moment. Heartbeats, promises and reads go on.
+ * THE BOUND. While the queue is full, the engine drops the messages that bring new commands, as a network might.
+ * Heartbeats, promises and reads go on. The commands that the core has voted for already are still queued, so the queue
+ * can exceed its bound by these.
  *
  * VOTES FIRST. A command waits until this member's record of it is durable. Otherwise a crash could leave a machine
  * with a command that its journal lacks, and no new cluster could be recovered from this member.
  *
- * THE POSITION. Its owner is the number of the data directory. Its history begins with 0, and each command changes it to
+ * THE POSITION (struct decree_position) says how far the machine has got. Its field `owner` is the number of the data
+ * directory. Its field `history` is a checksum of all commands. That begins as 0, and each command changes it to
  *
  *     (history + slot) * 0x9e3779b97f4a7c15 + quick_checksum(the command's bytes), modulo 2^64
  *
- * A switch of the version is a step with a position too, and has the new version in place of the checksum. So the machine's
- * version is the one in force at its position, and the machine is given that version when the log has reached the position.
+ * A switch of the version changes the history too, with the new version in place of the checksum. So a position also
+ * determines the machine's version. After a start, the machine is told its version when the log reaches its position.
  *
- * A start finds the machine at one of these places:
+ * A start finds the machine's position at one of these places:
  *
- *     before the checkpoint     it lacks its state: the member takes no new command, and asks its peers for a state
- *     within the journal        it gets the later commands
- *     beyond the journal        likewise, when the peers have sent the earlier ones
+ *     before the checkpoint     The machine lacks its state. The member takes no new command, and asks its peers for a state.
+ *     within the journal        The machine gets the later commands.
+ *     beyond the journal        The machine gets the later commands, after the peers have sent those that the journal lacks.
  *
- * In the last two cases the log must arrive at the machine's history, or the node ends. The state of a member that has
- * diverged counts as lacking.
+ * In the last two cases, the log must have the machine's history when it reaches that position, or the node ends. A
+ * member that has diverged is treated as in the first case.
  */
 #ifndef DECREE_MEMBER_APPLIER_H
 #define DECREE_MEMBER_APPLIER_H
@@ -47,8 +49,9 @@ struct apply_item {
     /* For a command or a switch of the version, this is its slot. For other items it is the last
      * slot that the core had delivered. */
     decree_slot slot;
-    /* Depending on the kind, this is the checksum of all commands so far (the `history` of struct
-     * decree_position), the id of a read, or the version for a digest. */
+    /* The meaning depends on `kind`. For a command or a switch of the version, it is the
+     * `history` of struct decree_position. For a read, it is the read's id. For a digest, it is
+     * applier.digest_version at the time of the request. */
     uint64_t number;
     struct decree_command command; /* the item holds a reference on the value */
     uint32_t from, version;        /* versions of the machine, as in struct machine_job */
@@ -175,7 +178,7 @@ struct engine_checks applier_wrap_checks(struct applier *applier,
 void applier_turn(struct applier *applier);
 bool applier_is_due(const struct applier *applier);
 
-/* Only applier_state.c calls these two from outside. applier_push() queues an item. It returns
+/* These two are exported only for applier_state.c. applier_push() queues an item. It returns
  * false if the applier has failed, or fails now for lack of memory. */
 bool applier_push(struct applier *applier, struct apply_item item);
 void applier_end_stream(struct applier *applier);

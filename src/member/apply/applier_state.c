@@ -115,8 +115,9 @@ static void *stream_begin(struct applier *applier, enum stream_state state)
     return &applier->stream;
 }
 
-/* Begins to send the state to a peer. This fails if the machine is ahead of the log, because it
- * then has no state for the slot that the Paxos core has reached. */
+/* Begins to send the state to a peer. This fails while the machine's files are ahead of the log.
+ * The peer needs the state at the slot that the Paxos core has reached, and the machine is past
+ * that slot. */
 static void *give_begin(void *context, const struct exchange_hint *hint)
 {
     struct applier *applier = context;

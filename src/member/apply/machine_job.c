@@ -54,8 +54,8 @@ static int job_convert(struct machine_job *job)
     return error;
 }
 
-/* Ends the load, and syncs the machine at once. The state that was replaced may have been wrong, so
- * it must not return after a crash. */
+/* Ends the load, and syncs the machine at once. Without the sync, a crash could bring back the
+ * replaced state, which may have been wrong. */
 static int job_load_end(struct machine_job *job)
 {
     int error;

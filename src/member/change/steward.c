@@ -11,8 +11,8 @@
 #define REQUESTS_MAX 64u
 /* A member that has just started is heard within this many heartbeats. */
 #define HEALTH_HEARTBEATS 3u
-/* After a voter is removed, the answer waits at most this long for the remaining voters to copy its
- * data. That is less than the timeouts of clients. */
+/* After a voter is removed, the answer to that request waits until the remaining voters have
+ * copied the voter's data, but at most this long. That is less than the timeouts of clients. */
 #define HANDOVER_NS UINT64_C(1500000000)
 /* A request waits in the queue for at most this long. That is longer than HANDOVER_NS, which the
  * request ahead of it may take. */
@@ -24,7 +24,7 @@ struct change_request {
     void *argument;
     uint64_t asked_ns, deadline_ns;
     bool is_proposed, is_reading, has_read;
-    /* The request has reached the head of the queue. Before that, nothing is done for it. */
+    /* The request has reached the head of the queue. No work is done on a request before that. */
     bool was_first;
     bool hands_over; /* The request has removed a voter, from which the others still copy. */
     struct roster_outcome outcome;
@@ -91,9 +91,13 @@ static bool steward_draft(struct steward *steward)
     return changed;
 }
 
-/* Returns true if the cluster's first roster may be proposed. It locks out releases that know no
- * rosters, so it waits until all founders have sent a greeting, unless the cluster is new. Nodes
- * without a disk recognise each other from memory, and spend no slot on it. */
+/* Returns true if the cluster's first roster may be proposed.
+ *
+ * Once there is a roster, members of releases that know no rosters are locked out. So an
+ * existing cluster waits until all founders have sent a greeting. A new cluster waits only for a
+ * while. Nodes without a disk do not propose a first roster here, because they recognise each
+ * other from memory.
+ */
 static bool steward_may_found(const struct steward *steward)
 {
     bool all = true;
@@ -114,8 +118,8 @@ static bool steward_may_found(const struct steward *steward)
                         FOUNDERS_ELECTIONS * steward->view->election_ns));
 }
 
-/* Returns true if this member has applied the first roster, and a majority or all running peers
- * have applied it too. */
+/* Returns true if the first roster is applied widely enough. This member must have applied it,
+ * and so must either a majority of the members, or all peers that are running. */
 static bool steward_has_founded(const struct steward *steward)
 {
     uint32_t knowing = 1, lacking = 0;
@@ -132,15 +136,15 @@ static bool steward_has_founded(const struct steward *steward)
            (lacking == 0 || 2 * knowing > steward->view->standing.roster.count);
 }
 
-/* Returns true if it is possible that the cluster has not decided any command yet. Having a roster
- * proves nothing, because a new cluster decides one before it switches to its first version. */
+/* Returns true if the cluster may not have decided any command yet. The existence of a roster
+ * does not rule that out, because a new cluster decides its first roster before any command. */
 static bool steward_may_be_first(const struct steward *steward)
 {
     return !steward->has_commands && steward->view->machine_slot == 0;
 }
 
-/* A program whose machine has only one version does not wait for its peers' greetings, because they
- * may run a release that sends none. */
+/* If the program's machine has only one version, commands do not wait to learn which versions
+ * the peers can run. The peers may run a release that sends no greetings. */
 bool steward_holds_commands(struct steward *steward)
 {
     const struct view *view = steward->view;
@@ -158,9 +162,9 @@ bool steward_holds_commands(struct steward *steward)
                                           steward_may_be_first(steward));
 }
 
-/* Returns true if enough voters have copied the log and the registers after a change of voters. A
- * voter without registers has no copy of them, so it counts only if the registers cannot work
- * anyway. */
+/* Returns true if enough voters have copied the log and the registers after a change of voters.
+ * A voter that runs without registers normally does not count, because it has no copy of them.
+ * It counts only if too few voters have registers for these to work at all. */
 static bool steward_has_moved(const struct steward *steward)
 {
     const struct roster *roster = &steward->view->standing.roster;
@@ -251,9 +255,9 @@ static void change_finish(struct change_request **link, int error)
     free(request);
 }
 
-/* Completes a request whose roster has taken effect. The removal of a voter first waits until the
- * others have copied from it, because operators switch a member off as soon as they have the
- * answer. */
+/* Completes a request whose roster has taken effect. If it has removed a voter, the answer is
+ * delayed until the other voters have copied that voter's data. Operators switch a member off as
+ * soon as they have the answer. */
 static void change_on_effect(struct steward *steward, struct change_request *request)
 {
     uint64_t until_ns = steward->view->now_ns + HANDOVER_NS;
@@ -317,9 +321,9 @@ static bool change_hears_old_release(const struct steward *steward)
     return false;
 }
 
-/* Handles a request that the checks have refused. Most refusals are confirmed by a linearizable
- * read. One for too few healthy members is not, because such a cluster may be unable to answer a
- * read. */
+/* Handles a request that the checks against the roster have refused. This node's roster may be
+ * out of date, so a refusal is normally final only after a linearizable read. A refusal for too
+ * few healthy members skips that read, because such a cluster may be unable to answer it. */
 static void change_on_refused(struct steward *steward, struct change_request *request)
 {
     enum roster_refusal refusal = request->outcome.refusal;
@@ -357,8 +361,8 @@ static void change_try(struct steward *steward, struct change_request *request, 
         request->is_proposed = change_propose(steward);
 }
 
-/* Ends the requests whose time is up. One that is still queued behind others is refused as busy,
- * because it certainly had no effect. */
+/* Ends the requests whose time is up. A request that never reached the head of the queue has
+ * certainly had no effect, so it is refused as busy. */
 static void change_expire(struct steward *steward)
 {
     struct change_request **link = &steward->requests;

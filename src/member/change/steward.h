@@ -1,12 +1,21 @@
 /* SPDX-License-Identifier: MIT */
-/* steward.h -- proposes changes of the roster, which is the list of members. It handles operators' requests one
- * at a time, and the changes that a leader makes by itself. The leader gives the cluster its identity, records the
- * data directories of members, promotes learners, begins and ends changes of voters, and switches the version of the
- * machine (switcher.h). All that it needs is in the roster and in the greetings. So the next leader continues where
+/* steward.h -- proposes changes of the roster, which is the list of members.
+ *
+ * The steward handles operators' requests, one at a time. On the leader it also makes these changes
+ * by itself:
+ *
+ *   - it gives the cluster its identity;
+ *   - it records the members' data directories;
+ *   - it promotes learners;
+ *   - it begins and ends changes of voters;
+ *   - it switches the version of the machine (switcher.h).
+ *
+ * All that it needs for these is in the roster and in the greetings. So the next leader continues where
  * this one stops.
  *
- * A roster has no effect if another one was decided first. Then the change is checked and proposed again. A
- * refusal is final only after a linearizable read, because this node may not know the latest roster.
+ * A proposed roster has no effect if another one was decided first. The change is then checked and
+ * proposed again. A refusal is final only after a linearizable read, because this node may not know the
+ * latest roster.
  */
 #ifndef DECREE_MEMBER_STEWARD_H
 #define DECREE_MEMBER_STEWARD_H

@@ -2,16 +2,16 @@
 /* switcher.c -- decides when the cluster switches its machine's version; see switcher.h. */
 #include "switcher.h"
 
-/* The members have this many election timeouts to agree to a switch of the version. A follower
- * waits twice as long before it cancels the switch, because the leader may run a release that
- * knows no switches. */
+/* The members have this many election timeouts to agree to a switch of the version. After that,
+ * the leader cancels the switch. After twice as long, a follower cancels it, in case the leader
+ * runs a release that knows no switches. */
 #define AGREEMENT_ELECTIONS 5u
 
 /* Sums up the members' reports on one version of the machine. */
 struct member_poll {
     /* All members in contact with this node can run these versions. */
     struct version_range common;
-    uint32_t lowest; /* No member in contact with this node can run an earlier version. */
+    uint32_t lowest; /* the oldest version that any member in contact with this node can run */
     decree_node_id silent, unable;
     struct version_range range; /* the versions of the member `unable` */
     bool peers_agree;
@@ -75,8 +75,9 @@ decree_node_id switcher_stranger(const struct switcher *switcher)
     return 0;
 }
 
-/* Returns true for a founder that a new cluster does not wait for. Nodes without a disk have no
- * roster before their first switch. */
+/* Returns true if a switch need not wait for this member. That holds for a founder that has
+ * never started, in a new cluster that must leave its first version. Nodes without a disk have
+ * no roster before their first switch, so their standing says whether the cluster is new. */
 static bool switcher_excuses(const struct switcher *switcher, const struct roster_member *member)
 {
     const struct roster *roster = &switcher->view->standing.roster;

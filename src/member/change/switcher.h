@@ -1,21 +1,22 @@
 /* SPDX-License-Identifier: MIT */
 /* switcher.h -- decides when the cluster switches to a later version of its machine (decree/machine.h).
  *
- * The version in force is a field of the roster, so it changes at one slot. Each greeting names the versions that its
- * sender can run. But a member may be rolled back right after it has greeted, and one of release 0.3.0 would then apply
- * later commands under the old version. So a switch takes two rosters:
+ * The version in force is a field of the roster, so it changes at the same slot for all members. Each greeting names the
+ * versions that its sender can run. That is not enough for a switch, because a member may be downgraded right after its
+ * greeting. If it then ran release 0.3.0, it would apply later commands under the old version. So a switch takes two
+ * rosters:
  *
- *     1. All members are heard and can run the version. A roster names it as next_version.
- *     2. Each member that can run it stores that in its standing, which no program without the version opens. When the
- *        standing is durable, its greetings say that it agrees.
- *     3. All members agree in the present epoch. The leader proposes a roster in which the version is in force.
+ *     1. All members are in contact, and can run the version. A first roster names it as next_version.
+ *     2. Each member that can run the version stores it in its standing. From then on, a program that lacks the version
+ *        refuses to open this standing. Once the standing is durable, the member's greetings say that it agrees.
+ *     3. All members agree in the present epoch. The leader proposes a second roster, in which the version is in force.
  *
- * If a member cannot agree, or does not do so in time, a roster drops next_version, and the members take their agreement
- * back. That roster and the one of step 3 have the same epoch, so only one of them takes effect.
+ * If a member cannot agree, or does not do so in time, the switch is cancelled: a roster drops next_version, and the members
+ * take their agreement back. The cancelling roster and that of step 3 have the same epoch, so only one of them takes effect.
  *
- * A new cluster is at version 1, and its commands wait until a quorum is known to be able to run that. If a founder's program no
- * longer has version 1, and the other running founders are no quorum, the leader switches without a request. It does not wait
- * for founders that have never started.
+ * A new cluster begins at version 1. Its commands wait until it is known that a quorum can run version 1. A founder's
+ * program may no longer support that version. If the running founders that do support it are no quorum, the leader switches
+ * to a later version without being asked. It does not wait for founders that have never started.
  */
 #ifndef DECREE_MEMBER_SWITCHER_H
 #define DECREE_MEMBER_SWITCHER_H
@@ -40,8 +41,8 @@ struct switch_step { /* the versions to put into the next roster */
 enum version_support {
     SUPPORT_UNKNOWN = 1, /* Too few voters are in contact with this node. */
     SUPPORT_QUORUM,      /* A quorum is in contact with this node, and can run the version. */
-    /* No quorum in contact can run the version, and a founder in contact has a program that no
-     * longer supports it. */
+    /* The voters in contact that can run the version are no quorum, and at least one founder in
+     * contact has dropped support for it. */
     SUPPORT_LACKING
 };
 

@@ -57,8 +57,8 @@ bool versions_convert(struct versions *versions, uint32_t version)
     return false;
 }
 
-/* A machine on disk may have files of a later version than the node's last checkpoint. So for such
- * a machine, a checkpoint of too old a version is accepted. */
+/* At a start, a machine on disk may have a checkpoint whose version is too old for the program.
+ * That checkpoint is accepted, because the machine's own files may have a later version. */
 int versions_on_load(struct versions *versions, uint32_t version)
 {
     const struct view *view = versions->view;

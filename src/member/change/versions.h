@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: MIT */
-/* versions.h -- switches a state machine to the version that the cluster has agreed on (decree/machine.h), or reports
- * that the program cannot run it.
+/* versions.h -- switches a state machine to the version that the cluster has agreed on
+ * (decree/machine.h), or reports that the program cannot run it.
  *
- * view.version follows the log: it rises with a decided roster (switcher.h), and with a loaded state (loader.h). This
- * part calls a machine in memory at these moments. A machine on disk gets the same calls through its queue (applier.h).
+ * The version in force is view.version. It rises when a roster with a later version is decided
+ * (switcher.h), and when a state of a later version is loaded (loader.h). If the machine is in
+ * memory, this module then calls it directly. A machine on disk gets the same calls through its
+ * queue (applier.h).
  *
- * A program that no longer supports version 1 may still process the first slots of a cluster, as long as they contain no
- * command. Its machine is then in its initial state, which has the program's oldest version.
+ * Every cluster begins at version 1. A program that no longer supports version 1 may still
+ * process the cluster's first slots, as long as they contain no command. Its machine stays in
+ * its initial state meanwhile, and that state has the oldest version that the program supports.
  */
 #ifndef DECREE_MEMBER_VERSIONS_H
 #define DECREE_MEMBER_VERSIONS_H
@@ -15,7 +18,8 @@
 
 struct versions {
     const struct view *view;
-    /* The calls of a machine in memory; all NULL for one on disk, and for one without versions. */
+    /* The machine's functions for versions. They are all NULL if the machine is on disk, or if
+     * it has no versions. */
     struct decree_machine_versions calls;
     void *context;
     bool is_on_disk;
@@ -53,9 +57,10 @@ void versions_enter(struct versions *versions, uint32_t version);
 bool versions_require(struct versions *versions, uint32_t version);
 bool versions_convert(struct versions *versions, uint32_t version);
 
-/* Call this before a state of this version is loaded. Returns VERSION if the program cannot run it.
- * That also sets `trouble`, unless a peer has sent a state from before the last switch: that peer
- * will have a later one soon. */
+/* Call this before a state of this version is loaded. Returns VERSION if the program cannot run
+ * that version. The error normally also sets `trouble`, which stops the machine. It does not if
+ * a peer has sent a state from before the last switch, because that peer will soon have a newer
+ * one. */
 int versions_on_load(struct versions *versions, uint32_t version);
 
 #endif

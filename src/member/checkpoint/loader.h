@@ -1,14 +1,20 @@
 /* SPDX-License-Identifier: MIT */
 /* loader.h -- parses and loads the contents of a checkpoint, from this node's disk or from a peer.
  *
- *     contents:  the sum of commands, if all members know it; the mark of a local checkpoint, if it is one;
- *                the version of the machine, if it is above 1;
- *                what decree_paxos_save() wrote (paxos/save.h); what the machine's save_next wrote
+ * The contents have these parts, in this order:
+ *
+ *     the sum of commands               if all members know it
+ *     the mark of a local checkpoint    if it is one
+ *     the version of the machine        if it is above 1
+ *     the state of the Paxos core       as decree_paxos_save() wrote it (paxos/save.h)
+ *     the state of the machine          as its save_next wrote it
+ *
+ * The first three have these bytes. Numbers are little-endian.
  *
  *     the sum     0  4  "DSUM", which is no version of paxos/save.h
  *                 4  4  bytes in all: 24
  *                 8  8  base
- *                16  8  sum; see engine_compare.h. Numbers are little-endian
+ *                16  8  sum; see engine_compare.h
  *
  *     the mark    0  4  "DLOC"; no peer can load such a checkpoint (machine_exchange.h)
  *                 4  4  bytes in all: 16

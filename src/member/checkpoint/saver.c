@@ -17,8 +17,8 @@
 /* A state that has shrunk by less than this is not worth a checkpoint. */
 #define SMALLER_BYTES (UINT64_C(32) << 20)
 
-/* Allocates the buffer for the next piece. It is twice as large as a piece, so that the machine
- * always finds room for a whole one. */
+/* Allocates the buffer for the next piece of the checkpoint. It has 2 * PIECE_BYTES, so that the
+ * machine has room for PIECE_BYTES more even when the piece is almost full. */
 static bool saving_new_piece(struct saving *saving)
 {
     struct decree_value *piece = value_new(2 * (size_t)PIECE_BYTES);
@@ -33,8 +33,8 @@ static bool saving_new_piece(struct saving *saving)
 
 /* ---- begin ---- */
 
-/* saved_bytes is unknown after a start. The first measurement sets it, because the state then has
- * roughly the size of the checkpoint that was loaded. */
+/* After a start, saved_bytes is unknown. The first measurement is taken for it, because the
+ * state is then still about as large as the checkpoint that was loaded. */
 bool saver_measure(struct saver *saver, uint64_t *ret_bytes)
 {
     uint64_t bytes = saver->machine->save_size(saver->machine->context);
@@ -103,8 +103,9 @@ void saver_copy_head(struct saver *saver, const struct loader *loader)
                 loader->slot);
 }
 
-/* During a checkpoint the registers append old records again, and their new records cannot be told
- * from those. So no record of the registers updates command_ns then. */
+/* command_ns should reflect only new commands. During a checkpoint the registers append old
+ * records again, which look the same as new ones. So meanwhile no record of the registers
+ * updates command_ns. */
 void saver_count(struct saver *saver, const struct decree_value *value, bool is_of_register)
 {
     bool appends_again = saver->saving.appends_again;
@@ -117,8 +118,8 @@ void saver_count(struct saver *saver, const struct decree_value *value, bool is_
 
 /* ---- the steps of a checkpoint ---- */
 
-/* Hands a full piece to the journal; the bytes after it begin the next one. If there is no memory for that
- * one, the piece stays here, and the next turn tries again. */
+/* Hands a full piece to the journal. Bytes beyond PIECE_BYTES are copied to a new piece. If
+ * there is no memory for the new piece, this does nothing, and the next turn tries again. */
 static void saver_give_piece(struct saver *saver)
 {
     struct saving *saving = &saver->saving;
@@ -223,8 +224,8 @@ bool saver_on_written(struct saver *saver, int error)
 
     if (error != 0 && saving->state != SAVER_NONE)
         saver_abandon(saver);
-    /* If no command has come meanwhile, skip the pause. On an idle loop it would last until a timer
-     * fires, which takes a millisecond. */
+    /* If no command has come since the last piece, skip the pause. On an idle loop the pause
+     * would last until a timer fires, which takes a millisecond. */
     if (saving->state == SAVER_SAVING && saver->command_ns < saving->given_ns)
         saving->next_ns = now_ns;
     if (saving->state != SAVER_FINISHING)
@@ -237,7 +238,8 @@ bool saver_on_written(struct saver *saver, int error)
     saver->is_needed = false;
     if (saving->asked > saver->answered) {
         saver->answered = saving->asked;
-        /* The owner checks after each turn whether its checkpoint is done. */
+        /* Ask for another turn, because the engine's owner checks only after a turn whether the
+         * checkpoint is done. */
         saver->out->wants |= WANT_TURN;
     }
     return true;

@@ -2,12 +2,13 @@
 /* saver.h -- writes a checkpoint while the node goes on working, so that the beginning of the journal
  * can be deleted.
  *
- *     begin    the machine and the core save the state after the last applied slot; both cores append
- *              again what the journal needs without its beginning (from first_lsn on)
- *     save     a piece after the other goes to the journal, in short slices with pauses
- *     finish   when the appended records are durable; then the journal deletes what is older
+ *     begin    The machine and the core begin to save their state after the last applied slot. Both
+ *              cores append the old records that they still need to the journal again, from first_lsn on.
+ *     save     The state goes to the journal piece by piece, in short slices with pauses.
+ *     finish   When the appended records are durable, the checkpoint is completed. The journal then
+ *              deletes the older records.
  *
- * The state is saved between two turns, when all decisions are applied. So the machine's state, the
+ * A checkpoint begins between two turns, when all decisions are applied. So the machine's state, the
  * core's set of performed commands and the rewritten votes belong to the same slot.
  */
 #ifndef DECREE_MEMBER_SAVER_H
@@ -16,8 +17,8 @@
 #include "loader.h"
 #include "part.h"
 
-/* After this long without a command, a checkpoint disturbs no writer. So it may begin even during
- * the pause that follows the last checkpoint. */
+/* After each checkpoint there is a pause, before the next may begin. That pause ends early if no
+ * command has come for this long, because a checkpoint then disturbs no writer. */
 #define SAVER_QUIET_NS UINT64_C(250000000)
 /* The machine is asked for the size of its state at this interval. */
 #define SAVER_SIZE_NS UINT64_C(100000000)
@@ -64,8 +65,9 @@ struct saver {
 
     struct saving saving;
     bool has_checkpoint;
-    /* The latest checkpoint may be local, so that no peer can load it. A failed attempt counts too,
-     * because its file may have got the final name. */
+    /* The latest checkpoint on disk may be a local one, which no peer can load. Even a failed
+     * attempt at a local checkpoint sets this, because its file may have been renamed into
+     * place. */
     bool may_be_local;
     bool is_needed; /* a peer waits for a checkpoint that it can load */
     /* The result of save_size() for the latest checkpoint, or 0 if it is unknown. */
@@ -75,16 +77,19 @@ struct saver {
     /* The pause after the last checkpoint ends at this time. */
     uint64_t rests_until_ns;
     uint64_t command_ns; /* when a record with a value was last appended */
-    /* These count the requests for a checkpoint. Only a checkpoint that begins after a request
-     * answers it. */
+    /* `asked` counts the requests for a checkpoint, and `answered` those that are satisfied. A
+     * request is satisfied only by a checkpoint that began after it. */
     uint64_t asked, answered;
     uint32_t refusals; /* how often in a row save_begin() has refused */
 };
 
-/* Returns true if a checkpoint could begin now. It cannot while the machine has loaded a state that
- * the Paxos core has not moved to. Under load, a pause after each checkpoint keeps checkpoints from
- * taking more than half of the time. The pause is skipped when commands stop, because after a bulk
- * load it would only leave a long journal for a restart. */
+/* Returns true if a checkpoint could begin now. None can begin while the machine has loaded a
+ * state that the Paxos core has not moved to yet.
+ *
+ * Each checkpoint is followed by a pause, so that checkpoints take at most half of the time
+ * under load. The pause ends early when commands stop. Otherwise a bulk load would leave a long
+ * journal, which a restart would have to read.
+ */
 static inline bool saver_is_ready(const struct saver *saver)
 {
     const struct view *view = saver->view;
@@ -112,8 +117,9 @@ void saver_copy_head(struct saver *saver, const struct loader *loader);
 /* Counts a record that is appended to the journal. */
 void saver_count(struct saver *saver, const struct decree_value *value, bool is_of_register);
 
-/* Does the next short step of the checkpoint that is under way. `rewritten` is the lsn of the
- * journal's last record, or 0 while the cores may still append old records again. */
+/* Does the next short step of the checkpoint that is under way. Pass 0 as `rewritten` while the
+ * cores are still appending their old records again. Afterwards, pass the lsn of the journal's
+ * last record. */
 void saver_turn(struct saver *saver, decree_lsn rewritten);
 uint64_t saver_wake_at(const struct saver *saver);
 

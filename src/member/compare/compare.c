@@ -17,10 +17,11 @@
 /* When voters differ, this node waits this many election timeouts for a majority on one side. Then
  * it reports a dispute. */
 #define DISPUTE_ELECTIONS 3u
-/* The wait before a dispute is reported lasts this many election timeouts if a running voter has
- * not sent its checksums for the slot yet. */
+/* If a running voter has not sent its checksums for the slot yet, this node waits this many
+ * election timeouts in place of DISPUTE_ELECTIONS. */
 #define PATIENT_ELECTIONS 15u
-/* The first comparison waits this many election timeouts for running peers. */
+/* After a start, this node waits at most this many election timeouts for the samples of running
+ * peers. Then it sets is_checked even without a comparison. */
 #define CHECK_ELECTIONS 5u
 
 /* This says which voters agree with this node at one slot. The sets have a bit for each index in
@@ -28,11 +29,13 @@
 struct tally {
     uint32_t equal; /* the voters that agree with this node, and this node itself */
     uint32_t different;
-    decree_node_id winner; /* a member that differs, and whose digest a majority has; or 0 */
+    /* a member that differs from this node and has a majority on its side; or 0 */
+    decree_node_id winner;
 };
 
-/* The result of comparing one kind of checksum with the peers. The search goes from the newest
- * sample back to the first one on which a majority agrees. */
+/* The result of comparing one kind of checksum with the peers. The samples are examined from the
+ * newest one back, until a majority agrees with this node on one. `agreed` is the slot of that
+ * sample, or 0. */
 struct finding {
     decree_slot agreed;
     decree_slot slot; /* the oldest compared slot that differs, or 0 */
@@ -48,10 +51,13 @@ void compare_set_checks(struct compare *compare, const struct engine_checks *che
         compare->samples[i].digests[SAMPLE_STATE] = 0;
 }
 
-/* Records the checksums for the applied slot, if the machine has the state of that slot. Before the
- * first slot it may lack its restored state, and after a load it is ahead of the core for a while.
- * If the program cannot run the machine's present version, the digest is 0, which is never
- * compared. */
+/* Takes a sample: records this node's checksums for the applied slot.
+ *
+ * It takes none if the machine may not have the state of that slot. That is so before the first
+ * slot, when the restored state may still be missing, and after a load, when the machine is
+ * ahead of the core. If the program cannot run the machine's present version, the sample gets
+ * the digest 0, which is never compared.
+ */
 static void compare_take_sample(struct compare *compare)
 {
     const struct engine_checks *checks = &compare->checks;
@@ -69,10 +75,13 @@ static void compare_take_sample(struct compare *compare)
     compare->samples[compare->count++] = sample;
 }
 
-/* Returns what a decision adds to the checksum over all commands. For a command of the key-value
- * store, its id, size and last bytes are enough, because the store has a checksum of each record.
- * The rule depends on the command alone, because members with different machines compare their
- * sums. */
+/* Returns what a decision adds to the checksum over all commands.
+ *
+ * Of a command for the key-value store, only the id, the size and the last bytes are hashed.
+ * That is enough, because the store has its own checksum of each record. Such a command is
+ * recognised by its first byte, and not by this member's machine, because members with different
+ * machines compare their sums too.
+ */
 static uint64_t compare_digest_of(const struct decree_pvalue *decision)
 {
     const struct decree_command *command = &decision->command;
@@ -183,8 +192,9 @@ static const struct sample *verdict_match(const struct compare *compare, uint32_
     return note->kind == compare->checks.kind && sample->digests[part] != 0 ? sample : NULL;
 }
 
-/* Counts the members that agree with one checksum of this node's sample. It also uses the
- * majorities that peers report, because a peer may reach members that this node does not. */
+/* Finds out which members agree with this node on one checksum of a sample, and which differ. To
+ * find a majority against this node, it also trusts peers that report having one. A peer may
+ * reach members that this node does not. */
 static struct tally verdict_tally(const struct compare *compare, const struct sample *own,
                                   enum sample_part part)
 {
@@ -215,8 +225,9 @@ static struct tally verdict_tally(const struct compare *compare, const struct sa
     return tally;
 }
 
-/* Returns a bit for each checksum in this node's sample that a majority shares, but for which the
- * receiver of the message has reported another value. */
+/* Returns a bit for each checksum of this node's sample on which the receiver of the message is
+ * outvoted. That means that the receiver has reported another value, while a majority shares
+ * this node's. */
 static uint32_t verdict_backed_parts(const struct compare *compare, const struct sample *sample,
                                      const struct samples_note *receiver)
 {
@@ -232,9 +243,10 @@ static uint32_t verdict_backed_parts(const struct compare *compare, const struct
 
 /* ---- sums of commands that begin at different slots ---- */
 
-/* Finds the sum of commands that begins at the earliest slot, among the members' samples for the
- * slot of `own`. Returns true if all members have sent such a sample, and those with the earliest
- * beginning agree. */
+/* The members' sums of commands may begin at different slots, their bases. This finds the sum
+ * with the oldest base, among the members' samples for the slot of `own`. Returns true if all
+ * members have sent a sample for that slot, and all those with the oldest base have the same
+ * sum. */
 static bool verdict_oldest_sum(const struct compare *compare, const struct sample *own,
                                struct command_sum *ret_sum)
 {
@@ -447,9 +459,14 @@ static void verdict_on_difference(struct compare *compare, const struct finding 
                    verdict_member(compare, tally->different)->id, finding->slot);
 }
 
-/* Updates the status when no difference is found. `agreed` is the slot at which a majority agrees
- * with all checksums that this node has, or 0. A digest that is briefly unknown hides a difference.
- * That must neither delay nor end a dispute, because no checkpoint is transferred meanwhile. */
+/* Updates the status after a comparison that has found no difference. `agreed` is the slot at
+ * which a majority agrees with all checksums that this node has, or 0.
+ *
+ * Finding no difference does not settle an earlier one, because a digest may just be unknown for
+ * a moment. So while a voter that has differed still sends samples, a dispute is neither ended
+ * nor put off. The operator must learn of it, because no checkpoint is transferred while the
+ * difference lasts.
+ */
 static void verdict_on_peace(struct compare *compare, decree_slot agreed)
 {
     uint64_t elections = verdict_awaits_voter(compare, 0) ? CHECK_ELECTIONS : 1;
@@ -508,8 +525,8 @@ static void compare_send(struct compare *compare, const struct peer *peer)
         effects_send(compare->out, note_pack(peer->id, bytes));
 }
 
-/* The first samples from a peer that has just started are answered at once, so that it need not
- * wait for its first comparison. */
+/* If these are the first samples from a peer that has just started, this node sends its own at
+ * once. So the peer need not wait for its first comparison. */
 void compare_on_note(struct compare *compare, decree_node_id from, const struct samples_note *note)
 {
     const struct peer *peer = peers_find(compare->peers, from);

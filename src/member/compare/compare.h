@@ -20,8 +20,8 @@ struct compare_witness { /* the latest samples that a peer has sent */
     struct samples_note note;
 };
 
-/* This records that a voter has differed from this node, and that no majority has agreed with this
- * node since. */
+/* An objection records that a voter has differed from this node. It is dropped when a majority
+ * agrees with this node; see engine_compare.h. */
 struct objection {
     decree_node_id id; /* 0: none */
     decree_slot slot;  /* the latest slot at which it differed */
@@ -36,7 +36,8 @@ struct compare {
     struct engine_checks checks;
     struct command_sum commands;
     uint64_t sample_ns; /* the time of the next compare_turn() */
-    /* Entry k says when the last slot with k zero bits at its end was applied. */
+    /* Entry k is the time at which the last slot whose number has exactly k trailing zero bits
+     * was applied. */
     uint64_t passed_ns[SLOT_BITS];
     uint32_t count;
     struct sample samples[SAMPLES_KEPT];                  /* in the order of slots */

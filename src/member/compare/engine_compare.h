@@ -9,19 +9,28 @@
  *     voters differ, and no side has a majority            ENGINE_EVENT_DISPUTE; an operator must decide
  *     the machine's scrub finds rot                        ENGINE_FATE_ROTTEN; the next start reads the folder
  *
- * WHICH SLOTS ARE COMPARED needs no agreement between the members. A node takes a sample of its last slot twice in an
- * election timeout, which serves an idle cluster. Under load it also samples each slot with k zero bits at its end, if such
- * slots come more rarely than that. So a node that applies faster than its peers takes a subset of their samples.
+ * WHICH SLOTS ARE COMPARED. The members sample the same slots without having to agree on them. A node samples its last slot
+ * twice in each election timeout, which is enough in an idle cluster. Under load it also samples by the slot's number: for
+ * each k, it samples the slots with k trailing zero bits, if these come at least half an election timeout apart. So a node
+ * that applies faster than its peers takes a subset of their samples.
  *
- * THE SUM of commands is a part of each checkpoint (loader.h). A checkpoint without it makes its slot the
- * base of a new sum. The node then takes over the sum with the oldest base, when all members have reported a
- * slot and those with that base agree. Otherwise copies of a wrong sum could outvote a right one.
+ * THE SUM of commands is saved in each checkpoint (loader.h). If a node loads a checkpoint without a sum, it begins a new sum
+ * at that slot, which is called the sum's base. Later it adopts the sum with the oldest base in the cluster. It does so only
+ * when all members have sent a sample for one slot, and those with the oldest base agree. Otherwise a wrong sum could spread,
+ * and its copies could outvote a right one.
  *
- * THE REPAIR is that of a node that has lost records (member_repair.h), but its checkpoints are not used. Its votes are
- * salvaged, but not its decisions. A node that differs from a voter offers no checkpoint until a majority backs it, because
- * the receiver would be a copy and count as a witness. That voter's silence or restart proves nothing. So its objection lasts
- * until a majority backs this node at that slot or a later one, until the voter agrees or gives up its state, or until an
- * operator removes it. Objections are only in memory, so a start offers nothing before is_checked.
+ * THE REPAIR of a diverged node works like that of a node that has lost records (member_repair.h). The node's votes are
+ * salvaged, but its checkpoints and its decisions are not used.
+ *
+ * OBJECTIONS. A node that differs from a voter offers no checkpoint to its peers, because the receiver would become a copy
+ * and then vouch for that state. The node records the difference as an objection of that voter. The voter's silence or restart
+ * proves nothing, so the objection lasts until one of these happens:
+ *
+ *   - a majority agrees with this node, at that slot or a later one;
+ *   - the voter agrees, or gives up its state;
+ *   - an operator removes the voter.
+ *
+ * Objections are only in memory. So after a start, a node offers no checkpoint until its first comparison (is_checked).
  *
  * Only engines with members compare, and only if their settings ask for it.
  */
@@ -55,8 +64,8 @@ struct engine_comparison {
     decree_slot base;      /* commands up to this slot are not compared */
     const char *rot;       /* the damage that the scrub has found, or NULL */
     bool is_disputed;
-    /* After ENGINE_FATE_DIVERGED, the next start repairs the node. This is false with a quorum of
-     * 1. */
+    /* The node has ended with ENGINE_FATE_DIVERGED, and its next start will repair it. With a
+     * quorum of 1 there is no such repair, so this is false. */
     bool is_repaired_next;
     /* The first comparison since the start has succeeded, or cannot be expected any more. */
     bool is_checked;

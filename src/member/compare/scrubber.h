@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* scrubber.h -- sets the speed of the scrub, in which the machine checks its state for damage; see
- * engine_compare.h.
+/* scrubber.h -- sets the speed of the scrub, in which the machine checks its state for damage;
+ * see engine_compare.h.
  *
- * A quiet node scrubs at the full pace. The pace falls with the cube of the rate of commands, down to a small
- * amount for each command. A deadline raises it as far as necessary.
+ * A quiet node scrubs at full speed. Under load, the speed falls with the cube of the rate of
+ * commands, but each command still allows a few bytes. If a pass has a deadline, the scrub runs
+ * as fast as it must to meet it.
  */
 #ifndef DECREE_MEMBER_SCRUBBER_H
 #define DECREE_MEMBER_SCRUBBER_H

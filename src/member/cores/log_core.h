@@ -1,12 +1,16 @@
 /* SPDX-License-Identifier: MIT */
-/* log_core.h -- wraps the Paxos core of the log, and tracks this member's unfinished proposals and
- * reads.
+/* log_core.h -- wraps the Paxos core of the log, and tracks this member's unfinished proposals
+ * and reads.
  *
- * Open proposals are in a ring, by sequence. The core numbers them without gaps and bounds the
- * number of undecided ones, so each has its own place. If the place of the next sequence is still
- * taken, because its decision has not been delivered, the proposal is refused as FULL. Open reads
- * are in a table with a list of free places. The index of the place is the read's name in the core.
- * Ring and table are allocated for their first request.
+ * Open proposals are in a ring, indexed by their sequence numbers. The core numbers them without
+ * gaps, and limits how many are undecided, so undecided proposals never collide. But a proposal
+ * keeps its place until its decision is delivered. A new proposal that needs such a place is
+ * refused as FULL.
+ *
+ * Open reads are in a table with a list of free places. The core knows a read by the index of
+ * its place.
+ *
+ * The ring and the table are each allocated when they are first needed.
  */
 #ifndef DECREE_MEMBER_LOG_CORE_H
 #define DECREE_MEMBER_LOG_CORE_H
@@ -80,12 +84,16 @@ void log_core_step_surely(struct log_core *log, struct decree_event *event);
 bool log_core_take_over(struct log_core *log, enum decree_event_type type,
                         const struct decree_pvalue *pvalues, uint32_t count);
 
-/* Bounds the memory of the votes for slots that are not applied yet. Returns false if the message must be dropped.
+/* Returns false if the message must be dropped, to limit the memory of the votes for slots that
+ * are not applied yet.
  *
- * A member that is behind keeps each new vote in memory until it has caught up. A leader keeps what other
- * members propose until it is decided, and these members may have more memory. So above a bound the engine
- * drops the messages that would add more. That is safe, because any message may be lost. Messages for the
- * next slot and for gaps are always taken, so the log advances and frees the memory. */
+ * That memory can grow in two ways. A member that is behind keeps each new vote until it has
+ * caught up. A leader keeps other members' proposals until they are decided, and those members
+ * may have more memory than it has.
+ *
+ * Dropping is safe, because any message may be lost. Messages for the next slot and for gaps are
+ * never dropped, so the log still advances and frees the memory.
+ */
 bool log_core_has_room(const struct log_core *log, const struct decree_message *message);
 
 /* log_core_propose() works like engine_propose(), with a PROPOSE or CONFIGURE event.

@@ -6,11 +6,12 @@
  *     registers               1   2           3   4
  *     journal     1   2   3   4   5   6   7   8   9    10
  *
- * The map counts the records of the journal, and those of the registers, which are foreign to the
- * core. It remembers the places of foreign records, as runs, until they are durable. So if the
- * journal is durable up to 8, the core is durable up to 5 and the registers up to 3. The queue of
- * runs is bounded: while it is full no foreign records may be appended. With the core alone no run
- * is remembered.
+ * In this example, if the journal is durable up to 8, the core is durable up to 5 and the registers
+ * up to 3.
+ *
+ * The records of the registers are called "foreign". The map remembers where they are in the journal,
+ * until they are durable. It keeps them as runs of successive records, in a queue of bounded size.
+ * While that queue is full, no foreign record may be appended. Without registers, it stays empty.
  */
 #ifndef DECREE_NODE_LSN_MAP_H
 #define DECREE_NODE_LSN_MAP_H

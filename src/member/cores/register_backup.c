@@ -30,7 +30,8 @@ struct register_backup {
     bool has_begun, is_confirmed;
     struct element *elements;
     size_t count, room;
-    /* This is the key that is being copied. It has a vote, so the core never frees it. */
+    /* The key that is being copied. The pointer stays valid, because the key has a vote, and the
+     * core frees no key that has one. */
     const struct cell *cell;
     size_t key_place; /* the index of that key's element */
     uint64_t version; /* the next version to copy; 0: the key is not copied yet */
@@ -83,8 +84,8 @@ static enum tag tag_of(struct decree_register_mark mark)
     return mark_is(mark, MARK_DELETION) ? TAG_DELETION : TAG_LOSS;
 }
 
-/* Returns true if the version belongs in the backup. An undecided vote that follows an empty
- * version is left out, because it cannot be chosen (run.h). */
+/* Returns true if the version belongs in the backup. An undecided vote is left out if it depends
+ * on the previous version and that one is empty. Such a vote can never be chosen (run.h). */
 static bool backup_takes(const struct register_backup *backup, const struct cell_version *version)
 {
     const struct element *last = &backup->elements[backup->count - 1];
@@ -94,8 +95,8 @@ static bool backup_takes(const struct register_backup *backup, const struct cell
             version->version == last->version + (last->tag != TAG_KEY));
 }
 
-/* Copies the next element of the present key; the caller has made room for it. The key's copy
- * begins again if a compaction has overtaken it. */
+/* Copies the next element of the present key; the caller has made room for it. If a compaction
+ * has removed the version that would come next, the key is copied again from its beginning. */
 static void backup_copy_next(struct register_backup *backup)
 {
     const struct cell *cell = backup->cell;
@@ -227,8 +228,8 @@ static int seeding_restore(struct register_seeding *seeding, struct register_rec
     return seeding->core == NULL ? 0 : registers_restore_record(seeding->core, &record);
 }
 
-/* Finishes loading a key, by restoring how far it was compacted. That comes last, because a
- * compaction needs a chosen version above it. */
+/* Finishes loading a key: restores the version up to which it was compacted. That must come
+ * after the key's versions, because the core compacts a key only below a chosen version. */
 static int seeding_end_key(struct register_seeding *seeding)
 {
     if (seeding->key_size == 0)
@@ -256,8 +257,8 @@ static int seeding_take_key(struct register_seeding *seeding, uint64_t first, co
     return 0;
 }
 
-/* Restores one version of a register as chosen. Its mark (register/mark.h) gets the incarnation 0.
- * No start of a node has that, so no later proposal has the same mark. */
+/* Restores one version of a register as chosen. Its mark (register/mark.h) gets the incarnation
+ * 0, which no running node ever has. So no later proposal can have the same mark. */
 static int seeding_take_version(struct register_seeding *seeding, enum tag tag, uint64_t version,
                                 const uint8_t *value, uint32_t size)
 {

@@ -11,8 +11,8 @@
 #define NO_PLACE UINT32_MAX
 #define REQUESTS_MAX_DEFAULT 4096u
 #define CALLS_MAX 4096u /* a power of two */
-/* An unanswered message of an outside proposer may be reported as lost after this time, if its
- * entry in the table is needed. */
+/* A proposer outside the cluster may send a message that the core never answers. After this
+ * time, that call may be reported as lost, if a new call needs its place. */
 #define CALL_LOST_AFTER_NS UINT64_C(10000000000)
 /* While the core appends its records again for a checkpoint, it pauses for this long between two
  * slices. */
@@ -39,7 +39,8 @@ int register_core_step(struct register_core *registers, struct decree_register_e
     registers_allow_runs(registers->core, registers->view->level >= FEATURES_0_2);
     registers_set_upgraded(registers->core, registers->view->level >= FEATURES_0_3);
     error = decree_registers_step(registers->core, event);
-    /* The first FULL counts as a step too, because taking the effects makes room in the core. */
+    /* After the first of a series of FULL errors, have the next turn take the core's effects
+     * too, because that makes room in the core. */
     if (error == 0 || (error == DECREE_FULL && !registers->full_reported))
         registers->stepped = true;
     registers->full_reported = error == DECREE_FULL;

@@ -1,12 +1,17 @@
 /* SPDX-License-Identifier: MIT */
-/* register_core.h -- wraps the core of the registers, and tracks this member's unfinished requests to it. It runs
- * in the same turns as the core of the log, over the same journal, transport and clock.
+/* register_core.h -- wraps the core of the registers, and tracks this member's unfinished
+ * requests to it. It runs in the same turns as the core of the log, over the same journal,
+ * transport and clock.
  *
- * Open requests are in a table with a list of free places. The index of the place is the request's
- * name in the core. Messages of outside proposers to this node's acceptor are in a ring, by number.
- * The core answers each when its record is durable, but it may drop one for lack of room. So a call
- * without an answer is reported as lost when its place is needed again after a while.
- * Table and ring are allocated for their first request.
+ * Open requests are in a table with a list of free places. The core knows a request by the index
+ * of its place.
+ *
+ * A "call" is a message from a proposer outside the cluster to this node's acceptor. Open calls
+ * are in a ring, indexed by their numbers. The core answers a call when its record is durable,
+ * but may also drop it for lack of room. So an old call without an answer is reported as lost
+ * when a new call needs its place.
+ *
+ * The table and the ring are each allocated when they are first needed.
  */
 #ifndef DECREE_MEMBER_REGISTER_CORE_H
 #define DECREE_MEMBER_REGISTER_CORE_H
@@ -69,8 +74,9 @@ bool register_core_is_rewriting(const struct register_core *registers);
  * requests wait. */
 void register_core_set_members(struct register_core *registers, const struct roster *roster);
 
-/* Returns when the core needs its next turn. While the lsn map is full, the core's effects are not
- * taken. It then fills up and refuses messages, until the journal has made progress. */
+/* Returns when the core needs its next turn. While the lsn map is full it needs none, because
+ * its effects cannot be taken. The core then fills up and refuses messages, until the journal
+ * has made progress. */
 static inline uint64_t register_core_wake_at(const struct register_core *registers)
 {
     if (registers->core == NULL || !lsn_map_has_room(registers->lsns))

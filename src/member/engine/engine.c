@@ -24,8 +24,8 @@
 
 /* A turn takes the cores' effects at most this often, so that the loop can serve its sockets. */
 #define TAKES_PER_TURN_MAX 64u
-/* A message with more commands than this is not sent ahead of the others; see
- * engine_early_messages(). */
+/* If a message has more commands than this, it goes to all peers before the leader's own write;
+ * see engine_early_messages(). */
 #define EARLY_COMMANDS_MAX 8u
 /* The registers' records go to the journal in batches of this size. */
 #define RECORDS_AT_ONCE 64u
@@ -121,19 +121,21 @@ static bool engine_refuses_commands(const struct engine *engine, bool is_own)
            (engine->applier != NULL && !applier_has_room(engine->applier, is_own));
 }
 
-/* Returns true if the leader has decided the slots of this vote already, so that the vote would
- * only wake it. Only what the leader itself has announced counts, because a leader that does not
- * know of a decision needs the vote. */
+/* Returns true if the vote need not be sent, because the leader has announced that its slots are
+ * decided. The vote would only wake the leader. It is not enough that this node knows of the
+ * decision from elsewhere, because a leader that does not know of it still needs the vote. */
 static bool engine_vote_is_late(const struct engine *engine, const struct decree_message *vote)
 {
     return vote->count > 0 && ballot_equal(vote->ballot, engine->told.ballot) &&
            vote->slot + vote->count - 1 <= engine->told.decided;
 }
 
-/* Returns true if this member should report that it cannot vote. The Paxos core cannot know that:
- * the leader's commands are dropped before they reach it, and it notices a stuck journal only when
- * a vote waits. Peers must know, so that none deletes its own state in reliance on this member
- * (shortage.h). */
+/* Returns true if this member should tell its peers that it cannot vote. They must know, so that
+ * none of them deletes its own state while it counts on this member (shortage.h).
+ *
+ * The Paxos core cannot find this out by itself. It never sees the commands that the engine
+ * drops, and it notices a stuck journal only while a vote waits.
+ */
 static bool engine_cannot_vote(const struct engine *engine)
 {
     return engine_refuses_commands(engine, false) || engine_is_paused(engine) ||
@@ -219,8 +221,8 @@ static void engine_apply_one(struct engine *engine, const struct decree_pvalue *
         applier_on_command(engine->applier, decision); /* the applier completes the proposal */
     else if (is_for_machine)
         is_loaded = !engine_offer_command(engine, decision,
-                                          /* If the command must wait, it has no result yet, like
-                                           * one that a loaded state contains. */
+                                          /* A command that must wait has no result, so it counts
+                                           * as loaded. */
                                           &result);
     if (engine->log.proposals_open > 0 && (!is_for_machine || engine->applier == NULL))
         log_core_complete(&engine->log, decision, is_loaded ? DECREE_LOST : 0, result);
@@ -277,9 +279,13 @@ static void engine_fetch(struct engine *engine, const struct decree_effects *eff
         engine->journal->ops->fetch(engine->journal, &fetches[i]);
 }
 
-/* Returns how many messages are sent before the leader's own write, or 0 for all. That write is one
- * vote of the majority, so it need not wait until all peers have the proposal. The later messages
- * are encoded again, which is too expensive for many commands. */
+/* Returns how many messages the leader sends before it writes to its own journal, or 0 if it
+ * sends all of them first.
+ *
+ * The leader's write is one vote of the majority, so it can begin once enough peers for a
+ * majority have been sent the proposal. But the proposal must then be encoded again for the
+ * other peers. So this is not done for a message with many commands.
+ */
 static uint32_t engine_early_messages(const struct engine *engine,
                                       const struct decree_effects *effects)
 {
@@ -299,8 +305,9 @@ static bool engine_only_passes_on(const struct engine *engine, const struct decr
            (effects->decision_count == 0 || engine->log.proposals_open == 0);
 }
 
-/* If only one proposal is open, lets the machine prefetch the data that it will touch. The proposal
- * waits for the disks anyway, so this costs no time, and makes applying it cheaper. */
+/* If this node has exactly one open proposal, lets the machine prefetch the data that the
+ * command will touch. That makes applying it faster. It adds no latency, because the proposal
+ * waits for the disks meanwhile. */
 static void engine_prefetch_proposal(struct engine *engine, const struct decree_effects *effects)
 {
     if (engine->log.proposals_open != 1 || engine->exchange.prefetch == NULL)
@@ -619,9 +626,9 @@ static void engine_on_persisted(void *context, decree_lsn lsn)
     engine->view.persisted = lsn;
 }
 
-/* Receives the slots that the journal has read for a peer. If it lacks them, the peer is offered a
- * checkpoint, but only after a repeated request: a checkpoint is expensive, and another member may
- * still have the slots. */
+/* Receives the slots that the journal has read for a peer. If the journal no longer has them,
+ * the peer is offered a checkpoint. That happens only once the peer has repeated its request,
+ * because a checkpoint is expensive, and another member may still have the slots. */
 static void engine_on_fetched(void *context, decree_node_id to, const struct decree_pvalue *pvalues,
                               uint32_t count)
 {

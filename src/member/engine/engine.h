@@ -61,8 +61,9 @@ struct engine_hooks { /* each may be NULL */
     /* Called for every decision in order of slots, no-ops included, just before it is applied; also
      * while restoring. command is borrowed. */
     void (*on_decision)(void *context, decree_slot slot, const struct decree_command *command);
-    /* Called when the engine has passed on the messages and records of the core's latest effects,
-     * if no request of this node waits for the remaining effects. It must not call the engine. */
+    /* Called after the engine has handed a batch of messages to the transport, and of records to
+     * the journal. It is called only if the rest of that batch completes no request of this
+     * node. It must not call the engine. */
     void (*on_passed_on)(void *context);
     /* Called when the journal reports an I/O problem. */
     void (*on_trouble)(void *context, int system_errno, const char *what);
@@ -151,8 +152,9 @@ int engine_restore(struct engine *engine, const struct decree_record *record);
  * and transport are borrowed until engine_close(). */
 void engine_start(struct engine *engine, struct journal *journal, struct transport *transport);
 
-/* Takes in a message. If the core is full, the engine runs a turn and tries again, then drops and
- * counts the message. The transport sink's message() does the same with messages of the log. */
+/* Takes in a message. If the core is full, the engine runs a turn and tries again. If the core
+ * is still full, it drops the message and counts it. The transport sink's message() does the
+ * same with messages of the log. */
 void engine_on_message(struct engine *engine, const struct decree_message *message);
 
 /* Proposes a command. The engine takes its own reference on value. A later turn calls done when the
@@ -194,8 +196,8 @@ void engine_campaign(struct engine *engine);
  * this node leads. There is no retry if the message is lost. */
 void engine_hand_over(struct engine *engine, decree_node_id to);
 
-/* Works like engine_hand_over(), for the case that any other leader will do. That peer then passes
- * the lead on to a member of higher rank (preference.h). */
+/* Works like engine_hand_over(), for a leader that only wants to stop leading. Unlike there, the
+ * peer `to` may then pass the lead on to a member of higher rank (preference.h). */
 void engine_resign(struct engine *engine, decree_node_id to);
 
 /* Does all work that is due: it appends records, sends messages and applies decisions. Returns

@@ -8,8 +8,9 @@
 struct engine;
 
 struct engine_calls {
-    /* This number changes whenever a write or a linearizable read reaches the member. A follower
-     * sees the reads of others only as heartbeats, so those change it too. */
+    /* This number changes whenever a write or a linearizable read reaches the member. Every
+     * heartbeat that arrives changes it too, because that is all that a follower sees of the
+     * reads at other members. */
     uint64_t begun;
     uint64_t open; /* As far as the member knows, at least so many calls are under way. */
 };

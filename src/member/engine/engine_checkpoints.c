@@ -14,9 +14,9 @@ uint64_t engine_registers_kept_bytes(const struct engine *engine)
     return engine->registers.core == NULL ? 0 : registers_kept_bytes(engine->registers.core);
 }
 
-/* Returns true if the next checkpoint may be a local one, which relies on the machine's own files.
- * No peer can load it, so all peers must be able to receive the state as a stream. A peer that is
- * down is judged by its last greeting. */
+/* Returns true if the next checkpoint may be a local one, which relies on the machine's own
+ * files. No peer can load such a checkpoint. So it is allowed only if all peers can receive the
+ * state as a stream instead. For a peer that is down, its last greeting counts. */
 static bool engine_saves_locally(struct engine *engine)
 {
     if (!engine->view.can_exchange || engine->machine.save_begin == NULL)
@@ -30,8 +30,8 @@ static bool engine_saves_locally(struct engine *engine)
     return members_know_sums(engine) || peers_started_level(&engine->peers) >= FEATURES_0_3;
 }
 
-/* Returns true if a checkpoint should begin. The journal is cut only when all members can catch up
- * by a checkpoint (abilities.h). */
+/* Returns true if a checkpoint should begin. A checkpoint lets the journal delete old records,
+ * so the first one waits until all members are able to load checkpoints (abilities.h). */
 static bool engine_wants_checkpoint(struct engine *engine)
 {
     struct journal *journal = engine->journal;
@@ -121,8 +121,9 @@ void engine_on_checkpointed(void *context, uint64_t bytes, int error, const char
 
 /* ---- checkpoints for peers ---- */
 
-/* Returns true if this member may send its checkpoint to a peer. One whose state may be wrong must
- * not, because the copy would count as a second vote for that state (engine_compare.h). */
+/* Returns true if this member may send its checkpoint to a peer. It may not if its state may be
+ * wrong. The peer would get a copy of that state, and would then vouch for it when the members
+ * compare their states (engine_compare.h). */
 static bool engine_may_give_checkpoint(struct engine *engine, decree_node_id to)
 {
     if (engine->journal->ops->read_checkpoint == NULL || versions_are_awaited(&engine->view))
@@ -192,7 +193,8 @@ static void engine_on_piece(struct engine *engine, decree_node_id from,
             return;
         }
         saver_abandon(&engine->saver);
-        /* The peer has a checkpoint, so all members support them. */
+        /* The peer has written a checkpoint, which it does only if all members can load one. So
+         * this node may write checkpoints too. */
         engine->journal->ops->permit_checkpoints(engine->journal);
         transfer_begin(&engine->transfer, from, piece);
         if (engine->hooks.on_transfer_begin != NULL)
@@ -255,7 +257,8 @@ void engine_turn_transfer(struct engine *engine)
 /* ---- the state as a stream; see taker.h ---- */
 
 /* Abandons the checkpoint that this member is writing, before it receives a peer's state. That
- * checkpoint is useless now, and the machine may need the state that it is saving. */
+ * checkpoint is useless now. Besides, the running save holds on to the machine's state, which
+ * the machine may need for the transfer. */
 static void engine_clear_for_stream(struct engine *engine)
 {
     if (engine->saver.saving.state != SAVER_NONE)
@@ -263,8 +266,8 @@ static void engine_clear_for_stream(struct engine *engine)
     engine->journal->ops->permit_checkpoints(engine->journal);
 }
 
-/* Returns true if a peer's state may be received now. That must wait while a checkpoint gets its
- * final name, because the machine must first hear of that checkpoint. */
+/* Returns true if this member may begin to receive a peer's state. It may not while the journal
+ * is finishing a checkpoint, because the machine must first be told that this checkpoint exists. */
 static bool engine_may_take_state(const struct engine *engine)
 {
     return engine->saver.saving.state != SAVER_FINISHING && !transfer_is_moving(&engine->transfer);
@@ -280,9 +283,9 @@ static void engine_on_offer(struct engine *engine, decree_node_id from, decree_s
     taker_begin(&engine->taker, from, TAKER_NEEDS_SLOTS);
 }
 
-/* Passes a message of a state transfer to the sender (giver.h) or the receiver (taker.h). Even a
- * member whose state may be wrong can send a part of it, because the receiver checks that against
- * its own checksums. */
+/* Passes a message of a state transfer to the sender (giver.h) or the receiver (taker.h). A
+ * member whose state may be wrong refuses requests for all of that state. It still answers a
+ * request for a part (is_part), because the receiver verifies a part with its own checksums. */
 static void engine_on_stream_message(struct engine *engine, decree_node_id from,
                                      const struct stream_message *message,
                                      struct decree_value *bytes)
@@ -327,8 +330,9 @@ void engine_make_way(struct engine *engine)
     engine_carry_out(engine);
 }
 
-/* Writes a checkpoint of the state that a peer has sent. If the core has passed the peer's slot
- * meanwhile, the member's next checkpoint has the new state instead. */
+/* Writes a checkpoint of the state that a peer has sent. If the core has meanwhile applied later
+ * slots than that state has, this only asks for an ordinary checkpoint, which will include the
+ * new state. */
 static void engine_save_taken(struct engine *engine)
 {
     struct saver *saver = &engine->saver;
@@ -442,9 +446,12 @@ uint64_t engine_holder_wake_at(const struct engine *engine)
 }
 
 /* Returns true if this leader should hand over, because its commands wait for a damaged machine.
- * When their queue is full, the member accepts no new command, so it must not lead. Even before
- * that, the leader's machine may have duties, such as ending leases. But all members may be
- * damaged, so the lead moves only after two election timeouts. */
+ *
+ * If the queue of those commands is full, it hands over at once, because it can accept no new
+ * command. Otherwise it hands over too, because a leader's machine may have duties, such as
+ * ending leases. But then it first waits two election timeouts, since the other members may be
+ * damaged as well.
+ */
 static bool engine_holds_too_long(struct engine *engine)
 {
     struct holder *holder = &engine->holder;

@@ -87,9 +87,12 @@ void engine_save_standing(struct engine *engine)
     engine->out.wants &= ~(uint32_t)WANT_SAVE;
 }
 
-/* Stops the node from taking part, and reports why. An outdated or diverged node is marked for
- * repair at its next start. But a diverged node that may have the only copy of a vote keeps its
- * files. Its next start may still cure an error that was only in memory. */
+/* Stops the node from taking part, and reports why.
+ *
+ * An outdated or diverged node is marked, so that its next start repairs it. The exception is a
+ * diverged node that may have the only copy of a vote: it is not marked, and keeps its files. If
+ * its error was only in memory, a plain restart still cures it.
+ */
 void engine_end(struct engine *engine, struct ending end)
 {
     struct standing *standing = &engine->view.standing;
@@ -161,8 +164,9 @@ static void engine_carry_out_one(struct engine *engine, struct effect effect)
     }
 }
 
-/* Carries out the effects in engine->out. A journal may answer while it is being called. The
- * effects of that answer are appended to the list, and carried out in this loop too. */
+/* Carries out the effects in engine->out. The journal may call back into the engine during one
+ * of them. Any effects from that callback are appended to the list, and are carried out in this
+ * loop too. */
 void engine_carry_out(struct engine *engine)
 {
     struct effects *out = &engine->out;

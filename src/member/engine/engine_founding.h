@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* engine_founding.h -- keeps two clusters apart that have the same founders. They can arise when a founder has lost its
- * disk.
+/* engine_founding.h -- keeps apart two clusters that have the same founders. Such a second
+ * cluster can arise when a founder has lost its disk.
  *
- * Only the identity in a roster tells such clusters apart. So a member that may meet one has to know its identity before it
- * holds an acknowledged command.
+ * Only the identity in the roster distinguishes the two. So a member that might meet such a
+ * cluster must learn its own cluster's identity before it holds any acknowledged command.
  */
 #ifndef DECREE_MEMBER_ENGINE_FOUNDING_H
 #define DECREE_MEMBER_ENGINE_FOUNDING_H

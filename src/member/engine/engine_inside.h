@@ -56,8 +56,8 @@ struct engine {
     uint32_t asking_again;
     /* A bit for the seat of each peer whose last answer said that it cannot vote. */
     uint32_t not_voting;
-    /* The id of the last request for a peer's whole state that this member has made because its
-     * disk is full. */
+    /* When the disk is full, this member may ask a peer for its whole state. This is the id of
+     * the last such request. */
     uint64_t whole_request;
     /* engine_warn() reports nothing before this time. */
     uint64_t warn_ns;
@@ -80,10 +80,11 @@ struct engine {
     bool new_roster;
     /* The registers get no members until a peer has accepted this member's data folder. */
     bool registers_wait;
-    /* This node has led since its start, before there was a roster. */
+    /* This node has been the leader since its start, at a time when the cluster had no roster
+     * yet. */
     bool has_led;
-    /* The files that were set aside are kept, because the node had diverged and is being
-     * repaired. */
+    /* The node had diverged, and has been repaired since its start. The files that were set
+     * aside for the repair must be kept. */
     bool keeps_files;
     /* Once this record is durable, a restart also knows the applied roster. */
     decree_lsn applied_lsn;
@@ -138,8 +139,8 @@ static inline bool engine_works_with(const struct engine *engine, const struct p
     return engine->marks.has_heard && peers_is_partner(&engine->peers, peer);
 }
 
-/* Returns true for messages that promise nothing and count in no quorum. They may pass even while
- * the node takes no part in the protocol. */
+/* Returns true for messages that promise nothing and count in no quorum. Such messages may be
+ * sent and received even while the node takes no part in the protocol. */
 static inline bool engine_is_about_the_past(enum decree_message_type type)
 {
     return type == DECREE_CATCH_UP || type == DECREE_DECISION || type == DECREE_CHECKPOINT ||
@@ -228,9 +229,9 @@ bool engine_has_room_for(struct engine *engine, const struct decree_message *mes
 /* Abandons a state transfer that has just begun, if the state would not fit on the disk. */
 void engine_judge_stream(struct engine *engine);
 
-/* Asks for a peer's state in place of its commands. Call this once in each heartbeat, while the
- * member lacks disk space and receives no state. Returns true if a peer is ahead, so that only its
- * state can help. */
+/* Asks a peer for its state, for a member that has no disk space for the peers' commands. Call
+ * this once in each heartbeat while that lasts, unless a state is being received. Returns true
+ * if some peer is ahead of this member, which then can catch up only by a peer's state. */
 bool engine_ask_for_smaller_state(struct engine *engine);
 
 /* ---- engine_members.c ---- */

@@ -2,9 +2,13 @@
 /* engine_machine.h -- the engine's functions for a machine on disk (decree/disk.h), and for
  * versions (decree/machine.h).
  *
- * With a machine on disk (applier.h), an engine has engine_config.disk in place of machine and exchange. It needs a roster, and a journal that keeps
- * checkpoints. engine_open() opens the machine, and engine_close() closes it. engine_applied() counts the commands that
- * wait for the machine too. Completions come when the machine has applied their commands, and is at rest.
+ * To use a machine on disk (applier.h), set engine_config.disk in place of `machine` and
+ * `exchange`. The engine then needs a roster, and a journal that keeps checkpoints.
+ * engine_open() opens the machine, and engine_close() closes it.
+ *
+ * engine_applied() includes the commands that are still queued for the machine. A proposal's
+ * completion is called after the machine has applied its command, and while no call of the
+ * machine is running.
  */
 #ifndef DECREE_MEMBER_ENGINE_MACHINE_H
 #define DECREE_MEMBER_ENGINE_MACHINE_H

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* engine_members.c -- maintains an engine's roster, and drives the parts that depend on it; see engine_members.h.
+/* engine_members.c -- maintains an engine's roster, and drives the parts that depend on it; see
+ * engine_members.h.
  *
- * A node knows two sets of members. The latest roster, from the log or from a peer's greeting, decides whom
- * it talks to, and the quorums of the registers. Its core counts by the configuration of the last applied
- * slot, which may be older.
+ * A node knows two sets of members. One is the latest roster, which it has from the log or from
+ * a peer's greeting. That determines whom the node talks to, and the quorums of the registers.
+ * The other is the configuration at the last applied slot, which may be older. The Paxos core
+ * counts its quorums by that one.
  */
 #include "engine_inside.h"
 
@@ -15,8 +17,9 @@
 #include "registers_core.h"
 #include "repair.h"
 
-/* Makes the journal sync everything that the core knows. Returns the lsn to wait for, or 0 if the
- * caller must ask again after the next take. */
+/* Makes the journal sync everything that the core knows. Returns the lsn to wait for. Returns 0
+ * if the core has not handed out all its records yet; call this again after the core's effects
+ * have been taken. */
 static decree_lsn members_sync_decided(struct engine *engine)
 {
     if (!paxos_has_recorded(engine->log.paxos))
@@ -61,7 +64,7 @@ static uint32_t members_apply(struct engine *engine, const struct decree_members
     engine->view.applied_epoch = configuration->epoch;
     engine->applied_lsn = 0;
     engine->out.wants |= WANT_TURN | WANT_GREETINGS;
-    /* The core has accepted the same configuration. */
+    /* This cannot fail, because the core has accepted the same configuration. */
     assert(error == 0);
     if (!roster_decode(configuration->notes, configuration->notes_size, &engine->scratch))
         return 1;
@@ -91,9 +94,10 @@ void members_on_load(struct engine *engine)
     (void)members_apply(engine, &configuration);
 }
 
-/* Returns true while the data directory may be an old copy (marks.h) or an emptied one, because
- * neither the roster nor a peer has accepted it. After engine_found_first(), the member must also
- * know the identity of its cluster. */
+/* Returns true while neither the roster nor a peer has accepted this node's data directory.
+ * Until then, the directory may be an old copy (marks.h) or an emptied one. If
+ * engine_found_first() was called, this also returns true until the member knows its cluster's
+ * identity. */
 static bool members_is_unconfirmed(const struct engine *engine)
 {
     const struct standing *standing = &engine->view.standing;
@@ -113,9 +117,10 @@ static bool members_is_unconfirmed(const struct engine *engine)
     return true;
 }
 
-/* Gives the registers their members, but only once the roster or a peer has accepted this node's
- * data directory. Otherwise they could act without any peer: they could promise, vote for an
- * outside proposer, or read with a quorum of one. */
+/* Gives the registers their members, which lets them begin to work. This waits until the roster
+ * or a peer has accepted this node's data directory. The wait is needed because the registers
+ * can act without any peer: they can promise, vote for an outside proposer, and read with a
+ * quorum of one. */
 static void members_update_registers(struct engine *engine)
 {
     const struct roster *roster = &engine->view.standing.roster;
@@ -190,7 +195,8 @@ void members_check_twin(struct engine *engine)
                                        .twin = twin < GREETING_INCARNATION_MAX ? twin : 0});
 }
 
-/* The result is stored in the standing, so it still holds when a member is down later. */
+/* The result is stored in the standing, so that it stays true while a member is down and sends
+ * no greetings. */
 bool members_know_sums(struct engine *engine)
 {
     bool know = engine->view.standing.saves_sums || engine->view.level >= FEATURES_0_3;
@@ -373,8 +379,9 @@ static uint64_t members_later_incarnation(const struct engine *engine, uint64_t 
     return of_log > of_registers ? of_log : of_registers;
 }
 
-/* Keeps the standing's start_bound far above the incarnations in use. A node that runs for long
- * takes further incarnations (paxos/numbers.h). */
+/* Keeps the standing's start_bound far above the incarnations in use. This is needed even
+ * between two starts, because a node that runs for long moves on to further incarnations
+ * (paxos/numbers.h). */
 static void members_raise_start_bound(struct engine *engine)
 {
     uint64_t incarnation = members_later_incarnation(engine,
@@ -401,8 +408,9 @@ static void members_repair(struct engine *engine)
     if (engine->repair.end == 0)
         repair_turn(&engine->repair);
     engine_carry_out(engine);
+    /* Do not finish the repair yet, or a restart would trust the machine's wrong state. */
     if (standing->diverged != 0 && !engine_has_state(engine))
-        return; /* a restart would trust the machine's wrong state */
+        return;
     if (engine->repair.end != 0 && engine->repaired_lsn == 0)
         engine->repaired_lsn = members_sync_decided(engine);
     if (engine->repaired_lsn == 0 || engine->view.persisted < engine->repaired_lsn)

@@ -35,9 +35,9 @@ struct engine_members_config {
     /* The machine has applied the slots up to this one already, in an earlier attempt to start that
      * ran into damage. */
     decree_slot machine_slot;
-    /* The cluster began with a restored state (ROSTER_HAS_BASE), but this founder's machine is
-     * empty, because a checkpoint has replaced that state. If the checkpoint is lost, the node
-     * needs a peer's. */
+    /* This founder no longer has the restored state that the cluster began with
+     * (ROSTER_HAS_BASE), because a checkpoint has replaced it. So its machine begins empty. If
+     * that checkpoint is lost, the node needs a peer's checkpoint. */
     bool lacks_base;
     /* If set, a single founder spends no slot on a roster before its first change. It has no peer
      * to recognise. */
@@ -87,7 +87,7 @@ decree_node_id engine_peer(const struct engine *engine, uint32_t index,
 
 struct engine_progress engine_progress(const struct engine *engine, decree_node_id member);
 
-struct engine_witness { /* how far this node has seen a member's journal come */
+struct engine_witness { /* the latest point in a member's journal that this node has seen */
     uint64_t incarnation;
     decree_lsn lsn;
     bool is_durable; /* This node remembers that after a restart too. */
@@ -95,9 +95,9 @@ struct engine_witness { /* how far this node has seen a member's journal come */
 
 struct engine_witness engine_witness(const struct engine *engine, decree_node_id member);
 
-/* Returns the feature level that all members certainly have. A member that is down has the level at
- * which this node last saw it. *ret_name is a member that is known to have no higher level, or else
- * NULL. */
+/* Returns the feature level that all members certainly have. A member that is down has the level
+ * at which this node last saw it. *ret_name is the name of a member that is known to keep the
+ * level this low, or NULL if none is known. */
 enum feature_level engine_level(const struct engine *engine, const char **ret_name);
 
 /* Works like engine_level(), but ignores members that were added and have never started. Use it
@@ -113,9 +113,11 @@ struct engine_recovery engine_recovery(const struct engine *engine);
 void engine_learn_roster(struct engine *engine, const struct roster *roster);
 
 /* A leader counts as "chosen" if somebody has asked for this very node to lead, with
- * engine_campaign() or a peer's engine_hand_over(). That lasts until it loses the lead.
- * engine_choose_own_lead() marks a node that leads already as chosen. It returns false while a
- * hand-over that the node has just begun may still take the lead away. */
+ * engine_campaign() or a peer's engine_hand_over(). It stays chosen until it loses the lead.
+ *
+ * engine_choose_own_lead() marks this node as chosen while it is the leader already. It returns
+ * false if the node has just begun a hand-over, which may still take the lead away.
+ */
 bool engine_lead_is_chosen(const struct engine *engine);
 bool engine_choose_own_lead(struct engine *engine);
 

@@ -49,8 +49,8 @@ static void engine_connect_parts(struct engine *engine)
     engine->scrubber.checks = &engine->compare.checks;
 }
 
-/* Gives the core the founders as its members, because the log begins with them, whoever is a member
- * now. `ids` has room for all. */
+/* Gives the core the founders as its initial members. The log begins with the founders, even if
+ * the members have changed since. `ids` must have room for all founders. */
 static void engine_set_founders(struct decree_config *core, const struct standing *standing,
                                 decree_node_id *ids)
 {
@@ -285,8 +285,8 @@ int engine_prepare(struct engine *engine, struct journal_members *ret_members)
     return members_prepare(engine, ret_members);
 }
 
-/* Starts the cores. A journal in memory cannot store a checkpoint, so with one the node can neither
- * save nor load its state. */
+/* Starts the cores. A node whose journal is in memory can neither save nor load its state,
+ * because such a journal cannot store a checkpoint. */
 void engine_start(struct engine *engine, struct journal *journal, struct transport *transport)
 {
     struct decree_event event = {.type = DECREE_EVENT_START};
@@ -400,8 +400,10 @@ void engine_counters(const struct engine *engine, struct engine_counters *ret_co
 
 /* ---- engine_calls.h ---- */
 
-/* An own proposal gets a slot too. And a follower may hear of a decision only with the next write,
- * when that client has long gone on to a read. So the kinds of open calls are not added. */
+/* The calls under way show in two counts: the slots that are voted for but not decided, and this
+ * node's own open requests. The result is the larger count, because their sum would count some
+ * calls twice. An own proposal is in both. And a follower may learn of a decision only with the
+ * next write, when the client of that slot has long gone on to a read. */
 struct engine_calls engine_calls(const struct engine *engine)
 {
     const struct log_core *log = &engine->log;

@@ -20,9 +20,9 @@ static bool applier_is_idle(const struct applier *applier)
                                applier->stream.state == STREAM_NONE && applier_is_whole(applier));
 }
 
-/* Returns true if the owner waits for something, or a switch of the version or a checkpoint is
- * pending. The checkpoint after a switch counts only if the engine may save, or it would keep the
- * group awake for ever. */
+/* Returns true if the owner waits for something, or if a switch of the version or a checkpoint
+ * is pending. Each switch asks for a checkpoint, even in an engine that may not write one. Such
+ * a request is ignored here, or the engine would never be idle. */
 static bool engine_has_orders(const struct engine *engine)
 {
     return engine->is_awaited || engine->view.standing.roster.next_version != 0 ||
@@ -58,8 +58,8 @@ static bool engine_is_level_with(const struct engine *engine, const struct peer 
            peer->greeting.applied_epoch == engine->view.applied_epoch;
 }
 
-/* A cluster of several members is not calm before it has a roster. Its first roster waits for
- * absent founders with a timeout (steward.c), so its clock must run. */
+/* A cluster of several members is not calm before it has a roster. Its clock must keep running,
+ * because the first roster is proposed after a timeout if founders are absent (steward.c). */
 bool engine_is_calm(const struct engine *engine)
 {
     const struct roster *roster = &engine->view.standing.roster;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* engine_rest.h -- lets the owner of many engines find those that have nothing to do but heartbeats. It can then stop
- * their clocks and shrink their memory. Safety depends on no clock, so a wrong answer only delays work.
- */
+/* engine_rest.h -- lets the owner of many engines find those that have nothing to do but
+ * heartbeats. The owner can then stop their clocks and shrink their memory. Stopping an engine
+ * by mistake only delays its work, because safety does not depend on any clock. */
 #ifndef DECREE_MEMBER_ENGINE_REST_H
 #define DECREE_MEMBER_ENGINE_REST_H
 

@@ -9,8 +9,8 @@
 /* A command takes about this many bytes in the journal besides its value. */
 #define RECORD_BYTES 64u
 
-/* Collects the facts about the peers that shortage.h needs. A member that has just started may not
- * have heard from all peers yet, so it does not assume that the quorum depends on it. */
+/* Collects the facts about the peers that shortage.h needs. For one election timeout after a
+ * start, is_needed stays false, because the member may simply not have heard from all peers yet. */
 static struct shortage_peers engine_shortage_peers(const struct engine *engine)
 {
     const struct view *view = &engine->view;
@@ -60,8 +60,8 @@ void engine_note_room(struct engine *engine, const struct shortage_room *room, u
 {
     assert(engine->view.has_roster);
     shortage_on_room(&engine->shortage, room, admitted, engine->view.now_ns);
-    /* Without a checkpoint, the next start may need the machine's files for the restored state that
-     * the cluster began with. So the member must not delete them. */
+    /* A member without a checkpoint must not delete the machine's files to make room. Its next
+     * start may need them, because they hold the restored state that the cluster began with. */
     if (!engine->saver.has_checkpoint)
         engine->shortage.room.instead_bytes = 0;
 }

@@ -14,7 +14,8 @@ struct engine_shortage {
     /* The member drops its peers' commands for lack of disk space. The owner must keep measuring
      * the free space, because only that can end this. */
     bool is_paused;
-    /* The member has dropped commands for a while, and the cluster continues without it. */
+    /* The shortage is lasting: the member has dropped commands for a while, and the cluster
+     * continues without it. */
     bool is_on;
     /* The owner must close the engine, delete the machine's files, and start again. */
     bool gives_up;

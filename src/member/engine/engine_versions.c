@@ -3,8 +3,8 @@
  * of the machine. */
 #include "engine_inside.h"
 
-/* After damage, a start opens a second engine. The machine is not given its version again then,
- * because the first engine has done that. */
+/* If a start meets damage, it opens a second engine with the same machine. The first engine has
+ * told the machine its version already, so the second does not. */
 void engine_open_versions(struct engine *engine, const struct engine_config *config)
 {
     struct versions *versions = &engine->versions;
@@ -47,9 +47,13 @@ static void engine_convert(struct engine *engine, decree_slot slot, uint32_t ver
     (void)versions_convert(&engine->versions, version);
 }
 
-/* If the program no longer supports the new version either, a machine in memory keeps its initial
- * state. A machine on disk would have to store its position, so the applier refuses that. Each
- * switch asks for a checkpoint, so that a later program can drop the earlier version. */
+/* The new version may still be older than any that the program supports. A machine in memory
+ * then simply keeps its initial state. For a machine on disk the applier refuses such a switch,
+ * because the machine would have to store a new position.
+ *
+ * Each switch asks for a checkpoint. After that, the node can start with a program that no
+ * longer supports the earlier version.
+ */
 void engine_on_version(struct engine *engine, uint32_t version)
 {
     struct view *view = &engine->view;

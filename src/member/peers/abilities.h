@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 /* abilities.h -- tracks which members can load a checkpoint, and which serve registers.
  *
- * A member that is behind a cut of the journals can only catch up by a checkpoint. So a node cuts its journal when
- * every member has said that it can load one. Once the cluster has its identity, which locks out release 0.1.0, two
- * kinds of silent members do not delay that:
+ * To "cut" a journal is to delete the records that a checkpoint replaces. A member that lacks those records can then only
+ * catch up by loading a checkpoint. So a node cuts its journal only when every member has said that it can load one.
  *
- *     - a member that has never started. It has no votes, and begins with a checkpoint like an added member.
- *     - any member, if a peer has a checkpoint already. That peer has heard the members that this node has missed.
+ * Once the cluster has its identity, no member can run release 0.1.0. A silent member then does not delay the cut in two
+ * cases:
+ *
+ *     - It has never started. It has no votes, and will begin with a checkpoint, like an added member.
+ *     - Some peer has a checkpoint already. That peer must have heard from the members that this node has missed.
  *
  * Each heartbeat says what its sender can do; see struct heartbeat_extra.
  */
@@ -39,8 +41,9 @@ bool abilities_permit_cut(const struct abilities *abilities);
  * because a member that came later cannot load one. */
 bool abilities_delay_cut(const struct abilities *abilities);
 
-/* Returns true if the peer's release knows the messages that transfer a checkpoint. If it knows
- * them but cannot load, an offer makes it report that problem. */
+/* Returns true if a checkpoint may be offered to the peer, because its release knows the
+ * messages for that. The peer may still be unable to load one. The offer then makes it report
+ * that problem. */
 bool abilities_may_offer(const struct abilities *abilities, decree_node_id to);
 
 /* Returns true if so many voters run without registers that the operation cannot get its quorums. */

@@ -6,9 +6,12 @@
 
 /* ---- sending ---- */
 
-/* Returns the id of the data directory that the peer must have, or 0 for any. Data of an earlier
- * release cannot belong to a cluster that has never run such a release. A new member without a
- * roster cannot know which case applies, so it waits until the others have a roster. */
+/* Returns the id of the data directory that the peer must have, or 0 if any will do.
+ *
+ * It returns NO_SUCH_FOLDER, which refuses the peer, if this cluster is new but the peer's data
+ * seem to come from an earlier release. A new member without a roster cannot tell whether the
+ * cluster really is new. So it refuses such peers until they have a roster.
+ */
 static uint64_t greet_expected_folder(const struct peers *peers, const struct peer *peer)
 {
     const struct greeting *greeting = &peer->greeting;
@@ -75,9 +78,13 @@ void greet_turn(struct peers *peers, const struct greeting *own)
 
 /* ---- receiving ---- */
 
-/* Stores the peer's greeting, which says how far its journal has come (its mark). Release 0.2.0
- * does not report whether it has passed the check for an old data directory. So its mark from one
- * start is kept only once its next start sends a greeting. */
+/* Stores the peer's greeting. The greeting has a mark, which says how far the peer's journal has
+ * come.
+ *
+ * A mark should be recorded only from a start that has passed the check for an old data
+ * directory (marks.h). A peer of release 0.2.0 does not report that. So its last mark is
+ * recorded only when its next start sends a greeting.
+ */
 static void greet_remember(struct peers *peers, struct peer *peer, const struct greeting *greeting)
 {
     const struct greeting *last = &peer->greeting;
@@ -95,8 +102,8 @@ static void greet_remember(struct peers *peers, struct peer *peer, const struct 
     peers->out->wants |= WANT_TURN;
 }
 
-/* Notes that a peer belongs to another cluster, or refuses this node's data directory. That peer
- * may be the one that is wrong, so this node gives up only when most voters contradict it. */
+/* Notes that a peer belongs to another cluster, or refuses this node's data directory. The fault
+ * may lie with that peer. So this node gives up only when most voters contradict it in this way. */
 static void greet_on_foreign(struct peers *peers, struct peer *peer)
 {
     const struct roster *roster = &peers->view->standing.roster;
@@ -114,9 +121,12 @@ static void greet_on_foreign(struct peers *peers, struct peer *peer)
         effects_end(peers->out, ENGINE_FATE_FOREIGN, peer->id);
 }
 
-/* Returns true if the peer's cluster was recovered from this node's. A founder that has data but no
- * identity cannot belong to a recovered cluster, because that cluster's only founder gave it its
- * identity. */
+/* Returns true if the peer's cluster was recovered from this node's cluster.
+ *
+ * If this node knows no identity yet, it assumes so when the peer's cluster is a recovered one,
+ * and this node is a founder with data. Such a node cannot belong to the recovered cluster,
+ * whose only founder knows that cluster's identity.
+ */
 static bool greet_is_from_successor(const struct peers *peers, const struct greeting *greeting,
                                     bool is_blank)
 {
@@ -127,8 +137,9 @@ static bool greet_is_from_successor(const struct peers *peers, const struct gree
     return greeting->former != 0 && roster_added_in(peers->view->self) == 0 && !is_blank;
 }
 
-/* Returns true if the peer and this node belong to the same cluster. A node that has applied as
- * many slots as the peer must also have applied all of the peer's rosters. */
+/* Returns true if the peer and this node belong to the same cluster. They do not if their
+ * identities differ. Nor do they if the peer has applied a later roster than this node without
+ * having applied more slots, because their logs must then differ. */
 static bool greet_check_cluster(struct peers *peers, struct peer *peer, bool is_blank)
 {
     const struct greeting *greeting = &peer->greeting;
@@ -186,7 +197,7 @@ struct peer *greet_receive(struct peers *peers, decree_node_id from,
     if (peer == NULL)
         return NULL;
     greet_remember(peers, peer, greeting);
-    /* The greeting may be from before this node's start. */
+    /* A greeting that does not echo this start's id may have been sent before this start. */
     if (greeting->your_run != peers->view->run) {
         if (peer->folder != 0 && greeting->identity == 0)
             (void)greet_check_peer_folder(peers, peer);
@@ -207,8 +218,9 @@ bool greet_recognise(struct peers *peers, struct peer *peer)
         return false;
     if (greeting->recognises)
         marks_witness(peers->marks, (struct peer_mark){peer->id, greeting->mark, true});
+    /* Greet the peer again, so that it can record this node's mark. */
     if (peer->state != PEER_RECOGNISED && peers->marks->gives_marks)
-        peer->needs_answer = true; /* the peer may keep this node's mark from now on */
+        peer->needs_answer = true;
     peer->state = PEER_RECOGNISED;
     return true;
 }

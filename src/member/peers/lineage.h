@@ -1,16 +1,18 @@
 /* SPDX-License-Identifier: MIT */
-/* lineage.h -- lists the latest starts of a member and how far its journal came in each, so that an
- * old copy of its data directory can be detected.
+/* lineage.h -- lists the latest starts of a member and how far its journal came in each, so that
+ * an old copy of its data directory can be detected. This list is called the lineage.
  *
- * A mark names a moment in the life of a member: a start, and a record that was durable then. A folder has the
- * state of that moment if its lineage lists the start, and the journal reached the record in it. An old copy
- * lacks the later starts, however often it starts itself, because each start has a random name.
+ * A mark names a moment in the life of a member. It consists of a start, and of a record that
+ * was durable at that moment. A data directory contains that moment if its lineage lists the
+ * start, and its journal reached the record during that start. An old copy lacks the later
+ * starts of the original. It cannot make up for them by starting again itself, because each
+ * start has a random id.
  *
- * Only starts that gave marks to a peer are listed. So a member that starts again and again without reaching
- * a peer displaces none of them.
+ * Only starts that gave marks to a peer are listed. So a member that starts again and again
+ * without reaching a peer pushes no entry out of the list.
  *
- * BYTES. Varints: the floor, the number of starts, and their marks, oldest first.
- * A mark is three varints: run, incarnation, lsn.
+ * BYTES. Varints: the floor, the number of starts, and their marks, oldest first. A mark is
+ * three varints: run, incarnation, lsn.
  */
 #ifndef DECREE_NODE_LINEAGE_H
 #define DECREE_NODE_LINEAGE_H

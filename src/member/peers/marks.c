@@ -5,8 +5,8 @@
 #include "numbers.h"
 #include "register_numbers.h"
 
-/* The peers' marks, which say how far their journals have come, are written to this journal at most
- * this often in a heartbeat interval. */
+/* This node writes its peers' marks (marks.h) to its own journal at most this many times in a
+ * heartbeat interval. */
 #define MEMOS_PER_HEARTBEAT 10u
 #define PEERS_BYTES_MAX (ROSTER_SEATS * (VARINT_BYTES_MAX + MARK_BYTES_MAX + 1))
 
@@ -64,7 +64,7 @@ static decree_lsn marks_append(struct marks *marks, enum memo_kind kind)
     struct decree_status status;
     struct writer writer;
     uint8_t bytes[1 + LINEAGE_BYTES_MAX + PEERS_BYTES_MAX];
-    /* The value has the exact size, because a journal may hold it for long. */
+    /* Allocate no more than the exact size, because the journal may keep the value for long. */
     struct decree_value *value;
     bool is_appended;
 
@@ -130,8 +130,8 @@ void marks_restore(struct marks *marks, const struct decree_record *record, bool
         marks->has_lineage = lineage_read(&reader, &marks->lineage);
 }
 
-/* Each start has a random id, but an earlier release has not recorded it. Such a start is listed
- * with the id 0, which matches any. */
+/* An earlier release kept no lineage, and did not record the random id of its start. If such a
+ * release ran last, its start is listed with the id 0, which matches any id. */
 void marks_prepare(struct marks *marks, const struct engine_numbers *numbers, decree_lsn lsn)
 {
     struct decree_status status;
@@ -171,8 +171,8 @@ static void marks_confirm(struct marks *marks)
     marks_on_read(marks);
 }
 
-/* A data directory at its first start cannot be an old copy, and after a recovery no peer can know
- * a later state. So in both cases the node need not wait for its peers to check it. */
+/* In two cases the node need not wait for its peers to check it. At its first start, its data
+ * directory cannot be an old copy. And in a recovery, no peer can know a later state of it. */
 void marks_start(struct marks *marks, const struct engine_numbers *numbers)
 {
     (void)marks_rewrite(marks);
@@ -186,8 +186,8 @@ void marks_start(struct marks *marks, const struct engine_numbers *numbers)
 
 /* ---- marks ---- */
 
-/* If the peer has seen a later record of the present start, a virtual machine was resumed from an
- * earlier image of its memory. */
+/* The peer may even have seen a record of the present start that this node does not have. That
+ * happens if a virtual machine was resumed from an earlier image of its memory. */
 bool marks_compare(struct marks *marks, decree_node_id witness, struct greeting_mark seen)
 {
     if (seen.run == marks->view->run ? seen.lsn <= marks->view->persisted

@@ -2,39 +2,48 @@
 /* marks.h -- detects a member that runs on an old copy of its data directory, and keeps it from
  * giving wrong answers until then.
  *
- * A member cannot know by itself that its directory is a copy. The starts that such a copy has
- * forgotten are called its twins, and a witness is a member that has worked with a twin.
+ * A member cannot know by itself that its directory is a copy. The member's starts that the copy does
+ * not know of are called its twins. A witness is a member that has worked with a twin.
  *
  * WITNESSES. Greetings and votes carry a mark, which says how far their sender's journal has come
- * (lineage.h). Each member keeps the latest mark of every peer in its journal, and repeats it in
- * its greetings. A member whose lineage lacks the mark ends as OUTDATED, and its next start repairs
- * it. Two members exchange nothing but greetings before that comparison, so a copy never works with
- * a witness. A witness takes marks only from a start that has passed the comparison, so the copy
- * cannot replace the evidence.
+ * (lineage.h). Each member keeps the latest mark of every peer in its journal, and sends it back in its
+ * greetings to that peer. The peer compares the mark with its lineage. If the lineage lacks the mark, the
+ * peer ends as OUTDATED, and its next start repairs it.
  *
- * THE HEARING. A member that was away is no witness, and may answer first. So a start takes no part until all
- * peers have answered, or for half an election timeout after the first answer. When all have answered, the
- * start is confirmed: it has no twin that any member knows. Some answers need no peer: those to outside proposers,
- * and all of a node that is a quorum by itself. They wait likewise, or as long from the start if no peer answers.
+ * Two members exchange nothing but greetings before that comparison, so a copy never works with a
+ * witness. A witness records marks only from a start that has passed the comparison, so the copy cannot
+ * overwrite the evidence.
+ *
+ * WAITING FOR THE PEERS ("the hearing"). The first peer to answer may have been away, and so be no witness.
+ * So after a start, a node takes no part until all peers have answered, or until half an election timeout
+ * has passed since the first answer. When all have answered, the start is confirmed: no member knows a twin
+ * of it.
+ *
+ * A node can answer some requests without any peer: those of outside proposers, and all requests if it is a
+ * quorum by itself. These answers wait in the same way. If no peer answers, they wait for half an election
+ * timeout from the start.
  *
  * UNTIL IT IS CONFIRMED, a start assumes that it has twins:
  *
- *     names      It proposes nothing until a linearizable read has brought it all decided commands. One of a
- *                twin among them exposes it (paxos/numbers.h). That also protects the names of broadcasts.
- *     ballots    Its first scout leaps by a random number of rounds. The ballots of its registers end with
- *                random bits instead of the incarnation.
+ *     proposals  It proposes nothing until a linearizable read has brought it all decided commands. If one
+ *                of them is from a twin, that exposes the copy (paxos/numbers.h). This also keeps it from
+ *                reusing the names of a twin's broadcasts.
+ *     ballots    Its first attempt to lead skips a random number of rounds. The ballots of its registers
+ *                end with random bits instead of the incarnation.
  *
- * Commands, rounds and requests of a twin may still be under way. So the sequences and rounds of every start
- * begin at random numbers. A command of a twin is then taken for an open one of this start with a chance of
- * 2^-36, and otherwise exposes the copy before the machine applies it.
+ * Commands, rounds and requests of a twin may still be under way. So every start begins its sequences and
+ * rounds at random numbers. The chance that a twin's command is mistaken for an open one of this start is
+ * then 2^-36. Otherwise that command exposes the copy before the machine applies it.
  *
- * BEYOND ANY PROTOCOL. If no witness answers, a copy and the members that were away look exactly like a cluster
- * whose other members have failed. If they are a quorum, they continue without the writes that only the twin and
- * the witnesses had. So does a copy from a time when the member had no peers, until a later member greets it.
- * A witness that crashes forgets the marks of its last milliseconds.
+ * WHAT NO PROTOCOL CAN DETECT. If no witness answers, the copy and the members that were away look exactly
+ * like a cluster whose other members have failed. If they are a quorum, they continue without the writes that
+ * only the twin and the witnesses had. The same happens with a copy from a time when the member had no peers,
+ * until a member that was added later greets it. A witness that crashes forgets the marks of its last
+ * milliseconds.
  *
- * BYTES, as commit 56c9e1cc first writes them. A memo is the value of a BOOT record, which earlier releases ignore.
- * A later memo replaces an earlier one of its kind. Each start and each checkpoint appends both kinds.
+ * BYTES, as commit 56c9e1cc first writes them. The lineage and the peers' marks are each stored as a "memo".
+ * That is the value of a BOOT record, which earlier releases ignore. A later memo replaces an earlier one of
+ * its kind. Each start and each checkpoint appends both kinds.
  *
  *     1, the lineage
  *     2, then for each peer: its id as a varint, its mark, and the varint 1 if it runs 0.3.0 or later, else 0
@@ -68,8 +77,8 @@ struct marks {
     bool is_waiting; /* marks_turn() waits for the journal, or for room in the core. */
     struct lineage lineage;
     struct peer_mark peers[ROSTER_SEATS]; /* indexed by seat */
-    /* While the journal is restored, this says that a record with `lineage` has followed that of
-     * the last start. */
+    /* Used while the journal is restored. It is true if the latest start so far has written a
+     * record with `lineage`. */
     bool has_lineage;
     /* These say that `lineage` or `peers` must be written to the journal. */
     bool lineage_due, peers_due;
@@ -110,8 +119,12 @@ bool marks_rewrite(struct marks *marks);
 
 /* ---- this node's marks ---- */
 
-/* Returns this node's mark, which says how far its journal has come. It leaves out records that
- * nobody waits for. Otherwise two members would record each other's new marks for ever. */
+/* Returns this node's mark, which says how far its journal has come.
+ *
+ * The mark counts only records for which a sync was requested. So recording a peer's mark does
+ * not advance this node's own. Otherwise two members would record each other's new marks for
+ * ever.
+ */
 static inline struct greeting_mark marks_own(const struct marks *marks)
 {
     const struct view *view = marks->view;

@@ -140,8 +140,8 @@ void peers_on_unreachable(struct peers *peers, decree_node_id id)
         peers->all[index].heard_ns = 0;
 }
 
-/* A member counts as caught up if it has applied what this node had applied up to an election
- * timeout ago. */
+/* A member counts as caught up if it has applied all slots that this node had applied a short
+ * while ago, at most an election timeout. */
 struct engine_progress peers_progress(const struct peers *peers, decree_node_id member)
 {
     const struct peer *peer = peers_find(peers, member);
@@ -182,9 +182,13 @@ struct roster_health peers_health(const struct peers *peers)
     return health;
 }
 
-/* Returns the feature level that the peer certainly has. If it has sent no greeting since this
- * node's start, that is the lowest level that the cluster admits. This also holds for a release
- * without greetings, which a cluster with an identity ignores until it is upgraded. */
+/* Returns the feature level that the peer certainly has. That is normally the level in its last
+ * greeting. If it has sent none since this node's start, its recorded mark may show release
+ * 0.3.0. Otherwise it gets the lowest level that the cluster admits.
+ *
+ * A peer whose release sends no greetings gets at most that lowest level too. It may really be
+ * below it, but a cluster with an identity ignores such a peer until it is upgraded.
+ */
 static enum feature_level peers_level_of(const struct peers *peers, const struct peer *peer)
 {
     enum feature_level least = peers->view->standing.roster.identity != 0 ? FEATURES_USERS

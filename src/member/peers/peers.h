@@ -6,9 +6,10 @@
  *     "run 7, folder F, cluster I" ------------------> compares them with what it knows
  *     <--------------- "your run is 7, your folder F, and your last run got this far"
  *
- * After a start, a node exchanges nothing else with a peer until that peer has repeated its run and has not
- * contradicted it (marks.h). A folder can only change between two runs. So a node with an emptied, foreign or outdated
- * folder never gives a vote to, or counts a vote of, a peer that knows better.
+ * A run is one start of a node, and has a random id. After a start, a node exchanges only greetings with a peer, until
+ * the peer has echoed that id and has not contradicted the node (marks.h). A node's data directory can only be replaced
+ * between two runs. So a node with an emptied, foreign or outdated directory never exchanges votes with a peer that knows
+ * better.
  */
 #ifndef DECREE_MEMBER_PEERS_H
 #define DECREE_MEMBER_PEERS_H
@@ -49,8 +50,8 @@ struct peers {
     struct effects *out;
     struct marks *marks;
 
-    /* These are the slots that this node had applied at the last two of its periodic checks. A
-     * member counts as caught up by comparison with them. */
+    /* This node's applied slot at its last two periodic checks, the later one first. A member
+     * counts as caught up if it has reached recent[1]. */
     decree_slot recent[2];
     uint64_t sampled_ns;
     uint32_t count;
@@ -75,10 +76,10 @@ static inline const struct peer *peers_find(const struct peers *peers, decree_no
     return i < peers->count ? &peers->all[i] : NULL;
 }
 
-/* Returns true if the peer can run the machine's version. This must be checked here, because a peer
- * of release 0.3.0 would not notice a switch, and would go on under the old version. While a switch
- * is only pending, the new version is required only of a founder that has never started; see
- * switcher.h. */
+/* Returns true if the peer can run the machine's version. This node must check that on the
+ * peer's behalf, because a peer of release 0.3.0 would not notice a switch, and would go on
+ * under the old version. While a switch is still pending, only a founder that has never started
+ * must support the new version; see switcher.h. */
 static inline bool peers_can_run_version(const struct peers *peers, const struct peer *peer)
 {
     const struct roster *roster = &peers->view->standing.roster;
@@ -90,9 +91,9 @@ static inline bool peers_can_run_version(const struct peers *peers, const struct
            (roster->next_version == 0 || newest >= peers->view->versions.oldest);
 }
 
-/* Returns true if this node may exchange more than greetings with the peer, which may be NULL. A
- * release without greetings is shut out once the cluster has a roster, because it would take that
- * for a command of the state machine. */
+/* Returns true if this node may exchange more than greetings with the peer, which may be NULL.
+ * Once the cluster has a roster, a peer whose release sends no greetings is shut out. It would
+ * mistake the roster for a command of the state machine. */
 static inline bool peers_is_partner(const struct peers *peers, const struct peer *peer)
 {
     return peer != NULL && peer->is_member && peers_can_run_version(peers, peer) &&

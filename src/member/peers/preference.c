@@ -18,7 +18,8 @@
 
 #define DOUBLINGS_MAX 5u
 /* A member waits this many heartbeats, so that members of higher rank can run for leader first.
- * These may listen for two heartbeats, and then need a sync and a round trip. */
+ * That covers their own wait of two heartbeats (preference_listen_ns()), and then a sync and a
+ * round trip. */
 #define YIELD_HEARTBEATS 4u
 
 enum engine_rank preference_rank_of(const struct preference *preference, decree_node_id id)
@@ -34,9 +35,9 @@ enum engine_rank preference_rank_of(const struct preference *preference, decree_
     return peer->greeting.leads_first ? ENGINE_RANK_FIRST : ENGINE_RANK_NORMAL;
 }
 
-/* Returns the entry of a peer, or NULL for a node that is no member. The count of its lost leads
- * survives its restart, so that a member that crashes again and again is not made the leader each
- * time. */
+/* Returns the entry of a peer, or NULL for a node that is no member. The entry keeps its count
+ * of lost leaderships when the peer restarts. Otherwise a member that crashes again and again
+ * would be made the leader each time. */
 static struct candidate *preference_candidate(struct preference *preference, decree_node_id id)
 {
     const struct peer *peer = peers_find(preference->peers, id);
@@ -83,8 +84,9 @@ static void preference_watch(const struct preference *preference, struct candida
         candidate->losses = 0;
 }
 
-/* Returns true if the candidate may be offered the lead now. Clients wait while a new leader learns
- * what it lacks, so it must be closer than "caught up" demands. */
+/* Returns true if the candidate may be offered the lead now. Its log must be more recent than
+ * "caught up" (peers_progress()) requires, because clients wait while a new leader fetches the
+ * slots that it lacks. */
 static bool preference_is_ready(const struct preference *preference,
                                 const struct candidate *candidate)
 {
@@ -114,9 +116,9 @@ static void preference_offer(struct preference *preference, struct candidate *ca
     effects_report(preference->out, ENGINE_EVENT_LEAD_RETURNS, candidate->id, 0);
 }
 
-/* Returns how long this node waits to hear from a leader of lower rank, before it runs for leader
- * itself. When its link fails or returns, a node may for a heartbeat hear a quorum but not the
- * leader. It would then take the lead too early. */
+/* Returns how long this node waits to hear from a leader of lower rank, before it runs for
+ * leader itself. When this node's link fails or comes back, it may hear a quorum but not the
+ * leader for a heartbeat. Without the wait, it would then take the lead too early. */
 static uint64_t preference_listen_ns(const struct preference *preference)
 {
     bool is_waiting = preference->leader != 0 &&

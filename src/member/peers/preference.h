@@ -3,15 +3,18 @@
  *
  * Each member has a rank, and names it in its greetings. Two rules follow from the ranks:
  *
- *     - Without a leader, a member lets those of a higher rank run for leader first. It only waits, so it leads
- *       if they cannot.
- *     - A leader hands over to a voter of a higher rank that has been steady: heard, caught up and not restarted, for
- *       three election timeouts.
+ *     - Without a leader, a member lets those of a higher rank run for leader first. It only waits for a while, so it
+ *       still becomes the leader if they cannot.
+ *     - A leader hands over to a voter of a higher rank that has been steady for three election timeouts. Steady means
+ *       heard, caught up and not restarted.
  *
- * Against flapping, that time doubles whenever the voter loses the lead to a lower rank again, or fails to take it.
- * Every member counts this, because each may be the next leader. A leader that has handed over to a lower rank gets the
- * lead back only after a minute, or after its restart. If somebody has requested the hand-over to that member, the same holds
- * for all members of a higher rank. A member that has given way because it got nothing decided is not steady (give_way.h).
+ * These rules keep the lead from moving back and forth:
+ *
+ *     - The time for which a voter must be steady doubles whenever it loses the lead to a lower rank again, or fails to
+ *       take the lead. Every member keeps this count, because any of them may be the next leader.
+ *     - A leader that has handed over to a lower rank gets the lead back only after a minute, or after its restart.
+ *     - If somebody has asked for that very member of lower rank to lead, all members of a higher rank must wait likewise.
+ *     - A member that has given up the lead because it got nothing decided is not steady (give_way.h).
  */
 #ifndef DECREE_MEMBER_PREFERENCE_H
 #define DECREE_MEMBER_PREFERENCE_H

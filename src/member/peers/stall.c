@@ -27,8 +27,9 @@ static uint64_t stall_completed(const struct stall *stall)
     return stall->log->proposals_made - stall->log->proposals_open;
 }
 
-/* Returns true if this node has voted for the next slot, and waits for its decision. A vote in an
- * earlier ballot does not count, because the present leader may not have used that slot yet. */
+/* Returns true if this node has voted for the next slot, and waits for its decision. A vote for
+ * an earlier leader does not count. The present leader may have proposed nothing for that slot,
+ * so no decision need be due. */
 static bool stall_has_open_vote(const struct stall *stall, const struct decree_status *status)
 {
     const struct decree_pvalue *vote = paxos_vote(stall->log->paxos, status->decided + 1);
@@ -53,8 +54,8 @@ static bool stall_lacks_voters(const struct stall *stall)
     return !membership_is_vote_quorum(members, able);
 }
 
-/* Returns true if no slot is decided under the new leader either, after the former one has resigned
- * for lack of progress. */
+/* Returns true if a stall continues under a new leader. That is, the former leader has resigned
+ * for lack of progress, and the new one has decided no slot either. */
 static bool stall_is_inherited(const struct stall *stall)
 {
     const struct view *view = stall->view;

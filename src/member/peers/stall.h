@@ -8,7 +8,8 @@
  *     - It has voted for the next slot, and that slot is not decided.
  *     - It leads, and too many voters are so far behind that they could not vote for another slot.
  *
- * A leader that gives way (give_way.h) may not be the cause. So until its successor has decided a slot, two heartbeats are enough.
+ * A leader that gets nothing decided resigns (give_way.h), but the cause may lie elsewhere. So until its successor has decided
+ * a slot, a wait of only two heartbeats already counts as a stall.
  *
  * A stalled leader says so in its greetings, because its followers may have seen none of the commands that wait.
  */

@@ -11,7 +11,8 @@
 #include "register_members.h"
 #include "repair.h"
 
-/* The pause before an unanswered question to the peers is repeated doubles at most this often. */
+/* An unanswered question to the peers is repeated after a growing pause. The pause doubles at
+ * most this many times. */
 #define DOUBLINGS_MAX 3u
 /* A damaged node first tries to collect the votes of all members, because that is cheaper for them.
  * Only after this many election timeouts does it ask the leader for a new era; see RENEWAL in
@@ -19,8 +20,8 @@
 #define RENEWAL_ELECTIONS 2u
 /* An unfinished repair is reported at most once in this many election timeouts. */
 #define REPORT_ELECTIONS 5u
-/* A recovery skips this many eras, because a peer may have fenced the registers with an era beyond
- * the roster's. */
+/* A recovery skips this many eras. A peer may already have moved its registers to a later era
+ * than this node's roster shows, and the new cluster's era must be above that. */
 #define ERAS_UNSEEN 1024u
 
 /* Passes a decision (LEARN) or a vote (ADOPT) to the Paxos core. Returns false if there is no room
@@ -155,8 +156,9 @@ bool repair_can_recover(const struct repair *repair)
     return repair->view->applied > 0 || (first != NULL && first->slot == 1);
 }
 
-/* Finds the first configuration after `slot` that is intact in the damaged journal, and not
- * outdated. If there is none, it makes one from the latest roster. */
+/* Finds the first configuration after `slot` that is intact in the damaged journal, and whose
+ * epoch is above the applied one. If there is none, it makes a configuration from the latest
+ * roster. */
 static void repair_next_configuration(struct repair *repair, decree_slot slot,
                                       struct decree_members *next)
 {
@@ -175,9 +177,12 @@ static void repair_next_configuration(struct repair *repair, decree_slot slot,
         next->ids[i] = latest->members[i].id;
 }
 
-/* In a recovery, decides a slot whose votes are all lost. Returns false if there is no room now. If
- * the slot had a configuration, a substitute takes its place. Otherwise all later configurations
- * would have no effect, and neither would the commands of their members. */
+/* In a recovery, decides a slot whose votes are all lost. Returns false if there is no room now.
+ *
+ * The slot normally gets a no-op. But if the epoch of the next known configuration shows that
+ * one is missing, the slot gets a substitute configuration. Without it, the later configurations
+ * would have no effect, and neither would the commands of their members.
+ */
 static bool repair_fill_slot(struct repair *repair, decree_slot slot)
 {
     const struct membership *now = &repair->view->configured;
@@ -216,7 +221,7 @@ static void repair_draft_alone(struct repair *repair)
     self.folder = repair->view->folder;
     roster_copy(next, latest);
     next->next_version = 0;
-    /* The roster may lack the machine's version, if the file "members" was lost. */
+    /* The roster may have an older version than the machine, if the file "members" was lost. */
     if (repair->view->version > roster_version(next))
         next->machine_version = repair->view->version;
     next->epoch = repair->view->applied_epoch + 1;
@@ -302,9 +307,9 @@ struct survey_answer repair_answer(const struct repair *repair, struct survey_as
 
 /* ---- answers ---- */
 
-/* Merges a member's answer about how far its promises, decisions and votes go. A node votes only a
- * limited number of slots ahead of the decided ones, so its last vote also proves that earlier
- * slots are decided. */
+/* Merges a member's answer about how far its promises, decisions and votes go. A node votes at
+ * most `window` slots ahead of the decided ones. So its last vote also proves that the slots up
+ * to `window` before it are decided. */
 static void survey_merge_bounds(struct repair *repair, const struct survey_answer *answer,
                                 uint32_t member)
 {
@@ -457,8 +462,9 @@ static bool survey_take_next(struct repair *repair, struct survey *survey)
     return survey->missing != survey->next;
 }
 
-/* Adopts the votes for a range of slots, once all members have answered. Slots that a member has
- * applied already are fetched by follow.h instead. */
+/* Adopts the votes for a range of slots, once all members have answered. A member reports no
+ * votes for slots that it has applied already. Those slots are fetched as decisions instead
+ * (follow.h). */
 static void survey_take_page(struct repair *repair, struct survey *survey)
 {
     struct decree_pvalue promise = {.ballot = survey->promised};
@@ -476,7 +482,7 @@ static void survey_take_page(struct repair *repair, struct survey *survey)
 }
 
 /* Advances the survey. It first asks how far the members' decisions go, and only then for their
- * votes, so the votes are no older than the decisions. */
+ * votes. So for each slot that was reported as decided, the votes are read after the decision. */
 static void survey_turn(struct repair *repair)
 {
     const struct standing *standing = &repair->view->standing;

@@ -2,22 +2,27 @@
 /* member_repair.h -- repairs a node that has lost records.
  *
  * Such a node is in doubt: it may have forgotten promises and votes, so it gives no new ones. It
- * learns decisions like a learner, under a new incarnation. Its doubt ends in one of two ways,
- * whichever comes first.
+ * learns decisions like a learner, under a new incarnation. Its doubt ends by a survey or by a renewal,
+ * whichever is complete first.
  *
- * SURVEY needs all members, but no leader, so it also works when all are damaged. Every promise and vote that
- * has counted is at a second member, because quorums have at least two. The node asks all members for theirs,
- * also for those in their damaged journals. It takes over the highest promise, and in each slot the vote in
- * the highest ballot. So it has at least what it had. A vote that it never gave does no harm: a leader has
- * proposed it, so it is safe in its ballot, and only a p2b counts towards a decision. In a slot that was
- * decided before the question, that vote is the decision. If such a slot has no vote left, the doubt stays.
+ * A SURVEY needs all members, but no leader, so it also works when all are damaged. The node asks all members for
+ * their promises and votes, including those in their damaged journals. It adopts the highest promise, and in each slot
+ * the vote with the highest ballot. That is safe for these reasons:
  *
- * RENEWAL needs a leader, but not all members. The leader notes the doubt in the roster and begins a move among
- * the same voters. Whatever the node has forgotten belongs to earlier configurations, whose slots are all
- * decided then, and to earlier eras of the registers, which are fenced. When it has applied the end of the
- * move, it promises the ballot that has decided it, so that it votes for no leader of the past.
+ *   - Quorums have at least two members. So each promise or vote that has counted also exists at another member, and
+ *     the node ends up with at least what it had.
+ *   - Adopting a vote that the node never gave does no harm. A leader has proposed that value, so it is safe in its
+ *     ballot, and only a p2b counts towards a decision.
  *
- * RECOVERY makes a new cluster of one node. It is a survey of that node alone, which takes every vote as
+ * If a slot was decided before the survey asked, the adopted vote is the decision. If no member has a vote left for
+ * such a slot, the doubt stays.
+ *
+ * A RENEWAL needs a leader, but not all members. The leader notes the doubt in the roster, and begins a change of voters
+ * (a "move") in which the voters stay the same. After the move, nothing that the node has forgotten matters any more: all
+ * slots of the earlier configurations are decided, and the earlier eras of the registers are fenced off. When the node has
+ * applied the end of the move, it promises the ballot in which that end was decided. So it votes for no leader of the past.
+ *
+ * A RECOVERY makes a new cluster of one node. It is a survey of that node alone, which takes every vote as
  * decided, and then decides a roster with a new identity.
  *
  * The registers do their part in register/register_members.h.

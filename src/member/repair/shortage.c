@@ -90,8 +90,8 @@ bool shortage_is_on(const struct shortage *shortage, const struct shortage_peers
 
 /* ---- states ---- */
 
-/* Returns the set of the peers that have lately shown a whole state which contains this
- * member's. */
+/* Returns the set of the peers that have lately proved that they have a whole state, and that it
+ * includes everything in this member's state. */
 static uint32_t shortage_proved(const struct shortage *shortage, uint64_t now_ns)
 {
     uint32_t proved = 0;
@@ -101,8 +101,9 @@ static uint32_t shortage_proved(const struct shortage *shortage, uint64_t now_ns
     return proved;
 }
 
-/* If the journal waits for space (is_stuck), the member needs room even though it may lack no slot.
- * Only replacing its state can make any, so it then also asks peers that are not ahead. */
+/* Normally only peers that are ahead are asked. But if the journal waits for space (is_stuck),
+ * the member needs room even if it lacks no slot, and only replacing its state can make room. So
+ * it then also asks peers that have applied exactly as much. */
 bool shortage_asks(struct shortage *shortage, const struct shortage_peers *peers, uint64_t now_ns)
 {
     uint32_t givers = peers->ahead | (shortage->room.is_stuck ? peers->level : 0);

@@ -1,17 +1,20 @@
 /* SPDX-License-Identifier: MIT */
 /* shortage.h -- decides what a member does when its disk has no room for its peers' commands. It does no I/O.
  *
- * The peers may have larger disks. If the member took all their commands, it would have no room left for a checkpoint, and could
- * never free anything. It could not reach a later deletion either, because all the writes before it come first. So the member:
+ * The peers may have larger disks. If the member took all their commands, it would have no room left for a checkpoint, and
+ * could never free anything. A later deletion would not help, because the member must apply all writes before it first. So
+ * the member takes up to three steps:
  *
- *  1. pauses. It drops the commands for which it has no room, unless the other voters need its vote for a quorum.
- *  2. asks its peers in turn for their state, and learns its size from the first piece. It takes a state that fits beside its own.
- *  3. gives up its own state, if a peer's state fits only in the place of it. Its owner deletes the machine's files, and starts
- *     it again. It then lacks its state as after damage, and takes a peer's.
+ *  1. It pauses. It drops the commands for which it has no room, unless the other voters need its vote for a quorum.
+ *  2. It asks its peers in turn for their state. The first piece of a state tells its size. The member takes a state that
+ *     fits on the disk beside its own.
+ *  3. If a peer's state fits only in place of its own, it gives up its own. The engine's owner deletes the machine's files,
+ *     and starts the member again. The member then lacks its state as after damage, and takes a peer's.
  *
- * SAFETY. To drop a message is always safe. Step 3 leaves journal and checkpoint alone, so the member keeps all its promises and
- * votes. But its state may stand for decided slots that no journal has any more. So voters that are a quorum without it must each
- * have shown a whole state that contains its own, within the last seconds, and they must be able to vote.
+ * SAFETY. To drop a message is always safe. Step 3 leaves journal and checkpoint alone, so the member keeps all its promises
+ * and votes. But its state may include decided slots that no journal has any more. So step 3 needs a quorum of other voters.
+ * Each of them must be able to vote. Each must also have shown, within the last seconds, that it has a whole state which
+ * includes everything in the member's own.
  */
 #ifndef DECREE_MEMBER_SHORTAGE_H
 #define DECREE_MEMBER_SHORTAGE_H
@@ -40,8 +43,9 @@ struct shortage_room { /* the free disk space, as the owner has measured it */
     uint64_t instead_bytes;
     bool is_tight; /* Checkpoints come early, to free room. */
     bool is_stuck; /* The journal waits for space. */
-    /* A whole state of this size fits beside the present one. It may be larger than beside_bytes,
-     * because the present state then needs no further checkpoint. */
+    /* A peer's whole state of this size fits beside the present state. This may be more than
+     * beside_bytes, because the present state will be replaced, and so needs no room for another
+     * checkpoint. */
     uint64_t whole_bytes;
 };
 
@@ -71,10 +75,8 @@ struct shortage { /* begins as all zero, and then limits nothing */
 
     uint32_t asked_seat; /* the seat, minus 1, of the peer that was asked last */
     uint64_t ask_ns;     /* the earliest time of the next request for a state */
-    bool
-        /* A transfer of only the changes does not fit, so the next request is for the whole
-         * state. */
-        wants_whole;
+    /* A transfer of only the changes does not fit, so the next request is for the whole state. */
+    bool wants_whole;
     bool asks_whole; /* The last request was for the whole state. */
     /* Until this time, each peer counts as having a whole state that contains this member's. The
      * index is the seat minus 1. */
@@ -97,8 +99,9 @@ bool shortage_admits_at_once(struct shortage *shortage, uint64_t bytes);
 bool shortage_admits(struct shortage *shortage, const struct shortage_peers *peers, uint64_t bytes,
                      bool is_vote, uint64_t now_ns);
 
-/* Returns true if the member should not vote in a slot after a gap in its log, because its disk is
- * nearly full. It could not apply such a command, so each checkpoint would write the vote again. */
+/* Returns true if the member's disk is nearly full, so that it should not vote in slots that
+ * come after a gap in its log. It could not apply such a command before the gap is filled. Until
+ * then, each checkpoint would write the vote to the journal again. */
 bool shortage_shuns_gaps(const struct shortage *shortage, const struct shortage_peers *peers);
 
 /* Returns true if the member has dropped its peers' commands for SHORTAGE_WAIT_NS, and the cluster

@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* cluster_spec.h -- parses the list of a cluster's members from one string:
+/* cluster_spec.h -- parses the list of a cluster's members from one string, such as
  * "n1=127.0.0.1:7001,n2=[::1]:7002".
  *
- * The members get the ids 1, 2, ... in the order of the string, which must be the same on all
- * nodes. A name is one word that needs no quotes, because log lines, the protocol of the ordered log and
- * printed commands contain it. A host is a name or an address, one of IPv6 in brackets.
- * An address may begin with http://, which means nothing, or with https://. Ids do not depend on addresses.
+ * The members get the ids 1, 2, ... in the order of the string, so that order must be the same
+ * on all nodes. The ids do not depend on the addresses.
+ *
+ * A member's name is one word that needs no quotes, because it appears in log lines, in the
+ * protocol of the ordered log and in printed commands. A host is a name or an IP address, and an
+ * IPv6 address is written in brackets. An address may begin with https:// to require TLS, or
+ * with http://, which has no effect.
  */
 #ifndef DECREE_NODE_CLUSTER_SPEC_H
 #define DECREE_NODE_CLUSTER_SPEC_H
@@ -41,9 +44,9 @@ struct cluster_spec {
     struct cluster_member members[DECREE_MEMBERS_MAX];
 };
 
-/* Parses text into ret_spec. With addresses_optional, names alone are enough, which suits nodes
- * that need no network. After the error INVALID, sentence says what is wrong with which part. It
- * has room for SENTENCE_BYTES. */
+/* Parses `text` into ret_spec. With addresses_optional, an entry may be a name without an
+ * address, which suits nodes that need no network. On the error INVALID, `sentence` gets a
+ * message that says which part of the text is wrong, and why. It needs room for SENTENCE_BYTES. */
 int cluster_spec_parse(struct cluster_spec *ret_spec, const char *text, bool addresses_optional,
                        char *sentence);
 
@@ -74,14 +77,16 @@ decree_node_id cluster_spec_find(const struct cluster_spec *spec, const char *na
 /* Returns the member's name for log lines, or "?" for an unknown id. */
 const char *cluster_spec_name(const struct cluster_spec *spec, decree_node_id id);
 
-/* Returns the number that tells this cluster from others, on the wire and on disk. It covers the
- * token, the names in their order, and the quorum sizes. Nodes that disagree on these must not work
- * together, because their votes would not mean the same. It is never 0. */
+/* Returns the cluster id, which distinguishes this cluster from others in messages and on disk.
+ * It is a hash of the token, the members' names in their order, and the quorum sizes, and is
+ * never 0. Nodes that disagree on any of these must not work together, because they would count
+ * votes differently. */
 uint64_t cluster_spec_id(const struct cluster_spec *spec, const char *token,
                          uint32_t prepare_quorum, uint32_t vote_quorum);
 
-/* Writes the token and the result of cluster_spec_id() as the text that data directories store, and
- * returns the id. A quorum of 0 means a majority. ret_text has CLUSTER_IDENTITY_BYTES. */
+/* Writes the text by which a data directory identifies its cluster. The text consists of the
+ * token and the result of cluster_spec_id(), which is also returned. A quorum of 0 means a
+ * majority. ret_text needs room for CLUSTER_IDENTITY_BYTES. */
 uint64_t cluster_spec_identity(const struct cluster_spec *spec, const char *token,
                                uint32_t prepare_quorum, uint32_t vote_quorum, char *ret_text);
 

@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: MIT */
-/* roster.h -- defines the roster, which lists the members of a cluster with their names, addresses and data
- * directories.
+/* roster.h -- defines the roster, which lists the members of a cluster with their names, addresses
+ * and data directories.
  *
- * A roster travels in the notes of a configuration (<decree/paxos.h>), so the log agrees on it, and every
- * checkpoint holds it. The roster of epoch 0 comes from the settings of the first members, the founders.
- * The first one in the log gives the cluster its identity.
+ * A roster is stored in the `notes` field of a configuration (<decree/paxos.h>). So the members
+ * agree on it through the log, and every checkpoint holds it. The roster of epoch 0 comes from the
+ * settings of the first members, the founders. The first roster in the log gives the cluster its
+ * identity.
  *
  *     id = 32 * epoch + seat      epoch: that of the roster that has added the member; seat: 1 to 31
  *
- * So no id is used twice, and an id shows whether a stranger was removed or is still unknown. A seat is
- * free again when its member has left.
+ * A seat is free again when its member has left, but no id is used twice. If a sender is not in
+ * the roster, the epoch in its id shows whether it was removed, or was added by a later roster.
  *
  * BYTES. Numbers are varints; a text is its size and its bytes.
  *
@@ -17,9 +18,10 @@
  *     founders, era; four pairs of quorums: first, now, before, next; number of members
  *     each member: id, flags, public id, folder, renewed, renewed era, name, host, port, urls
  *
- * The bits of the flags from 16 on are next_version. Earlier releases pass them on unchanged. A roster with a
- * machine_version has version 2, and that number follows the version. No release before 0.4.0 can read it. Commit
- * f5ac819d is the first that writes either.
+ * next_version is stored in the flags, from bit 16 on. Earlier releases pass these bits on
+ * unchanged. If machine_version is not 0, the format has version 2, and machine_version follows
+ * that 2. No release before 0.4.0 can read version 2. Commit f5ac819d is the first that writes
+ * next_version or machine_version.
  */
 #ifndef DECREE_NODE_ROSTER_H
 #define DECREE_NODE_ROSTER_H
@@ -39,15 +41,16 @@
 /* What the release of a member can do. Each level includes those before it. A feature that changes commands, records
  * or messages is used only when all members have its level; see engine_level(). */
 enum feature_level {
-    /* The release has no rosters and no greetings. A roster with an identity locks it out. */
+    /* The release has no rosters and no greetings. It cannot take part in a cluster whose roster
+     * has an identity. */
     FEATURES_0_1 = 1,
     /* The release applies the commands about users, which earlier ones skip. */
     FEATURES_USERS,
     /* The release can handle several versions of a register in one message (register/run.h). */
     FEATURES_0_2,
-    /* The release detects old data directories (marks.h) and diverged members (engine_compare.h).
-     * It has the sum of commands in checkpoints, lists and deletes of registers, and etcd's
-     * hash. */
+    /* The release detects old copies of data directories (marks.h) and diverged members
+     * (engine_compare.h). It stores the sum of commands in checkpoints, can list and delete
+     * registers, and computes etcd's hash. */
     FEATURES_0_3,
     /* The release knows what has changed in commands since 0.3.0. Commit ae88db50 is the first with
      * this level. */
@@ -68,7 +71,8 @@ enum roster_member_flag {
     ROSTER_VOTER = 1 << 0, /* without this flag, the member is a learner */
     /* The member has run, and the id of its data directory is known. */
     ROSTER_STARTED = 1 << 1,
-    /* A change has set the member's address, so settings do not override it. */
+    /* A change of members has set this member's address. The addresses in a node's settings then
+     * no longer override it. */
     ROSTER_PINNED = 1 << 2,
     ROSTER_JOINING = 1 << 3, /* a learner that is promoted when it has caught up */
     ROSTER_LEAVING = 1 << 4, /* This voter is removed when all joining members have caught up. */
@@ -85,13 +89,14 @@ struct roster_member {
     decree_node_id id;
     uint32_t flags;
     uint64_t public_id; /* the id that clients of the server see */
-    /* The random id of the member's data directory, or of its start if it has none. It is 0 if
-     * unknown. */
+    /* The random id of the member's data directory, or 0 if it is unknown. A member without a
+     * data directory gets a new id each time it starts. */
     uint64_t folder;
-    /* After the member has lost records, the others begin a new era for it (member_repair.h). This
-     * is its standing.doubt for the last such era. */
+    /* A member that has lost records may vote again only after a "renewal", in which the cluster
+     * begins a new era (member_repair.h). This field is the value of the member's standing.doubt
+     * at its last renewal. */
     uint64_t renewed;
-    uint64_t renewed_era; /* the number of that era */
+    uint64_t renewed_era; /* the era that the member's last renewal began */
     struct roster_contact contact;
 };
 
@@ -102,7 +107,8 @@ struct roster_quorums {
 enum roster_flag {
     /* A "move" is under way: the voters have changed, and still copy the registers. */
     ROSTER_MOVING = 1 << 0,
-    ROSTER_CHANGED = 1 << 1,  /* the settings of the founders are outdated */
+    /* The members have changed since the founding, so the founders' settings are outdated. */
+    ROSTER_CHANGED = 1 << 1,
     ROSTER_HAS_BASE = 1 << 2, /* the founders began with a state that is not in the log */
     ROSTER_FRESH = 1 << 3     /* no member has ever run a release without rosters */
 };
@@ -114,13 +120,16 @@ struct roster {
     uint64_t wire_id;  /* the transports' cluster id; never changes */
     uint64_t public_id;
     uint32_t flags;
-    /* This version of the machine is in force from this roster's slot on. 0 stands for the first
-     * version. */
+    /* The version of the state machine that applies from the slot in which this roster was
+     * decided. 0 stands for the first version. */
     uint32_t machine_version;
-    /* The members are asked to agree to this version (switcher.h). 0 means no version. */
+    /* The version of the state machine to which the members are asked to switch (switcher.h), or
+     * 0 if no switch is asked for. */
     uint32_t next_version;
     uint32_t founders; /* the number of founders, whose ids are 1, 2, ... */
-    uint64_t era;      /* rises with each change of voters, and with each renewal */
+    /* Rises with each change of voters, and when a member that has lost records is renewed
+     * (roster_member.renewed). */
+    uint64_t era;
     struct roster_quorums first_quorums, quorums;
     /* During a change of voters (ROSTER_MOVING), these are the quorums of the former voters. They
      * are never 0 then. */
@@ -173,14 +182,16 @@ bool roster_has_dismissed(const struct roster *roster, decree_node_id id);
  * pending. */
 bool roster_is_at_rest(const struct roster *roster);
 
-/* roster_quorum_sizes() returns the sizes of the quorums for this number of voters, with majorities
- * in place of zeros. roster_quorums_fit() returns whether they are safe. roster_quorums_need()
- * returns the larger one, which is the number of voters that a cluster needs to work. */
+/* roster_quorum_sizes() returns the actual quorum sizes for this number of voters: a size of 0
+ * becomes a majority. roster_quorums_fit() returns true if these sizes are safe.
+ * roster_quorums_need() returns the larger of the two sizes, which is how many voters must run
+ * for the cluster to work. */
 struct roster_quorums roster_quorum_sizes(struct roster_quorums quorums, uint32_t voters);
 bool roster_quorums_fit(struct roster_quorums quorums, uint32_t voters);
 uint32_t roster_quorums_need(struct roster_quorums quorums, uint32_t voters);
 
-/* Converts the roster to the struct with which the cores of node `self` count quorums. */
+/* Converts the roster to a struct membership, which the protocol cores of node `self` use to
+ * count quorums. */
 void roster_membership(const struct roster *roster, decree_node_id self,
                        struct membership *ret_membership);
 
@@ -200,7 +211,8 @@ bool roster_decode(const void *data, size_t size, struct roster *roster);
 
 bool roster_contact_is_valid(const struct roster_contact *contact);
 
-/* Returns true if the first URL, which members call, demands TLS. */
+/* Returns true if the contact's first URL requires TLS. That is the URL to which the other
+ * members connect. */
 bool roster_contact_is_https(const struct roster_contact *contact);
 
 /* roster_encode() encodes the roster alone. roster_command() encodes the command that makes it the
@@ -208,8 +220,9 @@ bool roster_contact_is_https(const struct roster_contact *contact);
 struct decree_value *roster_encode(const struct roster *roster);
 struct decree_value *roster_command(const struct roster *roster);
 
-/* Returns a value for up to size bytes, and a writer for them; NULL without memory. roster_value_end()
- * sets its size. */
+/* roster_value_begin() allocates a value with room for `size` bytes, and sets up a writer that
+ * fills it. It returns NULL without memory. roster_value_end() then sets the value's size to
+ * what was written. */
 struct decree_value *roster_value_begin(size_t size, struct writer *ret_writer);
 struct decree_value *roster_value_end(struct decree_value *value, const struct writer *writer);
 

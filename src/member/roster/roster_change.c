@@ -82,8 +82,8 @@ static uint32_t edit_running(const struct edit *edit)
     return roster_set_of_seats(edit->next, edit->health.running);
 }
 
-/* Returns true if enough members of the set run for a cluster with this many voters, and otherwise
- * refuses the change. */
+/* Returns true if the running members of `set` are a quorum in a cluster with this many voters.
+ * Otherwise it refuses the change. */
 static bool edit_check_running(const struct edit *edit, uint32_t set, uint32_t voters)
 {
     return membership_size(set & edit_running(edit)) >=
@@ -91,8 +91,9 @@ static bool edit_check_running(const struct edit *edit, uint32_t set, uint32_t v
            roster_refuse(edit->outcome, ROSTER_REFUSED_UNHEALTHY);
 }
 
-/* Returns true if enough members of the set have ever started for a cluster with this many voters,
- * and otherwise refuses the change. A founder has its name from the beginning, so it counts. */
+/* Returns true if the members of `set` that have ever started are a quorum in a cluster with
+ * this many voters. Otherwise it refuses the change. A founder always counts as started, because
+ * it has a name from the beginning. */
 static bool edit_check_started(const struct edit *edit, uint32_t set, uint32_t voters)
 {
     uint32_t started = roster_set(edit->next, ROSTER_STARTED);
@@ -206,7 +207,9 @@ static void edit_remove_learner(const struct edit *edit, uint32_t index)
         bool majorities = next->quorums.prepare == 0 && next->quorums.vote == 0;
 
         next->next_quorums = next->quorums;
-        /* Fixed quorum sizes may not be safe with more voters. */
+        /* Cancel the pending change: the leaving voters stay. With fixed quorum sizes, the other
+         * joining learners are not promoted either, because those sizes may be unsafe with more
+         * voters. */
         for (uint32_t i = 0; i < next->count; i++)
             next->members[i].flags &= ~(uint32_t)(ROSTER_LEAVING |
                                                   (majorities ? 0 : ROSTER_JOINING));
@@ -265,8 +268,8 @@ static bool edit_promote(const struct edit *edit, uint32_t index)
     return true;
 }
 
-/* Replaces a member by a new one. A voter that gives up its address stops at once, so the others
- * must be enough without it. */
+/* Replaces a member by a new one. If the new member takes over a voter's address, the old voter
+ * stops at once. In that case the other running voters must be a quorum without it. */
 static bool edit_replace(struct edit *edit, uint32_t index)
 {
     struct roster_member *old = &edit->next->members[index];

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* roster_change.h -- computes the next roster, for a change that an operator asks for or a step
- * that follows from it. A "move" is the time in which new voters copy from the former ones.
+/* roster_change.h -- computes the next roster, either for a change that an operator asks for, or
+ * for a later step of such a change. A "move" is the period in which the new voters copy the
+ * registers from the former voters. REPLACE and SET take three steps:
  *
- *     REPLACE, SET          new members are joining learners, old voters are leaving
- *     roster_advance()      when all have caught up, the votes pass to them in one step: a move begins
- *     roster_settle()       when the voters have copied the registers, removed members are dropped
+ *     roster_change_apply()  adds the new members as joining learners, and marks old voters as leaving
+ *     roster_advance()       when the learners have caught up, swaps the voters in one step: a move begins
+ *     roster_settle()        when the voters have copied the registers, drops the removed members
  *
- * ADD of a voter, REMOVE of a voter and PROMOTE begin their move at once. All functions edit a copy of the
- * present roster whose epoch is already the next one.
+ * ADD of a voter, REMOVE of a voter and PROMOTE begin their move at once. All functions edit a
+ * copy of the present roster, in which the caller has already raised the epoch.
  */
 #ifndef DECREE_NODE_ROSTER_CHANGE_H
 #define DECREE_NODE_ROSTER_CHANGE_H
@@ -17,8 +18,10 @@
 
 enum roster_change_kind {
     ROSTER_ADD = 1, /* adds contacts[0] */
-    ROSTER_REMOVE, /* This removes the target. If the target is joining, all leaving voters stay. */
-    ROSTER_UPDATE, /* target gets the address of contacts[0] */
+    /* Removes the target. Removing a joining learner also cancels the removal of all leaving
+     * voters. */
+    ROSTER_REMOVE,
+    ROSTER_UPDATE,  /* target gets the address of contacts[0] */
     ROSTER_PROMOTE, /* gives the target a vote */
     /* This replaces the target by contacts[0]. If no contact is given, the new member gets the
      * target's name and address. */
@@ -36,8 +39,8 @@ struct roster_change {
     decree_node_id target_id;   /* if not 0, this names the target instead */
     bool learner, auto_promote; /* These apply to ADD. auto_promote implies learner. */
     bool strict;                /* refuse a change that leaves too few running voters */
-    /* An ADD is refused if it would make more learners than this. Those that will be promoted
-     * automatically do not count. 0 means no limit. */
+    /* An ADD is refused if the cluster would then have more learners than this. Learners that
+     * will be promoted automatically do not count. 0 means no limit. */
     uint32_t learners_max;
     bool sets_quorums;             /* A SET changes the quorums too. */
     struct roster_quorums quorums; /* the new quorums of a SET */
@@ -96,8 +99,8 @@ bool roster_refuse(struct roster_outcome *outcome, enum roster_refusal refusal);
 
 /* ---- moves, in which new voters copy from the former ones ---- */
 
-/* Begins a change of voters: notes the present voters and quorums, which the caller then changes.
- * No other such change may be under way. */
+/* Begins a change of voters by recording the present voters and quorums as the former ones. The
+ * caller then sets the new ones. No other change of voters may be under way. */
 void roster_begin_move(struct roster *next);
 
 /* Passes the votes to the joining members once they have caught up, and sets the next quorums.

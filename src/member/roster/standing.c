@@ -13,8 +13,8 @@
 /* A data directory from an earlier release has no start_bound, so its member is assumed to have
  * started fewer times than this. */
 #define STARTS_UNKNOWN 65536u
-/* This limits standing.doubt, from which incarnations continue, because the registers have only 24
- * bits for an incarnation. */
+/* The highest allowed value of standing.doubt. A node that has lost records numbers its next
+ * incarnations from standing.doubt on, and the registers have only 24 bits for an incarnation. */
 #define DOUBT_MAX ((UINT32_C(1) << 24) - STARTS_UNKNOWN)
 
 enum { STANDING_FRESH = 1, STANDING_RECOVERING = 2 };

@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: MIT */
-/* standing.h -- defines a node's standing: its id, its roster, and whether it has lost records. The node must know
- * these before it reads its journal, and even if it cannot. These are the contents of the file "members"
- * (journal/members_file.h):
+/* standing.h -- defines a node's standing: its id, its roster, and whether it has lost records.
+ * The node needs these facts before it reads its journal, and also if the journal is unreadable.
+ * So they are kept in a file of their own, "members" (journal/members_file.h):
  *
  *     varints: version: 1, self, flags (1 fresh, 2 recovering), start bound, doubt; then the roster
  *
- * The flags 64 and 128 are the two steps of enum standing_divergence; 256 is saves_sums. Commit eca6e676 is the
- * first that writes them.
+ * The flags 64 and 128 are the two steps of enum standing_divergence; 256 is saves_sums. Commit
+ * eca6e676 is the first that writes them.
  *
- * A node that has agreed to a switch of its machine, or knows of one, writes version 2, and agreed_version follows the
- * version. So a release that knows nothing of switches refuses the folder; see switcher.h. Commit f5ac819d is the first
+ * The format has version 2 once the node has agreed to a switch of its state machine's version, or
+ * knows of such a switch (switcher.h). agreed_version then follows that 2. A release that cannot
+ * switch does not know version 2, and so refuses the data directory. Commit f5ac819d is the first
  * that writes version 2.
  */
 #ifndef DECREE_NODE_STANDING_H
@@ -17,15 +18,15 @@
 
 #include "roster.h"
 
-/* standing.start_bound is set this far above the node's incarnation, so that few starts have to
- * raise it. */
+/* When standing.start_bound is raised, it is set this far above the node's incarnation. So the
+ * stored bound has to change at only few starts. */
 #define STANDING_STARTS 1024u
 
 /* The steps in the repair of a node whose state has differed from a majority's. */
 enum standing_divergence {
     STANDING_FILES_WRONG = 1, /* a start must set journal and checkpoints aside */
-    /* Journal and checkpoints are set aside. The repair uses the votes in them, but not the
-     * decisions. */
+    /* The journal and the checkpoints have been set aside. The repair uses the votes in these
+     * files, but not their decisions. */
     STANDING_FILES_ASIDE
 };
 
@@ -36,8 +37,8 @@ struct standing {
     bool recovering; /* The node is making a new cluster of itself alone. */
     /* All incarnations of the node are below this number. It is 0 if unknown. */
     uint64_t start_bound;
-    /* If this is not 0, the node has lost records, and must not vote. Its incarnations continue
-     * from this number. */
+    /* If this is not 0, the node has lost records, and must not vote. The value is above all its
+     * earlier incarnations, and the node numbers its next incarnations from it. */
     uint64_t doubt;
     enum standing_divergence diverged; /* 0 if the node has not diverged */
     /* All members were seen to run a release that can read the sum of commands in a checkpoint
@@ -48,15 +49,17 @@ struct standing {
     struct roster roster;
 };
 
-/* Returns true if the peers can repair this node. They cannot if it may have had the only copy of a
- * vote or promise that counted. */
+/* Returns true if the peers can repair this node. They cannot if the node is or just was a voter
+ * and a quorum has the size 1. The node may then have had the only copy of a vote or promise
+ * that counted. */
 bool standing_can_repair(const struct standing *standing);
 
-/* Records that the node has lost records. This must be durable before its journal is set aside. */
+/* Marks in the standing that the node has lost records. The standing must be stored durably
+ * before the node's journal is set aside. */
 void standing_doubt(struct standing *standing);
 
-/* Returns true if standing->doubt, from which the node's incarnations continue, is too close to the
- * highest incarnation that the registers allow. No engine may start then. */
+/* Returns true if the node has almost used up the incarnation numbers that the registers allow,
+ * because standing->doubt is too high. No engine may start then. */
 bool standing_is_spent(const struct standing *standing);
 
 /* Encodes a standing as the contents of the file "members". Returns NULL without memory. */

@@ -22,8 +22,9 @@ static enum owner_verdict take_alone(struct owner_plan *plan, const struct owner
     return exists(&flags->alone) ? OWNER_IS_KNOWN : OWNER_LACKS_ADDRESS;
 }
 
-/* Returns true if the flags give the folder's member a new name, which etcd allows. But the name of
- * another member more likely means a start with the wrong folder. */
+/* Returns true if the flags rename the member that owns the data directory, which etcd allows.
+ * The name of another member is not taken as a new name, because it more likely means a start
+ * with the wrong directory. A start that forces a new cluster may take any name. */
 static bool is_renamed(const struct owner_flags *flags, const struct folder_members *known)
 {
     decree_node_id namesake = flags->given_name != NULL
@@ -35,8 +36,8 @@ static bool is_renamed(const struct owner_flags *flags, const struct folder_memb
 }
 
 /* Puts the members that the data directory knows into the plan. If the flags rename this member,
- * only clients see the new name. Any other name from the flags is later compared with the
- * directory's. */
+ * the new name is only shown to clients. Otherwise the name from the flags goes into the plan,
+ * and the start later checks it against the name that the directory has stored. */
 static void take_folder_members(struct owner_plan *plan, const struct owner_flags *flags,
                                 const struct folder_members *known)
 {
@@ -55,8 +56,9 @@ static void take_folder_members(struct owner_plan *plan, const struct owner_flag
 
 /* ---- a folder of etcd ---- */
 
-/* Plans the start on a folder that was etcd's. etcd ignores its flags for members once it has data,
- * so they may have been wrong for years. */
+/* Plans the start on a data directory that belonged to an etcd. The members come from the
+ * directory, not from the flags. etcd ignores the flags that list members once it has data, so
+ * those flags may have been wrong for years. */
 static enum owner_verdict plan_inherited(struct owner_plan *plan, const struct owner_flags *flags,
                                          const struct owner_folder *folder)
 {
@@ -77,8 +79,9 @@ static enum owner_verdict plan_inherited(struct owner_plan *plan, const struct o
 
 /* ---- a restored folder ---- */
 
-/* Plans the start after a restore without a list of members. In etcd, that makes a cluster of one.
- * But a member that once joined a cluster may still have the flags for joining. */
+/* Plans the start after a restore that named no members. As in etcd, such a restore makes a
+ * cluster of one. So etcd's flags for joining are ignored here: they may be left over from the
+ * time when the member joined its old cluster. */
 static enum owner_verdict plan_restored_alone(struct owner_plan *plan,
                                               const struct owner_flags *flags,
                                               enum owner_verdict verdict)
@@ -98,9 +101,10 @@ static enum owner_verdict plan_restored_alone(struct owner_plan *plan,
     return OWNER_IS_KNOWN;
 }
 
-/* Plans the start on a data directory that may have been restored. etcd's flags count only at the
- * first start, and a restore counts as that start. A list with the same names may have new
- * addresses. */
+/* Plans the start on a data directory that may have been restored. The members that the restore
+ * has named take precedence over etcd's flags. Those flags count only at the first start, and
+ * the restore was that start. But if the flags list the same names as the restore, their list is
+ * used, because it may have newer addresses. */
 static enum owner_verdict plan_restored(struct owner_plan *plan, const struct owner_flags *flags,
                                         const struct owner_folder *folder,
                                         enum owner_verdict verdict)
@@ -121,9 +125,10 @@ static enum owner_verdict plan_restored(struct owner_plan *plan, const struct ow
 
 /* ---- a folder that knows its members ---- */
 
-/* Returns true if the members that the data directory knows are used instead of the flags. etcd's
- * flags count only at the first start. decree's own options must match the directory until the
- * members change, so that a start with the wrong directory is noticed. */
+/* Returns true if the start takes the members from the data directory instead of the flags. With
+ * etcd's flags it usually does, because they count only at the first start. With decree's own
+ * options it does so only after the members have changed. Until then the options are checked
+ * against the directory, so that a start with the wrong directory is noticed. */
 static bool is_trusted(const struct owner_flags *flags, const struct owner_folder *folder)
 {
     const struct folder_members *known = &folder->known;
@@ -136,9 +141,10 @@ static bool is_trusted(const struct owner_flags *flags, const struct owner_folde
            (known->cluster.count == 1 && folder->is_nested);
 }
 
-/* Plans a start with the members that the folder knows. The member starts as one that joins, so its
- * settings are not compared with its folder. A usable list still counts, because it may have new
- * addresses of founders. */
+/* Plans a start with the members that the data directory knows. It sets `join`, because the
+ * settings of a member that joins are not checked against its directory. If the flags have a
+ * usable list of members, that list is still used, because it may have new addresses of the
+ * founders. */
 static enum owner_verdict plan_known(struct owner_plan *plan, const struct owner_flags *flags,
                                      const struct folder_members *known)
 {
@@ -158,13 +164,16 @@ static enum owner_verdict plan_with_list(struct owner_plan *plan, const struct o
 
     take_members(plan, &flags->listed);
     plan->join_exactly = flags->list_is_exact;
-    if (flags->is_offline) /* the folder has at most the members of an interrupted restore */
+    /* A restore ignores the members that the directory knows, since they can only be left from
+     * an interrupted restore. */
+    if (flags->is_offline)
         return verdict;
     return is_trusted(flags, folder) ? plan_known(plan, flags, &folder->known)
                                      : plan_restored(plan, flags, folder, verdict);
 }
 
-/* As in etcd, a member that has data does not ask the DNS. */
+/* Plans a start whose flags ask the DNS for the members. As in etcd, a member that already has
+ * data does not ask the DNS. */
 static enum owner_verdict plan_with_dns(struct owner_plan *plan, const struct owner_flags *flags,
                                         const struct owner_folder *folder)
 {

@@ -1,18 +1,19 @@
 /* SPDX-License-Identifier: MIT */
-/* owner_plan.h -- decides which list of members a start uses, and which of them owns the data
- * directory.
+/* owner_plan.h -- decides which list of members a start uses, and which of these members owns the
+ * data directory.
  *
- * The flags and the folder may both name the members, and they often disagree, because flags stay in a script for years. The
- * first of these cases that fits decides:
+ * Both the flags and the directory may name the members. They often disagree, because flags stay in
+ * a script for years. The first of these cases that fits decides where the members come from:
  *
- *     1. the folder is inherited from etcd       its members count, and no flag does
- *     2. the member is one of --auto-join        the flags count, and replica_plan.h decides the rest
- *     3. the flags ask the DNS                   they count only while the folder has no data
- *     4. the folder knows its members            the member joins them; a usable list gives their addresses
- *     5. the folder was restored                 the members of the restore count
- *     6. the folder is new                       the list counts
+ *     1. the directory belonged to an etcd    from the directory; the flags are ignored
+ *     2. the member uses --auto-join          from the flags; replica_plan.h decides the rest
+ *     3. the flags ask the DNS                from the DNS, but only while the directory has no data
+ *     4. the directory knows its members      from the directory; a list in the flags may update addresses
+ *     5. the directory was restored           from the restore
+ *     6. the directory is new                 from the list in the flags
  *
- * The plan is pure: its caller reads the flags and the folder. start_plan.h then checks the result against the folder's identity.
+ * This module does no I/O: its caller reads the flags and the directory. start_plan.h then checks
+ * the result against the directory's identity.
  */
 #ifndef DECREE_MEMBER_OWNER_PLAN_H
 #define DECREE_MEMBER_OWNER_PLAN_H
@@ -37,7 +38,8 @@ struct owner_flags {
     struct folder_members listed;
     struct folder_members alone; /* a list with only this member */
     bool has_list;
-    bool list_is_exact; /* the list was printed by `member add` */
+    /* The list comes from the output of `member add`, so it must name all present members. */
+    bool list_is_exact;
     /* The list of members differs from etcd's default, so it conflicts with flags that ask the DNS
      * for the members. */
     bool list_excludes_dns;
@@ -48,7 +50,8 @@ struct owner_flags {
     bool has_own_join, has_own_list, has_own_token, has_own_founder_flags;
 };
 
-/* What the data directory says about the members. A list whose `self` is 0 does not exist. */
+/* What the data directory says about the members. If `self` is 0 in one of these lists, the
+ * directory has no such list. */
 struct owner_folder {
     struct folder_members known;    /* the members that the journal names */
     struct folder_members founders; /* the members that a restore has named */
@@ -83,8 +86,8 @@ struct owner_plan {
     const char *public_name;
     /* These fields are explained in host_members.h. */
     bool join, join_exactly;
-    /* The member's advertised address is to be used, because the cluster may know an earlier
-     * address of it. */
+    /* Use the address that this member advertises instead of its address in `cluster`, which may
+     * be out of date. */
     bool prefers_advertised;
     /* The cluster token of the restore is used, and not that of the flags. */
     bool has_founders_token;

@@ -9,8 +9,8 @@
 #include "members_file.h"
 #include "salvage.h"
 
-/* Turns the error of a file operation into a refusal. `error` is 0, or comes from a call that has
- * described it in start->failure. */
+/* Turns the error of a file operation into a refusal of the start, and returns 0 if `error` is
+ * 0. The call that failed must have described its error in start->failure. */
 static int check_file(struct start *start, int error)
 {
     start->failure.code = error;
@@ -90,8 +90,9 @@ static int stop_at_record(void *context, const struct decree_record *record)
     return DECREE_FULL;
 }
 
-/* Finds out whether the data directory has ever been used. A disk error must refuse the start, or
- * the directory would be mistaken for that of a founder from an earlier release. */
+/* Finds out whether the journal in the data directory has any records, and sets facts.is_unused.
+ * A disk error refuses the start. Otherwise the directory would count as used, and would be
+ * mistaken for that of a founder from a release without rosters. */
 static int find_use(struct start *start)
 {
     const struct identity *identity = &start->facts.identity;
@@ -242,8 +243,8 @@ static int load_checkpoint(struct start *start)
     return 0;
 }
 
-/* Returns the error of a machine on disk if it has failed, because that is the cause of whatever
- * has followed. Otherwise returns `error`. */
+/* If a state machine that keeps its state on disk has failed, this returns the machine's error,
+ * because that failure is the cause of any later error. Otherwise it returns `error`. */
 static int check_machine(struct start *start, int error)
 {
     int own = start_refuse_machine(&start->plan.refusal, engine_machine_trouble(*start->engine));
@@ -287,8 +288,9 @@ static int keep_members(struct start *start, const struct journal_members *membe
     return check_file(start, error);
 }
 
-/* Stores the plan's standing. A recovery is noted in it only when it is known to be possible,
- * because until then the peers can still repair the member. */
+/* Writes the plan's standing to the file "members". A recovery that this start has only asked
+ * for is left out, because it is not yet known to be possible. As long as no recovery is
+ * recorded, the peers can still repair the member. */
 static int keep_standing(struct start *start)
 {
     struct standing *standing = &start->plan.standing;
@@ -302,8 +304,8 @@ static int keep_standing(struct start *start)
                                     : keep_members(start, &members);
 }
 
-/* Moves the journal and checkpoints of a diverged member aside. The standing records that only
- * afterwards, so a start that is interrupted repeats it. */
+/* Moves the journal and checkpoints of a diverged member aside, and then records in the standing
+ * that this is done. With that order, a start that is interrupted repeats the move. */
 static int set_all_aside(struct start *start)
 {
     int error;
@@ -317,9 +319,10 @@ static int set_all_aside(struct start *start)
     return error != 0 ? error : lock_disk(start);
 }
 
-/* Moves the damaged files aside. The standing first records durably that records are lost, because
- * the directory looks intact afterwards. If the standing itself was lost, it is not written: a
- * later, ordinary start must not find a guessed one. */
+/* Moves the damaged files aside, and reads the rest again. Before the move, it notes durably in
+ * the standing that records were lost, because the directory looks intact afterwards. But if the
+ * stored standing is itself damaged, nothing is written: the present standing is only a guess,
+ * which a later, ordinary start must not find. */
 static int set_damage_aside(struct start *start)
 {
     int error = start_decide_repair(&start->plan, engine_roster(*start->engine),

@@ -25,9 +25,9 @@ enum start_event {
 };
 
 struct start_port {
-    /* Asks the peers for their rosters once, and passes the answers to start_hear(). A member that
-     * joins calls this repeatedly, because they may not know of it yet. After attempt 0, it may
-     * return false instead, to give up. */
+    /* Asks the peers for their rosters once, and passes the answers to start_hear(). For a
+     * member that joins, this is called repeatedly, because the peers may not know of the new
+     * member yet. In any attempt but the first, the function may return false to give up. */
     bool (*ask)(void *context, struct start_peers *peers, unsigned attempt);
     /* Opens *start.engine with the plan's standing. Errors: as engine_open(). */
     int (*open_engine)(void *context);
@@ -46,14 +46,15 @@ struct start {
     struct disk_journal_options files;
     const struct start_port *port;
     void *context;
-    bool can_load;              /* the state machine has load_begin */
-    struct disk_journal **disk; /* The owner closes the disk and the engine, also after an error. */
+    bool can_load; /* the state machine has load_begin */
+    /* The owner of this struct closes `disk` and `engine`, also after an error. */
+    struct disk_journal **disk;
     struct engine **engine;
 
     struct start_facts facts;
     struct start_plan plan;
-    /* The machine has applied the slots up to this one, in an earlier attempt to start that ran
-     * into damage. */
+    /* If damage made the start begin again, this is the last slot that the state machine had
+     * applied in the first attempt. */
     decree_slot machine_slot;
     struct store_error failure;
     /* The error if loading a checkpoint has failed although its checksum was right. A repair would

@@ -167,8 +167,9 @@ static const struct roster_member *find_namesake(const struct roster *roster,
     return NULL;
 }
 
-/* Returns the entry of the settings that overrides a founder's address, or NULL. If the founder's
- * successor has the same name, the entry could mean either, so it overrides nothing. */
+/* Returns the entry of the settings that overrides a founder's address, or NULL. If a member
+ * that replaces the founder has the same name, the entry could mean either of the two, so NULL
+ * is returned. */
 const struct cluster_member *start_override(const struct cluster_spec *cluster,
                                             const struct roster *roster,
                                             const struct roster_member *member)
@@ -251,9 +252,9 @@ static int plan_founder(const struct start_settings *settings, struct start_plan
 
 /* ---- a member without data ---- */
 
-/* Returns true if the roster belongs to the cluster that the settings describe. Comparing
- * roster.wire_id is not enough, because a member that was added later cannot derive it from its
- * settings. */
+/* Returns true if the roster belongs to the cluster that the settings describe. Usually the wire
+ * id that is computed from the settings shows this. But the settings of a member that was added
+ * after the founding give another wire id, so that member is looked up in the roster instead. */
 static bool roster_concerns(const struct start_settings *settings, const struct roster *roster)
 {
     const struct cluster_spec *cluster = settings->cluster;
@@ -333,8 +334,9 @@ static int check_list(const struct cluster_spec *cluster, const struct roster *r
     return refuse_counts(refusal, REFUSAL_UNEQUAL_COUNT, membership_size(present), listed, 0);
 }
 
-/* Checks that a member without data may start as this member of the roster. roster.wire_id depends
- * on the restored state, and is the only proof that a founder has restored the right one. */
+/* Checks that a node without data may start as `member` of the roster. In a restored cluster, a
+ * founder's settings must also give the roster's wire id. That id depends on the restored state,
+ * so it is the only proof that the founder has restored the same state as the others. */
 static int check_vacancy(const struct start_settings *settings, const struct roster *roster,
                          const struct roster_member *member, struct start_refusal *refusal)
 {
@@ -350,7 +352,8 @@ static int check_vacancy(const struct start_settings *settings, const struct ros
         kind = REFUSAL_OTHER_BASE;
     else
         return 0;
-    refusal->name = member->contact.name; /* the remedy needs the name that the cluster knows */
+    /* The refusal's advice must use the name by which the cluster knows the member. */
+    refusal->name = member->contact.name;
     return start_refuse(refusal, kind);
 }
 
@@ -426,9 +429,10 @@ static int plan_newcomer(const struct start_settings *settings, const struct sta
 
 /* ---- a folder without a standing ---- */
 
-/* Guesses a roster for a recovery without a standing. The founders are unknown, so it treats every
- * id that a founder may have had as a founder. The first roster in the checkpoint or the log
- * replaces this guess. A member that was added later is not in it. */
+/* Guesses a roster for a recovery whose data directory has no usable standing. The number of
+ * founders is unknown, so the guess assumes the largest possible number. The first roster in the
+ * checkpoint or the log later replaces the guess. If this member is not a founder, the guess
+ * does not list it. */
 static int plan_survivor(const struct start_settings *settings, const struct start_facts *facts,
                          struct start_plan *plan)
 {
@@ -445,7 +449,8 @@ static int plan_survivor(const struct start_settings *settings, const struct sta
     roster->count = 1;
     memcpy(plan->token, identity->cluster_token, sizeof(plan->token));
     plan->standing.self = plan->id = identity->member_id;
-    /* Only the files that were set aside still show that records were lost. */
+    /* The damaged standing may have said that records were lost. Files that were set aside are
+     * the only remaining sign of that. */
     if (plan->is_lost && facts->has_aside)
         standing_doubt(&plan->standing);
     if (roster_added_in(plan->id) != 0)
@@ -462,7 +467,9 @@ bool start_roster_is_guess(const struct roster *roster)
 }
 
 /* Plans the start on a data directory that has an identity, but no standing and no records. A
- * restore writes a founder's identity, which shows whether the restored state is complete. */
+ * member that joins erases the directory, and begins anew. A founder keeps the directory, and so
+ * does a restored one: the restore has written the identity, which shows that the restored state
+ * is complete. */
 static int plan_unused(const struct start_settings *settings, const struct identity *identity,
                        struct start_plan *plan)
 {
@@ -484,8 +491,9 @@ static bool settings_are_outdated(const struct start_settings *settings,
            standing->recovering || settings->force_new_cluster || settings->join;
 }
 
-/* Plans a start from the stored standing. As long as the founders' settings still apply, the token
- * and the id that the data directory must have are computed from them. */
+/* Plans a start from the stored standing. As long as the founders' settings still apply, it
+ * computes the token and the id from the settings. The data directory is later checked against
+ * these two. */
 static int plan_stored(const struct start_settings *settings, const struct start_facts *facts,
                        struct start_plan *plan)
 {
@@ -531,9 +539,9 @@ static int plan_standing(const struct start_settings *settings, const struct sta
                             : plan_founder(settings, plan);
 }
 
-/* Checks that a founder has the restored state (the base) if and only if its cluster began with
- * one. The same log leads to another state if it starts from another one. A member that was added
- * later gets the base from its peers. */
+/* Checks that a founder has a restored state (the base) if and only if its cluster began with
+ * one. Otherwise the founder would apply the same log to a different first state, and diverge. A
+ * member that was added later needs no base, because it gets one from its peers. */
 static int check_base(const struct start_settings *settings, struct start_plan *plan)
 {
     bool is_needed = (plan->standing.roster.flags & ROSTER_HAS_BASE) != 0;
@@ -545,8 +553,10 @@ static int check_base(const struct start_settings *settings, struct start_plan *
     return 0;
 }
 
-/* Refuses a start if the program is too old for the machine's version. Only a command or a state
- * can show that it is too new, because a new cluster is at version 1 until its first switch. */
+/* Refuses a start if the cluster's version of the state machine is newer than this program can
+ * run. The opposite case, a program that has dropped an old version, is not checked here. A new
+ * cluster is at version 1 until its first switch, so only a command or a saved state can show
+ * that the old version is really needed. */
 static int check_versions(const struct start_settings *settings, struct start_plan *plan)
 {
     struct version_range range = settings->versions.newest == 0 ? (struct version_range){1, 1}
@@ -579,7 +589,8 @@ int start_decide(const struct start_settings *settings, const struct start_facts
         return 0;
     ret_plan->was_recovering = standing->recovering;
     standing->recovering |= settings->force_new_cluster && !ret_plan->is_new;
-    /* A recovery builds the new cluster from the files as they are. */
+    /* A recovery sets nothing aside, because it builds the new cluster from the files as they
+     * are. */
     ret_plan->sets_aside = standing->diverged == STANDING_FILES_WRONG && !standing->recovering;
     return check_base(settings, ret_plan);
 }

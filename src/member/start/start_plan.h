@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: MIT */
-/* start_plan.h -- decides how a member starts. It turns the settings, and facts about the data directory and the
- * peers, into a plan or a refusal. These functions are pure; start.h gathers the facts, and follows the plan.
+/* start_plan.h -- decides how a member starts. It turns the settings, and facts about the data
+ * directory and the peers, into a plan or a refusal. These functions are pure; start.h gathers
+ * the facts, and follows the plan.
  *
- * A first start writes the identity, then the standing, then records. So a folder with an identity but no standing
- * is from a release without rosters if it has records. Otherwise it is unused, and a member that joins makes it anew.
+ * A first start writes the identity, then the standing, then records. So a directory with an
+ * identity and records, but no standing, is from a release without rosters. A directory with
+ * only an identity is unused, and a member that joins erases it.
  *
- * A member without data asks its peers whether it founds a cluster or has a place in a running one. Safety does not
- * depend on an answer: greetings expose an emptied folder too. So a founder treats a peer with which TLS fails like
- * one that is down.
+ * A member without data asks its peers whether it should found a cluster, or has a place in a
+ * running one. It is safe to found without an answer, because the greetings between members also
+ * expose an emptied directory. So if TLS to a peer fails, a founder treats that peer as down.
  */
 #ifndef DECREE_MEMBER_START_PLAN_H
 #define DECREE_MEMBER_START_PLAN_H
@@ -39,8 +41,8 @@ struct start_peers {
     int error;               /* not 0 if the questions could not be sent */
     decree_node_id tls_peer; /* a peer that the last attempt could not ask because of TLS, or 0 */
     const char *tls_reason;  /* why TLS has failed; NULL: this member has no certificate */
-    /* These are a peer that has answered as an etcd, and a peer that is taking over an etcd's data.
-     * 0 means none. */
+    /* The first is a peer whose answer shows that it is an etcd. The second is a peer that is
+     * taking over an etcd's data. 0 means none. */
     decree_node_id etcd_peer, takeover_peer;
     /* The latest roster that a peer has sent. Its count is 0 if none has. */
     struct roster latest;
@@ -60,8 +62,8 @@ struct start_facts {
     struct start_peers peers;
 };
 
-/* The next step of a start. Each but the last brings new facts, and is followed by another
- * decision. */
+/* The next step of a start. Every step but START_READ changes the facts, so start_decide() is
+ * called again after it. */
 enum start_step {
     START_ERASE = 1, /* erase the unused folder */
     START_ASK,       /* ask the peers */
@@ -94,7 +96,8 @@ int start_decide(const struct start_settings *settings, const struct start_facts
 void start_hear(const struct start_settings *settings, const struct roster *answer,
                 struct start_peers *peers);
 
-/* A member gives this answer instead of a roster while it is still taking over an etcd's data directory. */
+/* While a member is taking over an etcd's data directory, it answers a request for its roster
+ * with this text. */
 #define START_TAKEOVER_TEXT "takeover"
 
 /* Handles a peer that has answered with a text instead of a roster. It notes the peer if the text
@@ -106,8 +109,8 @@ void start_hear_refusal(struct start_peers *peers, decree_node_id peer, const ui
  * that was read. Returns 0 if the journal may be set aside. */
 int start_decide_repair(struct start_plan *plan, const struct roster *latest, const char *damage);
 
-/* Decides whether the member may run, after everything is read. Returns 0 unless it waits for a
- * repair that no peer can give. */
+/* Decides whether the member may run, after all its files are read. Returns 0 if it may. It is
+ * refused if it needs a repair that no peer can give, or has used up its incarnations. */
 int start_decide_run(struct start_plan *plan, const struct roster *latest);
 
 /* Returns true for the roster that a recovery assumes when the folder does not know its members. */
@@ -129,15 +132,17 @@ struct start_place { /* facts that the server checks before it opens any file or
     unsigned user, owner, mode;
 };
 
-/* These choose the kind of a refusal whose name and folder are set, and return its error.
- * start_check_place() returns 0 if the folder can be used. start_refuse_fate() needs the refusal's
- * other fields too, and does not accept ENGINE_FATE_FAILED. */
+/* These choose the kind of a refusal, and return the error code for that kind. The caller must
+ * have set the refusal's name and folder. start_check_place() returns 0 if the data directory
+ * can be used. For start_refuse_fate(), the caller sets the refusal's other fields too, and the
+ * fate must not be ENGINE_FATE_FAILED. */
 int start_check_place(struct start_refusal *refusal, const struct start_place *place);
 int start_refuse_file(struct start_refusal *refusal, const struct store_error *error);
 int start_refuse_fate(struct start_refusal *refusal, enum engine_fate fate, bool is_repaired_next);
 
-/* Chooses the refusal for the trouble of a machine on disk, which is borrowed, and returns its
- * error. Returns 0 if the trouble does not end the node. */
+/* Chooses the refusal for a trouble of a state machine that keeps its state on disk, and returns
+ * the refusal's error. The refusal borrows the text of `trouble`. Returns 0 if the node can run
+ * despite the trouble. */
 int start_refuse_machine(struct start_refusal *refusal, const struct machine_trouble *trouble);
 
 #endif

@@ -12,8 +12,8 @@
 #include "sentence.h"
 
 #define CAUSE 1
-/* Each text that replaces a placeholder is cut at this size, so that a long path leaves room for
- * the remedy. */
+/* The text that replaces a placeholder is cut at this size. Otherwise a long path could leave no
+ * room for the advice at the end of the sentence. */
 #define PART_BYTES_MAX 511
 #define REFUSAL_ROW(kind, error, sentence) [REFUSAL_##kind] = {error, sentence},
 
@@ -36,8 +36,8 @@ static const struct words {
                           "decree_group_recover()", "open this one with members.join"},
 };
 
-/* These sentences replace the usual ones for a group. It shares its data directory with all others
- * in its process, so nobody must be told to delete or move it. */
+/* A group uses these sentences instead of the usual ones. All groups of a process share one data
+ * directory, so a refusal must not advise to delete or move that directory. */
 static const char *const GROUP_SENTENCES[REFUSAL_KINDS] = {
     /* NOLINTBEGIN(bugprone-suspicious-missing-comma): each sentence takes several lines */
     [REFUSAL_CANNOT_REPAIR] = "{detail}; the member cannot repair itself, because it is the only "

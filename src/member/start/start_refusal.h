@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* start_refusal.h -- lists all reasons why a member does not start, or stops by itself, and their sentences.
+/* start_refusal.h -- lists all reasons why a member does not start, or stops by itself, with the
+ * message for each.
  *
- * X(kind, error, sentence); the error CAUSE stands for that of the failed call. Marks such as {name} stand for the
- * data of struct start_refusal, or for the words of a program. docs/reference/refusals.md needs a row for each kind.
- * Sentences do not change, because scripts search for them; some contain those of etcd.
+ * Each row of the table is X(kind, error, sentence). The error CAUSE means the error of the call
+ * that failed. A placeholder such as {name} is replaced by a field of struct start_refusal, or
+ * by a command of the program that prints the sentence.
+ *
+ * docs/reference/refusals.md needs a row for each kind. Do not change the sentences, because
+ * scripts search for them. Some of them include etcd's messages.
  */
 #ifndef DECREE_MEMBER_START_REFUSAL_H
 #define DECREE_MEMBER_START_REFUSAL_H
@@ -159,13 +163,14 @@ struct start_refusal { /* the texts are borrowed */
     int cause;
     const char *name, *other; /* the names of the refused member and of another one */
     const char *folder, *detail;
-    /* These numbers replace {0}, {1} and {2} in the sentence. {mode} is {2} in octal. {agreed}
-     * names the slot {1}, unless that is 0. */
+    /* These numbers replace {0}, {1} and {2} in the sentence. {mode} becomes numbers[2] in
+     * octal. {agreed} becomes "; they agreed at slot N" with N = numbers[1], or nothing if that
+     * is 0. */
     uint64_t numbers[3];
 };
 
-/* A refusal suggests commands or functions, which depend on the program. This selects decree serve,
- * the library, decree log, or a group of the library. */
+/* Selects the program whose commands or functions a refusal suggests: `decree serve`, the
+ * library, `decree log`, or a group of the library. */
 enum refusal_wording { REFUSAL_IN_SERVER, REFUSAL_IN_LIBRARY, REFUSAL_IN_LOG, REFUSAL_IN_GROUP };
 
 /* Sets the kind of the refusal, and returns the error code for that kind. */

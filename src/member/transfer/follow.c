@@ -2,7 +2,7 @@
 /* follow.c -- fetches decided slots from peers that the core cannot ask; see follow.h. */
 #include "follow.h"
 
-/* The time between two requests for the same slot doubles at most this often. */
+/* The time between two requests for the same slot doubles at most this many times. */
 #define DOUBLINGS_MAX 4u
 
 void follow_on_decision(struct follow *follow, const struct decree_message *message)

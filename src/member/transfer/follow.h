@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /* follow.h -- fetches decided slots from peers that the Paxos core cannot ask itself.
  *
- * The core talks only to the members of the last slot that it has applied. A newcomer is not among these, a
- * member that was away for long may know none of the present ones, and the core of a node that has lost
- * records is silent. The present members know all of them, and answer their catch_up as usual.
+ * The core talks only to the members of the configuration at its last applied slot. That is not
+ * enough for three kinds of node. A newcomer is not in that configuration yet. A member that was
+ * away for long may know none of the present members. And the core of a node that has lost
+ * records sends nothing.
+ *
+ * This module sends the catch_up requests for such a node. The present members know the node,
+ * and answer as usual.
  */
 #ifndef DECREE_MEMBER_FOLLOW_H
 #define DECREE_MEMBER_FOLLOW_H

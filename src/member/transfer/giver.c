@@ -7,8 +7,8 @@
 #include "arithmetic.h"
 #include "value.h"
 
-/* A stream ends when its peer is silent for this long, because the machine may hold old data for
- * it. */
+/* A stream is ended when its peer has been silent for this long. As long as the stream exists,
+ * the machine may have to keep old data for it. */
 #define SILENCE_NS UINT64_C(30000000000)
 /* A stream handles at most this many pieces in one turn, so that it does not hold up the loop. */
 #define PIECES_PER_TURN 4u
@@ -161,8 +161,8 @@ void giver_on_message(struct giver *giver, decree_node_id from,
 
 /* ---- pieces ---- */
 
-/* Completes a piece and keeps it for sending. Its body has `size` bytes, after the room for its
- * head. */
+/* Writes the header of a piece, and keeps the piece for sending. The piece already has a body of
+ * `size` bytes, which begins after the room for the header. */
 static void giver_keep(struct giver *giver, struct giving *giving, struct decree_value *piece,
                        size_t size)
 {
@@ -182,8 +182,9 @@ static void giver_keep(struct giver *giver, struct giving *giving, struct decree
     giving->pieces[giving->made++ % STREAM_PIECES_MAX] = piece;
 }
 
-/* Begins to send the state. The machine and the Paxos core are saved at the same moment. A peer
- * whose machine has reached the same slot needs only the core's state. */
+/* Begins to send the state. It saves the machine and the Paxos core at the same moment, so that
+ * the two match. If the peer's machine has already reached this slot, only the core's state is
+ * sent. */
 static void giver_begin(struct giver *giver, struct giving *giving, const struct giver_state *state)
 {
     const struct stream_message *request = &giving->request;
@@ -211,8 +212,9 @@ static void giver_begin(struct giver *giver, struct giving *giving, const struct
     giver_keep(giver, giving, piece, size);
 }
 
-/* Asks the machine for the next piece of its state. Returns true if it may be asked again in this
- * turn. A machine that returns few bytes has used up its time. */
+/* Asks the machine for the next piece of its state. Returns true if the machine may be asked
+ * again in this turn. A piece that is less than half full shows that the machine has used up its
+ * time, so false is returned then. */
 static bool giver_make(struct giver *giver, struct giving *giving)
 {
     struct decree_value *piece = value_new(PIECE_BYTES);
@@ -299,8 +301,8 @@ void giver_turn(struct giver *giver, uint32_t index, const struct giver_state *s
         giver_send_some(giver, giving);
 }
 
-/* This sets no timer for a peer that falls silent, because the turn at each heartbeat notices
- * that. */
+/* Returns when a stream next has work to do. The timeout for a silent peer needs no wake-up,
+ * because it is checked at each heartbeat anyway. */
 uint64_t giver_wake_at(const struct giver *giver)
 {
     uint64_t wake_ns = UINT64_MAX;

@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: MIT */
-/* giver.h -- implements the sender of a state transfer. It streams the machine's state (machine_exchange.h) to peers;
- * taker.h has the picture.
+/* giver.h -- implements the sender of a state transfer. It streams the machine's state
+ * (machine_exchange.h) to peers. taker.h has a diagram of the messages.
  *
- * The machine makes each piece once, and only when the peer has room for it. A piece stays here until the peer has
- * confirmed it, so a stream continues after a break. The machine may hold old data for a stream, so a stream ends when
- * its peer has restarted, or is silent for 30 seconds.
+ * The machine makes each piece once, and only when the peer has room for it. The sender keeps a
+ * piece until the peer has confirmed it, so a stream can continue after a broken connection. The
+ * machine may have to keep old data while a stream exists. Therefore a stream is ended when its
+ * peer has restarted, or has been silent for 30 seconds.
  *
- * The peer then needs the slots that follow the stream's. So the journal keeps as many bytes as the stream has, until
- * the peer has caught up or is silent. That is enough if the link is faster than the journal grows.
+ * After the transfer, the peer needs the slots that were decided meanwhile. So the journal keeps
+ * old records, up to the size of the stream, until the peer has caught up or falls silent. That
+ * amount is enough if the link carries bytes faster than the journal grows.
  */
 #ifndef DECREE_MEMBER_GIVER_H
 #define DECREE_MEMBER_GIVER_H

@@ -8,12 +8,13 @@
 #define MOVING_NS UINT64_C(3000000000)
 /* When the sender is silent for this long, the stream is abandoned. */
 #define GIVE_UP_NS UINT64_C(60000000000)
-/* The window of requested pieces doubles if they arrive in less than 5/4 of the shortest time so
- * far, plus QUICK_NS. */
+/* The window is the number of pieces that are requested at once. It doubles if a whole window
+ * arrives in less than QUICK_NS plus 5/4 of the shortest time that a window has taken. */
 #define QUICK_NS UINT64_C(50000000)
-/* The window halves if its pieces take more than 3/2 of the shortest time so far, plus SLOW_NS. */
+/* The window halves if its pieces take more than SLOW_NS plus 3/2 of the shortest time that a
+ * window has taken. */
 #define SLOW_NS UINT64_C(200000000)
-/* The time until a request is repeated doubles at most this often. */
+/* The wait before a request is repeated doubles at most this many times. */
 #define DOUBLINGS_MAX 2u
 /* The machine gets at most this many pieces in one turn, so that a stream does not hold up the
  * loop. */
@@ -140,8 +141,9 @@ bool taker_is_moving(const struct taker *taker)
            !taker_is_stalled(taker);
 }
 
-/* When this node's own link comes back after a break, another offer may arrive before the sender's
- * next piece. So the sender is asked once more, and has an election timeout to answer. */
+/* A stalled stream is not given up at the first offer from another peer. The stall may be due to
+ * this node's own link, and when that link comes back, the offer may simply arrive before the
+ * sender's next piece. So the sender is asked once more, and gets an election timeout to answer. */
 bool taker_yields(struct taker *taker, decree_node_id from)
 {
     struct taking *taking = &taker->taking;
@@ -158,9 +160,10 @@ bool taker_yields(struct taker *taker, decree_node_id from)
     return true;
 }
 
-/* Asks a peer for its state. is_proof says that this member may delete its own state because of the
- * answer (shortage.h). The request then does not describe what the machine has already, because
- * that might make a state with damage acceptable. */
+/* Asks a peer for its state. With is_proof, the answer must prove that the peer has a whole
+ * state, because this member may then delete its own (shortage.h). Such a request has no hint
+ * about the data that the machine has already. With a hint, a peer could leave out parts that
+ * are damaged in its own state. */
 static void taker_begin_from(struct taker *taker, decree_node_id from, enum taker_need need,
                              decree_slot least, bool is_proof)
 {
@@ -396,8 +399,8 @@ static bool taker_switch(struct taker *taker)
     return true;
 }
 
-/* The request has told the sender what the machine has already. So a command that changes the
- * machine's state makes the stream useless. */
+/* The request has told the sender which data the machine has already, and the stream builds on
+ * those data. A new command would change them, so the stream is abandoned. */
 bool taker_make_way(struct taker *taker)
 {
     struct taking *taking = &taker->taking;
@@ -466,8 +469,8 @@ uint64_t taker_wake_at(const struct taker *taker)
     case TAKER_READY:
     case TAKER_DURABLE:
         return taker->view->now_ns;
-    /* These states need no timer here. The saver has its own, and a new attempt to save waits for a
-     * heartbeat. */
+    /* These states need no timer here. While a checkpoint is written, the saver has its own
+     * timer. After a failure, the next heartbeat causes a new attempt. */
     case TAKER_SAVING:
     case TAKER_WAITING:
     case TAKER_NONE:

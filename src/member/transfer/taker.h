@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* taker.h -- implements the receiver of a state transfer. It gets a peer's state as a stream, for a machine with
- * local checkpoints (machine_exchange.h).
+/* taker.h -- implements the receiver of a state transfer. It gets a peer's state as a stream, for
+ * a machine with local checkpoints (machine_exchange.h).
  *
  *     this member                                  a peer; see giver.h
  *     catch_up (slot) ---------------------------> its journal no longer has the slot
@@ -11,18 +11,24 @@
  *     <------------------------------------------- piece ..., the last piece
  *     stop -------------------------------------->
  *
- * Then the machine checks the new state and switches to it. The saver writes a local checkpoint from piece 0 and from
- * this machine. When that checkpoint has its final name, the core continues after its slot. So a crash finds the old
- * checkpoint with the journal that belongs to it, or the new one. In between, decisions that the state contains are
- * not applied again.
+ * When all pieces have arrived:
  *
- * A machine may be ahead of the peer, because it switched before a crash, or has replayed a journal up to its damage.
- * It then keeps its state, and the checkpoint names both slots (loader.h). Waiting for a peer that is further ahead
- * could last for ever, because the others may need this member's vote to get there.
+ *  1. The machine checks the new state, and switches to it.
+ *  2. The saver writes a local checkpoint, from piece 0 and the machine's new state.
+ *  3. Once the checkpoint has its final name, the Paxos core continues after the checkpoint's slot.
  *
- * A peer may answer the same request twice, at different slots. So it gives each attempt its own number, called
- * `making`, and pieces of two attempts are never mixed. If the machine refuses a stream, the next request asks for
- * the whole state.
+ * So a crash leaves either the old checkpoint with its journal, or the new checkpoint. Between
+ * steps 1 and 3 the machine is ahead of the core, and decisions that its state already contains
+ * are not applied again.
+ *
+ * This member's machine may be ahead of the peer's. That happens if it switched just before a
+ * crash, or has replayed a damaged journal up to the damage. The machine then keeps its state, and
+ * the checkpoint records both the machine's slot and the core's (loader.h). The member does not
+ * wait for a peer that is further ahead, because the others may need its vote to get further.
+ *
+ * A peer may answer the same request twice, with states of different slots. So the peer gives each
+ * stream a number, called `making`, and the receiver never mixes pieces with different numbers. If
+ * the machine refuses a stream, the next request asks for the whole state.
  */
 #ifndef DECREE_MEMBER_TAKER_H
 #define DECREE_MEMBER_TAKER_H
@@ -65,11 +71,12 @@ struct taking { /* a state that is being received */
     size_t offset; /* The machine has consumed this many bytes of the next piece. */
     struct decree_value *pieces[STREAM_PIECES_MAX];
     uint32_t window, doublings;
-    /* These measure how long one window of pieces takes to arrive, which is called a round. The
-     * window adapts to that time. */
+    /* A round is the time in which one window of pieces arrives, and the window adapts to that
+     * time. The present round began at round_ns, and ends when `received` reaches round_end.
+     * quickest_ns is the length of the shortest round so far. */
     uint64_t round_end, round_ns, quickest_ns;
     uint64_t heard_ns, again_ns, next_ns;
-    /* The time of the first offer of a state since the present sender fell silent, or 0. */
+    /* When a peer first offered its state after the present sender fell silent, or 0. */
     uint64_t rival_ns;
     struct exchange_hint hint;
 };
@@ -94,8 +101,9 @@ struct taker {
 /* Returns true while a state is on its way, so that this node need not ask for slots. */
 bool taker_is_moving(const struct taker *taker);
 
-/* Call this when a peer offers its state, in any form. Returns true if the offer may be accepted:
- * there is no stream, or a stalled one was given up for it. */
+/* Call this when a peer offers its state, as a stream or as a checkpoint. Returns true if the
+ * offer may be accepted. That is so if no stream is under way, or if this call has abandoned a
+ * stalled one. */
 bool taker_yields(struct taker *taker, decree_node_id from);
 
 /* Call these two only while no state is being received. taker_begin() asks a peer for its state.
@@ -104,25 +112,26 @@ bool taker_yields(struct taker *taker, decree_node_id from);
 void taker_begin(struct taker *taker, decree_node_id from, enum taker_need need);
 void taker_look_for_losses(struct taker *taker, bool may_replace);
 
-/* Works like taker_begin(), but asks for a whole state that contains this member's. Returns the
- * number of the request. */
+/* Works like taker_begin(), but asks for a whole state that is at least as recent as this
+ * member's. Returns the number of the request. */
 uint64_t taker_begin_whole(struct taker *taker, decree_node_id from);
 
 /* Handles a piece or another message from the sender. `bytes` is the encoded message. */
 void taker_on_message(struct taker *taker, decree_node_id from,
                       const struct stream_message *message, struct decree_value *bytes);
 
-/* These advance the transfer, and return when it needs its next turn. Call them only during a
- * transfer. taker_turn() returns true if the machine has just switched to the received state. */
+/* taker_turn() advances the transfer, and returns true if the machine has just switched to the
+ * received state. taker_wake_at() returns when the next turn is due. Call these functions only
+ * during a transfer. */
 bool taker_turn(struct taker *taker);
 uint64_t taker_wake_at(const struct taker *taker);
 void taker_accept(struct taker *taker);
 void taker_on_saved(struct taker *taker);
 void taker_on_followed(struct taker *taker, int error);
 
-/* Completes a switch of the state that is under way, or abandons a stream that new commands would
- * make useless. Call this before decisions are applied. Returns true if the machine has just
- * switched. */
+/* Call this before decisions are applied. If the machine is switching to a received state, this
+ * completes the switch, and returns true. If a stream is still arriving, this abandons it,
+ * because new commands would make it useless. */
 bool taker_make_way(struct taker *taker);
 
 /* Abandons the stream, if there is one. While the machine is switching, this is allowed only when

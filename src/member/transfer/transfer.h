@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* transfer.h -- fetches a peer's checkpoint, for a member that was away so long that the journals
- * no longer have the slots that it lacks.
+/* transfer.h -- fetches a peer's checkpoint. A member needs this if it was away so long that the
+ * peers' journals no longer have the slots that it lacks.
  *
  *     this member                              a peer, not only the leader
  *     catch_up (slot) ------------------------> its journal no longer has the slot
@@ -8,17 +8,20 @@
  *     checkpoint_ask (some pieces) -----------> reads them from its latest checkpoint
  *     <------------------------- checkpoint ...
  *
- * Each piece goes to the state machine, which builds the new state beside the present one, and to a
- * checkpoint of this member's own. When all have come, the machine switches to the new state, the
- * checkpoint gets its final name, which is the one durable step, and the core continues after its slot.
+ * Each piece is written to a checkpoint file of this member. It also goes to the state machine,
+ * which builds the new state beside the present one. When all pieces have arrived:
  *
- * The number of pieces under way adapts to the link. After a break the transfer resumes where it
- * stopped. If the sender falls silent, a peer with an equal checkpoint continues the transfer. An offer
- * of another checkpoint begins a new one.
+ *  1. The machine switches to the new state.
+ *  2. The checkpoint file gets its final name. Only this step makes the transfer durable.
+ *  3. The Paxos core continues after the checkpoint's slot.
  *
- * A crash before the checkpoint has its name leaves the old state, a crash after it the new one. In
- * between, the machine may have the new state and the core the old one: then decisions that the state
- * contains are not applied again (engine.c).
+ * A crash before step 2 leaves the old state, and a crash after it the new one. Between steps 1
+ * and 3 the machine is ahead of the core, and decisions that its state already contains are not
+ * applied again (engine.c).
+ *
+ * The number of pieces under way adapts to the link. After a broken connection, the transfer
+ * resumes where it stopped. If the sender falls silent, a peer with an identical checkpoint can
+ * continue the transfer. A peer that offers a different checkpoint then begins a new transfer.
  */
 #ifndef DECREE_MEMBER_TRANSFER_H
 #define DECREE_MEMBER_TRANSFER_H
@@ -51,12 +54,14 @@ struct transfer {
     /* The checkpoint's file is complete and renamed. The Paxos core must now continue after its
      * slot. */
     bool durable;
-    /* The core must load the checkpoint, but is full until the journal has written more. */
+    /* The Paxos core must still load the checkpoint. It has no room for that until the journal
+     * has written more. */
     bool waits;
 };
 
-/* Returns true if the piece is the first of a checkpoint that this node can use. A stalled transfer
- * is then abandoned. The engine calls transfer_begin() next, if the node can load checkpoints. */
+/* Returns true if the piece is the first of a checkpoint that this node can use. In that case it
+ * also abandons a stalled transfer. The engine then calls transfer_begin(), provided that the
+ * node can load checkpoints. */
 bool transfer_wants(struct transfer *transfer, const struct journal_piece *piece);
 void transfer_begin(struct transfer *transfer, decree_node_id from,
                     const struct journal_piece *piece);
@@ -68,10 +73,10 @@ void transfer_on_piece(struct transfer *transfer, decree_node_id from,
 /* Call this when the journal has written a piece of the transfer, or finished its checkpoint. */
 void transfer_on_written(struct transfer *transfer, uint64_t bytes, int error);
 
-/* Call these four only during a transfer. When transfer_turn() returns true, all pieces are
- * written, and the engine calls transfer_accept(). That switches the machine to the new state, or
- * returns false. Once the checkpoint is durable, the engine moves the core to it, and passes the
- * result of that step to transfer_on_followed(). */
+/* Call these four only during a transfer. transfer_turn() returns true when all pieces are
+ * written. The engine then calls transfer_accept(), which switches the machine to the new state,
+ * and returns false if that fails. Once the checkpoint is durable, the engine moves the Paxos
+ * core to the checkpoint's slot, and passes the result to transfer_on_followed(). */
 bool transfer_turn(struct transfer *transfer);
 bool transfer_accept(struct transfer *transfer);
 void transfer_on_followed(struct transfer *transfer, int error);
