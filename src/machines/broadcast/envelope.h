@@ -8,12 +8,11 @@
  *    varint  sequence: 1 for the first message of the incarnation, then without holes
  *    ...     the message
  *
- * A member's id is 32 * epoch + seat (roster.h). A later holder of a seat has a higher epoch, so it
- * follows the earlier one as a restart would.
+ * A member's id is 32 * epoch + seat (roster.h). A member that takes over a seat has a higher epoch, and
+ * so a higher incarnation. To the receivers, it looks like a restart of the seat's earlier member.
  *
- * The Paxos core has a similar id for every command, but a machine sees only the bytes. The numbers
- * also differ, because the core numbers all proposals of a node, while this sequence counts only
- * broadcasts.
+ * The Paxos core gives every command a similar id, which is of no use here. A state machine sees only the
+ * command's bytes. And the core numbers all proposals of a node, while this sequence counts only broadcasts.
  */
 #ifndef DECREE_BROADCAST_ENVELOPE_H
 #define DECREE_BROADCAST_ENVELOPE_H

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* holdback_state.c -- saving and loading; holdback_state.h defines the bytes.
+/* holdback_state.c -- saves and loads the held-back messages; holdback_state.h defines the
+ * bytes.
  *
- * The saving begins with a list of all elements, which refers to the messages. There are few: a
- * message is held only while an earlier one of its origin is missing.
+ * Saving first makes a list of all elements at once, with references to the messages. That list
+ * is short, because a message is held back only while an earlier one from the same origin is
+ * missing.
  */
 #include "holdback_state.h"
 

@@ -19,7 +19,7 @@
 #define IMAGE_HEADER_BYTES 24u
 #define IMAGE_HEADER_SUMMED 16u
 #define IMAGE_CHUNK_HEAD_BYTES 16u
-/* The checksum covers this much of the head, and then the contents. */
+/* A chunk's checksum covers this many bytes of the chunk's head, and all of its contents. */
 #define IMAGE_CHUNK_SUMMED 8u
 #define IMAGE_LEAF_HEAD_BYTES 17u
 #define IMAGE_REVISIONS_HEAD_BYTES 5u

@@ -207,8 +207,8 @@ static enum kv_error perform(struct kv *kv, const struct command *command,
     return KV_MALFORMED;
 }
 
-/* Returns true if only a store that is its own master may apply the command. Any other store still
- * updates its members, its alarms and the tokens of logins. */
+/* Returns true if the command is refused while another store is the master of the data. Commands
+ * about members and alarms, logins, and the extension's commands are applied in any case. */
 static bool needs_custody(const struct command *command)
 {
     return command->op != COMMAND_EXTENSION && command->op != COMMAND_MEMBER &&

@@ -106,8 +106,8 @@ struct kv_options { /* members that are NULL or 0 take their defaults */
     /* This seeds the hash tables whose keys clients choose. Clients that can guess it can make keys
      * collide. */
     uint64_t seed;
-    /* How many keys a slice of long work reads or deletes. Nothing but time depends on it, so tests
-     * make it small. 0: a default, for some hundred microseconds. */
+    /* How many keys a slice of long work reads or deletes. No result depends on this, so tests
+     * can make it small. 0: a default that takes some hundred microseconds. */
     uint32_t keys_per_step;
     /* A leaf of the index splits when it has this many keys, from 2 to 64. Tests make it small, so that few keys give a deep
      * index. 0: 64. */
@@ -126,9 +126,9 @@ struct kv_op_result {
     /* The op's pairs in kv_result.pairs. These are the previous pairs for a put or a delete_range,
      * and the pairs found for a range. */
     size_t first_pair, pair_count;
-    /* If this is not 0, the pairs were too many to include in the result. For a range, `more` and
-     * `count` are then unknown too. To get the pairs, use a kv_reader, and pass this number as
-     * kv_range_request.moment. */
+    /* If this is not 0, the result leaves out the op's pairs, because they are too many. For a
+     * range, `more` and `count` are then unknown too. To get the pairs, use a kv_reader, and
+     * pass this number as kv_range_request.moment. */
     uint64_t unread;
 };
 
@@ -229,7 +229,8 @@ struct kv_stats {
 
 /* Operations since this process made the store. */
 struct kv_counters {
-    /* These include the ops inside txns. `ranges` counts only such ops. */
+    /* `puts`, `deletes` and `txns` include the ops inside txns. `ranges` counts only the ranges
+     * inside txns. */
     uint64_t puts, deletes, txns, ranges;
     uint64_t put_bytes; /* the size of the keys and values that were put */
 };
@@ -241,7 +242,7 @@ struct kv *kv_new(const struct kv_options *options);
 void kv_free(struct kv *kv); /* NULL is fine */
 
 /* Frees the store in slices of less than a millisecond. Returns true if there is more to do.
- * Nothing else may be called for the store then. */
+ * After the first call, no other function may be called for the store. */
 bool kv_free_some(struct kv *kv);
 
 /* Returns true if kv_free_some() or kv_tidy() has work that waits for a job of the disk. */
@@ -262,17 +263,17 @@ void kv_query(struct kv *kv, const uint8_t *data, size_t size, struct kv_result 
 enum kv_error kv_range(const struct kv *kv, const struct kv_range_request *request, kv_visit *visit,
                        void *context, struct kv_range_result *ret_result);
 
-/* A reader does what kv_range() does, in slices, for ranges of any size. The pairs are those of the
- * moment of the first step, whatever is applied later. If commands or kv_tidy() may come between
- * two steps, the caller calls kv_pin() after the first one. Errors: as kv_range(). */
+/* A reader does what kv_range() does, but in slices, so a range may have any size. It sees the
+ * store as it was at its first step. If commands or kv_tidy() may run between two steps, the
+ * caller must call kv_pin() after the first step. Errors: as kv_range(). */
 enum kv_error kv_reader_init(struct kv_reader *reader, const struct kv *kv,
                              const struct kv_range_request *request);
 
 /* Visits the next slice of pairs. Returns true if there is more to do. */
 bool kv_reader_step(struct kv_reader *reader, kv_visit *visit, void *context);
 
-/* Makes the next steps show the same pairs again, from the first one. The first step must have left
- * more to do, and the store must have been pinned since then. */
+/* Restarts the reader, so that the next steps visit the same pairs again. This requires that the
+ * first step has returned true, and that the store has been pinned since that step. */
 void kv_reader_rewind(struct kv_reader *reader);
 
 /* Gives the reader the number of keys in its range, so that it need not count them. Call it before
@@ -316,8 +317,9 @@ int64_t kv_compacted(const struct kv *kv);
  * do. */
 bool kv_tidy(struct kv *kv);
 
-/* kv_only_compacts() returns true if a compaction is all that kv_tidy() has left to do. That work
- * can wait, if the caller calls kv_tend_files() instead. */
+/* kv_only_compacts() returns true if all that kv_tidy() has left to do is to free compacted
+ * records. The caller may postpone that work. It must then call kv_tend_files() in place of
+ * kv_tidy(), which does only the work on slab files. */
 bool kv_only_compacts(const struct kv *kv);
 void kv_tend_files(struct kv *kv);
 
@@ -325,16 +327,16 @@ void kv_tend_files(struct kv *kv);
  * kv_tidy() is done, which waits for all pins. */
 bool kv_is_tidy(const struct kv *kv);
 
-/* Lets the store write slab files again. After a write has failed, only a checkpoint retries it
- * until this is called. */
+/* Lets the store write slab files again after a failed write. Until this is called, only a
+ * checkpoint tries to write them. */
 void kv_retry_files(struct kv *kv);
 
 /* Announces that a watch will read the values that the next puts replace. These puts then ask the
  * disk for their previous values in advance, so that the reads for several puts overlap. */
 void kv_expect_previous(const struct kv *kv);
 
-/* Visits all changes from first_revision, which must not be compacted, to last_revision. Takes long if
- * that is above kv_settled(). */
+/* Visits all changes from first_revision to last_revision. first_revision must not be compacted.
+ * The call is slow if last_revision is above kv_settled(). */
 void kv_changes(const struct kv *kv, int64_t first_revision, int64_t last_revision,
                 kv_visit_change *visit, void *context);
 
@@ -342,14 +344,15 @@ void kv_changes(const struct kv *kv, int64_t first_revision, int64_t last_revisi
  * thousands or more. Returns 0 if there is no such revision. */
 int64_t kv_next_large(const struct kv *kv, int64_t first_revision, int64_t last_revision);
 
-/* Visits some of the changes of a revision, and sets *place to the next one. *place begins at 0,
- * and is valid while the store is pinned. Returns false after the last one. If visit returns false,
- * no other change is visited in this call. */
+/* Visits the next few changes of one revision. Returns false after the last one. *place is the
+ * progress: set it to 0 for the first call, and keep the store pinned between calls. If `visit`
+ * returns false, this call visits no further change. */
 bool kv_changes_some(const struct kv *kv, int64_t revision, uint64_t *place, kv_visit_change *visit,
                      void *context);
 
-/* A deletion of very many keys has its effect at once, but its changes are written in slices, by
- * kv_tidy(). Returns the last revision before the first such deletion, or the current one. */
+/* Returns the revision up to which all changes are written. That is the current revision, unless
+ * a deletion of very many keys is pending. Such a deletion takes effect at once, but kv_tidy()
+ * writes its changes later. Then this returns the revision before the oldest pending deletion. */
 int64_t kv_settled(const struct kv *kv);
 
 /* Hashes all changes up to a revision that can be read, in the order of keys. Replicas that applied
@@ -373,11 +376,13 @@ void kv_hasher_free(struct kv_hasher *hasher); /* NULL is fine */
 /* Looks up a lease. Returns false if the lease does not exist. */
 bool kv_lease(const struct kv *kv, int64_t id, struct kv_lease *ret_lease);
 
-/* Returns the number of grants and renewals of leases so far. A lease_expire command carries this
- * stamp, and has no effect if the log has a newer renewal of the lease before it. */
+/* Returns the current stamp, which is the number of grants and renewals of leases so far. A
+ * lease_expire command carries the stamp at which it was proposed. It has no effect if the lease
+ * has been renewed since then. */
 uint64_t kv_lease_stamp(const struct kv *kv);
 
-/* Returns the stamp of the last renewal of all leases, which a new leader makes when it begins. */
+/* Returns the stamp (see kv_lease_stamp()) at which all leases were last renewed together. Each
+ * new leader renews them all when it begins. */
 uint64_t kv_leases_begun(const struct kv *kv);
 
 /* Visits the lease's keys, in order. A lease that does not exist has none. */
@@ -395,10 +400,13 @@ const struct kv_alarm *kv_alarms(const struct kv *kv, size_t *ret_count);
  * are valid until the next kv_apply(). kv_hash() does not include them. */
 const struct kv_member *kv_members(const struct kv *kv, size_t *ret_count);
 
-/* Prepares a store that was loaded from a snapshot to be the first state of another cluster:
- * removes the members. A bump above 0 is added to the revision, and the store is compacted to
- * there. So clients that saw later revisions of the old cluster get COMPACTED, not other data under
- * the same revision. */
+/* kv_begin_cluster() prepares a store that was loaded from a snapshot to be the first state of a
+ * new cluster. It removes the members.
+ *
+ * If `bump` is above 0, it adds `bump` to the revision, and compacts the store up to the new
+ * revision. A client that has seen later revisions of the old cluster then gets COMPACTED,
+ * instead of different data under a revision that it knows.
+ */
 #define KV_BUMP_MAX ((int64_t)1 << 60)
 void kv_begin_cluster(struct kv *kv, int64_t bump);
 
@@ -439,8 +447,8 @@ struct kv_custody {
  * contents. */
 const struct kv_custody *kv_custody(const struct kv *kv);
 
-/* Returns a revision after which the store still has every change, also those that a compaction
- * hides from clients. */
+/* Returns a revision such that the store still has every later change. That includes changes
+ * which are compacted for clients, but not freed yet. */
 int64_t kv_forgotten(const struct kv *kv);
 
 /* Returns true if keys are attached to the lease. It visits none of them. */

@@ -39,9 +39,9 @@ static bool is_raised(const struct kv *kv, enum alarm_type type)
     return false;
 }
 
-/* Returns true for the commands that no alarm forbids. They change no key, now or later. One of
- * them disarms alarms, which may need a login first. A command of the extension is allowed because
- * a change of the custody must be able to finish. */
+/* Returns true for the commands that no alarm forbids. In general these are the commands that
+ * change no key, now or later. Logins must be possible, because disarming an alarm may need one.
+ * The extension's commands are allowed so that a change of the custody can finish. */
 static bool is_always_allowed(enum command_op op)
 {
     return op == COMMAND_ALARM || op == COMMAND_LEASE_RENEW || op == COMMAND_LEASE_RENEWALS ||

@@ -70,8 +70,9 @@ uint64_t kv_files_sample_tombstone_bytes(const struct kv *kv)
     return bytes / count + FILED_TOMBSTONE_BYTES;
 }
 
-/* Asking this first prevents futile checkpoints. Each checkpoint seals a slab, and appends the
- * registers to the journal again, so retries would fill memory and disk. */
+/* The caller asks this before a checkpoint, to avoid one that would fail again. Even a failed
+ * checkpoint closes a slab, and appends the registers to the journal once more. So repeated
+ * attempts would fill the memory and the disk. */
 bool kv_files_lag(struct kv *kv)
 {
     struct store *store = &kv->store;

@@ -29,9 +29,12 @@ uint64_t kv_files_sample_tombstone_bytes(const struct kv *kv);
  * needs could not be written. The store then retries these files. */
 bool kv_files_lag(struct kv *kv);
 
-/* Returns true if the effect of the command, which is not encoded yet, may depend on a damaged
- * value (kv_mend.h). A comparison for equality needs no true value, but would read the damaged one.
- * Such a comparison counts only if counts_equality is set. */
+/* Returns true if the command's effect may depend on a damaged value (kv_mend.h). The command is
+ * not encoded yet.
+ *
+ * A comparison for equality reads a damaged value too, but the record's size and checksum can
+ * decide it. So such a comparison counts only if counts_equality is set.
+ */
 bool kv_files_spoil(const struct kv *kv, const struct command *command, bool counts_equality);
 
 /* Works like kv_files_spoil(), for a command from command_decode(). Comparisons for equality are

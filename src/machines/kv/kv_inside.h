@@ -32,14 +32,16 @@
 #define KV_STEP_BYTES ((size_t)1 << 20)
 
 struct kv_scrub {
-    uint32_t slab, end; /* the present slab and the end of the pass; equal between two passes */
-    uint32_t checked;   /* a background job has checked the values in files before this slab */
+    /* the slab being checked, and the slab at which this pass ends; equal if no pass is running */
+    uint32_t slab, end;
+    /* In the slabs before this one, a background job has checked the values that are in files. */
+    uint32_t checked;
     struct slab_walk walk;
     size_t indexed; /* records of the slab that were found in the index */
     /* How many records had been marked as waste in the store when the scrub began this slab. */
     uint64_t wastes;
-    /* The checksums of the slabs' compacted records are up to date if this equals kv->forgotten +
-     * 1. */
+    /* kv->forgotten + 1, as it was when the checksums of the slabs' compacted records were last
+     * brought up to date. */
     int64_t summed_compacted;
 };
 
@@ -50,15 +52,15 @@ struct kv_shown {
     uint64_t keys, changes, record_bytes;
 };
 
-/* A store keeps a compaction_note for this many compactions. A backup's follower that has missed
- * more of them must verify its history in a more expensive way. */
+/* A store keeps a compaction_note for each of its last KV_NOTES_MAX compactions. A client that
+ * keeps a copy of the history, and has missed more compactions, must verify that copy in a more
+ * expensive way. */
 #define KV_NOTES_MAX 16u
 
 /* A note lets a backup verify its history across a compaction. */
 struct compaction_note {
     int64_t compacted;
-    /* The checksum of all records that the store has had, less that of the records that the
-     * compaction leaves. */
+    /* The checksum of all records that compactions have removed, up to and including this one. */
     uint64_t removed_sum;
 };
 
@@ -67,7 +69,7 @@ enum damage_use {
     /* The store searches for the true bytes. Without them, the command returns
                    * KV_DAMAGED. */
     DAMAGE_IS_SEARCHED = 1,
-    DAMAGE_COUNTS /* If that search fails, the damaged bytes count as they are. */
+    DAMAGE_COUNTS /* If that search fails, the command uses the damaged bytes. */
 };
 
 struct kv {
@@ -94,7 +96,8 @@ struct kv {
     bool is_being_freed;
     enum damage_use damage_use; /* during kv_doubts_apply_despite_damage(); otherwise 0 */
     bool is_incomplete;         /* see kv_mend.h */
-    bool skips_index;           /* kv_build_skip_index() is the only reason for is_incomplete. */
+    /* The store is incomplete only because kv_build_skip_index() has left out the index. */
+    bool skips_index;
     /* The work on the index of an incomplete store. It is NULL while the index is still empty. */
     struct reindex *reindex;
     /* The large deletions whose tombstones are not all written yet, oldest first. */
@@ -161,7 +164,8 @@ enum kv_error kv_lease_expire(struct kv *kv, const struct command_lease_expire *
                               uint64_t *ret_deleted);
 void kv_lease_checkpoint(struct kv *kv, const struct command_checkpoint *checkpoint);
 
-/* Returns false for a key that a lease still lists although a large deletion has deleted it. */
+/* Returns true if this key of a lease still exists. A lease may list a key that a large deletion
+ * has deleted already. */
 bool kv_lease_key_exists(const struct kv *kv, struct kv_bytes key);
 
 /* ---- kv_alarm.c ---- */
@@ -169,8 +173,8 @@ bool kv_lease_key_exists(const struct kv *kv, struct kv_bytes key);
 /* Raises or disarms an alarm. Returns false if the alarm to disarm is not raised. */
 bool kv_set_alarm(struct kv *kv, const struct command_alarm *alarm);
 
-/* Checks whether the raised alarms allow the command. CORRUPT allows next to nothing, NOSPACE no
- * writes. */
+/* Checks whether the raised alarms allow the command. CORRUPT forbids nearly all commands.
+ * NOSPACE forbids puts, txns with a put, and grants of leases. */
 enum kv_error kv_check_alarms(const struct kv *kv, const struct command *command);
 
 /* ---- change.c ---- */
@@ -196,8 +200,8 @@ int64_t kv_revision_within(const struct kv *kv);
 
 /* ---- kv_scrub.c ---- */
 
-/* Checks a slab before it is rewritten. Returns false if its records are corrupt, because the copy
- * would give them a valid checksum. */
+/* Checks a slab before it is rewritten. Returns false if its records are corrupt. They must not
+ * be copied then, because the copy would get a new, valid checksum. */
 bool kv_may_copy_slab(struct kv *kv, uint32_t number);
 
 /* The progress of kv_check_slabs(). It begins as all zero. */
@@ -216,8 +220,9 @@ bool kv_check_slabs(const struct kv *kv, struct slabs_check *check, uint32_t end
  * table must be mended first. */
 bool kv_reindex_some(struct kv *kv);
 
-/* Begins to build the index, for a caller that reads the slabs before first_slab anyway. That
- * caller adds their records to the returned key_merge, and closes the last batch (key_merge.h). */
+/* Begins to build the index, and returns the key_merge (key_merge.h) that sorts the records. The
+ * caller must add the records of the slabs before first_slab to that merge, and then close the
+ * last batch. This saves a pass for a caller that reads those slabs anyway. */
 struct key_merge *kv_reindex_begin(struct kv *kv, uint32_t first_slab);
 
 /* A caller that reads the sorted records from the key_merge itself passes each to kv_reindex_add(),
@@ -249,8 +254,9 @@ struct key_index *span_at(const struct kv *kv, struct span *span);
 
 /* ---- deletion.c ---- */
 
-/* These delete keys now, and write their tombstones later. The first deletes the `count` keys of a
- * span. The second deletes all keys of a lease, which loses them, and returns their number. */
+/* These delete keys now, and leave their tombstones for later. kv_delete_span() deletes the
+ * `count` keys of a span. kv_delete_lease_keys() deletes all keys of a lease, takes them from
+ * the lease, and returns their number. */
 void kv_delete_span(struct kv *kv, const struct command_delete_range *range, struct span *span,
                     uint64_t count);
 uint64_t kv_delete_lease_keys(struct kv *kv, struct lease *lease);
@@ -267,8 +273,8 @@ uint32_t kv_first_gap(const struct kv *kv);
  * written. */
 bool kv_settle(const struct kv *kv, int64_t revision);
 
-/* Returns true if a deletion before the horizon has deleted this put, but has not written its
- * tombstone yet. The put must be its key's last one before the horizon. */
+/* Returns true if the put at `position` was deleted as of the horizon, by a large deletion whose
+ * tombstone is not written yet. The put must be its key's last one before the horizon. */
 bool kv_is_deleted_at(const struct kv *kv, uint64_t position, const struct horizon *horizon);
 
 /* Detaches the key from the lease, if that exists and has the key. */
@@ -299,8 +305,9 @@ enum kv_error kv_compact(struct kv *kv, int64_t revision);
  * sums of the slabs are not up to date yet. */
 bool kv_sum_kept(const struct kv *kv, uint64_t *ret_sum);
 
-/* Both add a compaction_note, which replaces the oldest one if there is no room.
- * kv_note_compaction() adds it for the last compaction, if kv_sum_kept() succeeds. */
+/* These add a compaction_note. If there is no room, it replaces the oldest note.
+ * kv_note_compaction() computes the note for the last compaction, and does nothing if
+ * kv_sum_kept() fails. */
 void kv_add_note(struct kv *kv, int64_t compacted, uint64_t removed_sum);
 void kv_note_compaction(struct kv *kv);
 

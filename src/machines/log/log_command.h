@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* log_command.h -- encodes and decodes the commands of the ordered log. The main one enters an
+/* log_command.h -- encodes and decodes the commands of the ordered log. The main command appends an
  * item:
  *
  *    1       LOG_MACHINE: for the log
@@ -10,8 +10,9 @@
  *      varint  size
  *      ...     the value
  *
- * Nothing may follow. The index is not in it: the log itself counts. Releases with fixed members
- * accept only origins up to 31, but a cluster has higher ids only when none of them is left.
+ * Nothing may follow. The command has no index, because the log numbers the items itself. Releases
+ * whose members are fixed accept only origins up to 31. That does no harm: a cluster gets higher ids
+ * only when no member runs such a release any more.
  *
  * Another command limits the items that all members keep:
  *
@@ -20,8 +21,8 @@
  *    varint  number of items; 0: as before, UINT64_MAX: no limit
  *    varint  bytes of their commands; likewise
  *
- * A member with users puts this before a command that enters an item, while authentication is on. It
- * judges the user when it applies the command, and gives only the rest to the log:
+ * While authentication is on, a command that appends an item has the following prefix. A member that
+ * applies the command checks the user's rights, and passes the command to the log without the prefix.
  *
  *    1       LOG_MACHINE
  *    1       3: on behalf of a user

@@ -162,8 +162,8 @@ static void log_items_sum_last(struct log_items *items)
     items->sum += items->last_checksum;
 }
 
-/* Subtracts the first item's checksum from items->sum, and also from scrub->rest if the scrub has
- * not reached the item yet. */
+/* Prepares to drop the first item: subtracts its checksum from items->sum. If a running scrub
+ * has not reached the item yet, this subtracts it from scrub->rest too. */
 static void log_items_unsum_first(struct log_items *items)
 {
     struct log_scrub *scrub = &items->scrub;
@@ -260,9 +260,9 @@ void log_items_release(struct log_items *items)
     items->block_count = 0;
 }
 
-/* Checks the kept items against the sum of their checksums. A pass begins with the sum, and
- * subtracts each item that it visits, or that is dropped before its turn. Nothing may be left at
- * the end. */
+/* Checks the kept items against the sum of their checksums. A pass begins with a copy of that
+ * sum. It subtracts the checksum of each item that it visits, and of each item that is dropped
+ * before the pass reaches it. The result must be 0. */
 struct scrub_slice log_items_scrub(struct log_items *items, uint64_t work)
 {
     struct log_scrub *scrub = &items->scrub;

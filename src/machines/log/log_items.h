@@ -6,9 +6,12 @@
  *       v              v              v                  v
  *       [id, checksum ][ bytes ......................... ]
  *
- * Dropping an item is a part of the log: it only moves first. Its bytes stay for those that still
- * read them, until log_items_sweep() frees them. What remains of an item is its request id and a
- * checksum, until it leaves the window of ids that are remembered.
+ * An item ages in three steps:
+ *
+ *   1. A command drops it from the log. That only advances `first`. The item's bytes stay, for readers
+ *      that still use them.
+ *   2. log_items_sweep() frees the bytes. Only the item's request id and a checksum remain.
+ *   3. These are forgotten too, when the item leaves the window of remembered request ids.
  */
 #ifndef DECREE_LOG_LOG_ITEMS_H
 #define DECREE_LOG_LOG_ITEMS_H
@@ -52,8 +55,8 @@ struct log_items { /* initialise it with log_items_begin() */
     uint64_t begin, swept, first, last;
     uint64_t kept_bytes; /* the size of the items from `first` on */
     uint64_t memory_bytes;
-    /* These are the sum of the checksums that the items from `first` on had when they were added,
-     * and the checksum of the last item. */
+    /* `sum` adds up the checksums of the items from `first` on, each computed when its item was
+     * added. last_checksum is the checksum of the last item. */
     uint64_t sum, last_checksum;
     struct log_scrub scrub;
 };
@@ -73,8 +76,8 @@ struct log_item *log_items_add(struct log_items *items, const uint8_t *data, siz
  * items with commands yet. */
 struct log_item *log_items_add_swept(struct log_items *items);
 
-/* Drops the oldest items while there are more than the limits allow: at most LOG_DROPS_MAX, and
- * never the last one. */
+/* log_items_drop() drops the oldest items until the log is within its limits. One call drops at
+ * most LOG_DROPS_MAX items, and never the newest one. */
 #define LOG_DROPS_MAX 1024u
 void log_items_drop(struct log_items *items, uint64_t items_max, uint64_t bytes_max);
 

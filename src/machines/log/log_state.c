@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* log_state.c -- saving and loading the ordered log; log_state.h defines the bytes.
+/* log_state.c -- saves and loads the ordered log; log_state.h defines the bytes.
  *
- * Items never change, so the saving only notes which items exist when it begins. The owner of the log
- * keeps their bytes until then (log_save_lowest).
+ * Items never change. So a save copies nothing at its beginning, and only notes which items
+ * exist. The owner of the log must keep their bytes until they are saved; see log_save_lowest().
  */
 #include "log_state.h"
 
@@ -50,7 +50,7 @@ struct log_save *log_save_new(const struct ordered_log *log)
 
 uint64_t log_save_lowest(const struct log_save *save)
 {
-    /* The item before `next` may be only half written. */
+    /* Keep the item before `next` too, because it may be only half written. */
     return save->next > save->begin ? save->next - 1 : save->begin;
 }
 
@@ -85,7 +85,8 @@ static size_t save_item(struct log_save *save, uint64_t index)
     }
     size = 0;
     dropped = ordered_log_remembered(save->log, index);
-    /* Count the command's size as work, because its checksum was computed just now. */
+    /* If the item still has its bytes, its checksum was computed from them just now. Count these
+     * bytes as work. */
     if (dropped.origin != 0 && index >= ordered_log_readable(save->log))
         (void)ordered_log_command(save->log, index, &size);
     write_varint(&head, dropped.origin);

@@ -3,8 +3,9 @@
  *
  *     buckets: hash of <origin, request id>  ->  newest item  -> back -> ... -> too old: the end
  *
- * An item is found by its id through its bucket: each item refers to the one before it in the same
- * bucket. Items older than the window end the search, so none ever has to be removed.
+ * Each bucket is a chain of items, newest first, linked by their field `back`. A search ends at the
+ * first item that is older than the window of remembered ids (DECREE_LOG_WINDOW). So no item ever has
+ * to be removed from its chain.
  */
 #include "ordered_log.h"
 
@@ -29,8 +30,9 @@ struct ordered_log {
 
 /* ---- items by id ---- */
 
-/* Hashes a request id. Each group of RUN_IDS consecutive ids gets neighbouring buckets, which share
- * a page of memory. The group begins at a pseudo-random bucket. The hash is never 0. */
+/* Hashes a request id. Each group of RUN_IDS consecutive ids gets neighbouring buckets, so that
+ * they share a page of memory. The first bucket of each group is pseudo-random. The hash is
+ * never 0. */
 static uint32_t hash_of(decree_node_id origin, uint64_t request_id)
 {
     uint64_t run = request_id / RUN_IDS ^ (uint64_t)origin << 56;

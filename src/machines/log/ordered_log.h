@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: MIT */
-/* ordered_log.h -- the log as a state machine: decided commands go in, and become items with indexes.
+/* ordered_log.h -- the log as a state machine: decided commands go in, and become items with
+ * indexes.
  *
- * Items are numbered from 1 without gaps, in the order in which they were decided. Any other command
- * changes nothing. A request whose id is among the last DECREE_LOG_WINDOW items of its origin is not
- * entered again. All this is a function of the commands alone, so every member has the same log.
+ * Items are numbered from 1 without gaps, in the order in which they were decided. A malformed
+ * command changes nothing. A request is not entered again if one of the log's last
+ * DECREE_LOG_WINDOW items has the same origin and request id. All this depends only on the
+ * commands, so every member has the same log.
  *
- * A command can limit the log. Then each new item drops the oldest ones, at most LOG_DROPS_MAX at a
- * time; a lowered limit takes effect gradually. Dropped items have no effect on indexes or request
- * ids, so a member of an earlier release, which ignores the limit, still agrees with the others.
+ * A command can limit the log. Each new item then drops the oldest items, but at most
+ * LOG_DROPS_MAX of them, so a lowered limit takes effect gradually. Dropping changes neither the
+ * indexes nor the remembered request ids. So a member of an earlier release, which ignores the
+ * limit, still agrees with the others.
  *
  * The bytes of an item stay where they are until the owner calls ordered_log_sweep() or
  * ordered_log_free().
@@ -61,8 +64,8 @@ uint64_t ordered_log_readable(const struct ordered_log *log);
 struct log_command ordered_log_item(const struct ordered_log *log, uint64_t index,
                                     size_t *ret_bytes);
 
-/* Returns the index of the item with this id, which may be dropped; 0 if it does not exist or its id
- * is forgotten. */
+/* Returns the index of the item with this request id, even if that item was dropped. Returns 0
+ * if there is no such item, or if its id is no longer remembered. */
 uint64_t ordered_log_find(const struct ordered_log *log, decree_node_id origin,
                           uint64_t request_id);
 
@@ -72,8 +75,8 @@ void ordered_log_sweep(struct ordered_log *log, uint64_t below);
 
 void ordered_log_stats(const struct ordered_log *log, struct ordered_log_stats *ret_stats);
 
-/* The digest covers only the last item and its index, because members may keep different numbers of
- * items. */
+/* ordered_log_digest() returns a checksum by which members compare their logs. It covers only
+ * the last item and its index, because members may keep different numbers of items. */
 #define ORDERED_LOG_DIGEST_KIND 1u
 uint64_t ordered_log_digest(const struct ordered_log *log);
 
@@ -91,8 +94,8 @@ struct log_remembered {    /* what is left of a dropped item */
     uint32_t checksum; /* the checksum of the item's command */
 };
 
-/* Returns the lowest index whose request id is remembered, or that of the first item if it is
- * lower. */
+/* Returns the lowest index that the log knows anything about. That is the oldest item whose
+ * request id is remembered, or the first kept item, whichever is lower. */
 uint64_t ordered_log_begin(const struct ordered_log *log);
 
 /* Returns the origin, request id and checksum of an item, which may be a dropped one. */

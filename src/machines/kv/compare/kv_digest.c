@@ -8,8 +8,8 @@
 #define ODD_FACTOR UINT64_C(0x9e3779b97f4a7c15)
 #define WASTE_WORK (UINT64_C(1) << 20) /* One slice sums this many bytes of compacted records. */
 
-/* A digest must be quick. So above these limits it covers only the numbers of leases, grants and
- * names, and not their contents. */
+/* A digest must be quick. So above these limits it covers only how many leases, users and roles
+ * there are, and not their contents. */
 #define LEASES_READ_MAX 4096u
 #define GRANTS_BYTES_READ_MAX (64u << 10)
 #define NAMES_READ_MAX 1024u
@@ -111,8 +111,9 @@ uint64_t kv_digest(const struct kv *kv)
     return digest_cluster(digest, kv) | 1;
 }
 
-/* The work waits until compaction has copied the slabs with many compacted records, so that those
- * records never have to be read. */
+/* Sums the compacted records that are still in slabs, so that the digest can leave them out.
+ * This waits until kv_tidy() is done. By then the slabs with many compacted records have been
+ * copied without them, so those records never have to be read. */
 bool kv_digest_prepare(struct kv *kv)
 {
     struct kv_scrub *scrub = &kv->scrub;

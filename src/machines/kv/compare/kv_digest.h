@@ -4,8 +4,8 @@
  *     kv_digest.c   the digest, from the sums of the slabs (slab_sums.h) and from the rest of the state
  *     kv_scrub.c    checks the slabs against their sums, and the index against the slabs
  *
- * Corrupted records do not change the digest, because their sums were computed before the
- * corruption.
+ * A record that is corrupted later does not change the digest, because the digest uses the sum from the
+ * time when the record was written. Finding such corruption is the task of the scrub.
  */
 #ifndef DECREE_KV_DIGEST_H
 #define DECREE_KV_DIGEST_H
@@ -26,8 +26,8 @@ uint64_t kv_digest(const struct kv *kv);
  * more to do. */
 bool kv_digest_prepare(struct kv *kv);
 
-/* Continues the background check of the store. Call it between two commands. It also reports
- * corruption that a compaction or the writer of an image has met. */
+/* Continues the background check of the store. Call it between two commands. The result also
+ * reports any corruption that a compaction, or the writing of an image, has come across. */
 struct scrub_slice kv_scrub(struct kv *kv, uint64_t work);
 
 #endif

@@ -1,12 +1,16 @@
 /* SPDX-License-Identifier: MIT */
 /* kv_scrub.c -- the background check of a store's slabs and index; see kv_digest.h.
  *
- * A pass visits the slabs that the store had at its beginning, and pins nothing. Each record must be in the index,
- * under its key and as a put or a tombstone, or it must be waste, which means that compaction has discarded it. So
- * the scrub counts the records that it finds there. The count is void if the store gets more waste meanwhile.
+ * A pass visits the slabs that existed when the pass began. It does not pin the store, so
+ * compaction goes on meanwhile.
  *
- * A job reads the slabs in files first, so that the scrub does not wait for the disk. The job also checks their
- * values.
+ * Each record must either be in the index, under its key and with the right kind (put or
+ * tombstone), or have been discarded by compaction. So the scrub counts how many of a slab's
+ * records it finds in the index. That count plus the slab's discarded records must equal its
+ * total. The comparison is skipped if compaction has discarded more records during the count.
+ *
+ * For slabs in files, a background job reads the file first, so that the scrub does not wait for
+ * the disk. That job also checks the values.
  */
 #include <assert.h>
 
@@ -16,8 +20,8 @@
 
 #define ROT_IN_INDEX "the index does not match the records"
 
-/* Records that memory is corrupt. A reader may do that on a const store, because no answer depends
- * on it. */
+/* Records that the store's memory is corrupt. It casts away the const, which is harmless,
+ * because no answer of the store depends on this field. */
 static void scrub_note_rot(const struct kv *kv)
 {
     ((struct kv *)(uintptr_t)kv)->store.rot = STORE_ROT_IN_MEMORY;
@@ -31,7 +35,7 @@ static uint64_t scrub_step(const struct kv *kv, struct slab_walk *walk, uint32_t
     uint32_t offset = walk->offset;
 
     assert(number < kv->store.slab_count);
-    if (slab->bytes == NULL) { /* a file has checks of its own */
+    if (slab->bytes == NULL) { /* A slab in a file has separate checks, so it is skipped here. */
         *ret_step = SLAB_WHOLE;
         return 1;
     }
@@ -94,8 +98,8 @@ static void scrub_end_slab(struct kv *kv)
     scrub->walk = (struct slab_walk){.offset = 0};
 }
 
-/* Checks the next record of a slab in a file, and returns the work done. The slab may have moved
- * there during the walk. */
+/* Checks the next record of a slab in a file, and returns the work done. The walk over the slab
+ * may have begun while the slab was still in memory. */
 static uint64_t scrub_filed_record(struct kv *kv, const struct slab *slab)
 {
     struct kv_scrub *scrub = &kv->scrub;
@@ -161,7 +165,7 @@ struct scrub_slice kv_scrub(struct kv *kv, uint64_t work)
 
     assert(kv->sub == 0);
     if (kv->is_incomplete ||
-        kv->shown.end != 0) /* the index lacks records, perhaps those of a delta */
+        kv->shown.end != 0) /* the index lacks records, as while a delta is applied */
         return (struct scrub_slice){kv->store.rot, 0, 1};
     if (!store_end_check(&kv->store))
         work = 0;

@@ -1,27 +1,30 @@
 /* SPDX-License-Identifier: MIT */
-/* delta.h -- the changes that lead from a store to a later state of the same history. The store applies them in place,
- * while its readers continue.
+/* delta.h -- the changes that lead from a store to a later state of the same history. The receiving store applies them in
+ * place, while its readers continue.
  *
  *     writer:  new -> read ... read, until it is done -> free
  *     taker:   new -> add ... add -> check ... -> switch ... -> free
  *
- * Records never change, and members have them in different slabs. So a delta speaks of revisions: it has the records
- * after the receiver's revision. If a compaction has passed that revision, the tombstones that tell of deletions may be
- * gone. The delta then also lists the older records that remain, with about one byte for each.
+ * A record never changes, but different members keep it in different slabs. So a delta identifies records by their
+ * revisions. It contains the records after the receiver's revision.
  *
- * THE TAKER, which applies a delta at the receiver, works in three steps, and readers see the old
- * state until the end of the last one.
+ * If the sender has compacted beyond the receiver's revision, the tombstones of some deletions may be gone. The delta
+ * then also has a "kept" list, which names the older records that the sender still has, in about one byte each.
  *
- *     add      appends the records behind the store's own, where no index leads to them. Each key whose last record is
- *              not in the list gets a tombstone before them. All these have the next main revision and sub 0. That revision
- *              is compacted, so no reader ever sees them
- *     check    compares the sum of the records that would remain (slab_sums.h) with the writer's. Until here, the
- *              taker can be freed, and the store is as before
- *     switch   puts the records into the index, while readers use their horizon as for the past. The last slice sets
- *              the revision, the leases and the users, in about 100 ns for each lease. kv_tidy() then frees what is dead
+ * THE TAKER applies a delta at the receiver. It works in three steps, and readers see the old state until the end of the
+ * last one.
  *
- * Numbers are little-endian. The stream that carries a delta has the checksums. Commit a397091e is the first that
- * writes one.
+ *     add      Appends the delta's records behind the store's own, without entering them into the index. Before them, it
+ *              appends a tombstone for each key whose last record is not in the kept list. All these tombstones have the
+ *              receiver's next main revision, and sub 0. That revision is compacted, so no reader ever sees them.
+ *     check    Compares the sum of the records that would remain (slab_sums.h) with the sender's sum. Up to here, the
+ *              taker can be freed, and the store is then as before.
+ *     switch   Enters the records into the index. Readers ignore them meanwhile, as a read of a past revision ignores
+ *              later records. The last slice sets the revision, the leases and the users, in about 100 ns for each
+ *              lease. kv_tidy() then frees the records that are no longer needed.
+ *
+ * Numbers are little-endian. A delta has no checksums for its chunks; the stream that carries it has them. Commit a397091e
+ * is the first that writes a delta.
  *
  * CHUNK, one after the other
  *      0  1  kind: 1 rest, 2 kept, 3 records, 4 end; in this order
@@ -29,11 +32,15 @@
  *      5     the contents
  *
  *     rest      the next part of a snapshot without records (snapshot.h)
- *     kept      whole runs of revisions, in their order. A run is a varint: its first main revision less the last one of
- *               the run before, times 2. It is then one record, whose sub is 0. If 1 is added, two varints follow: the
- *               first sub; and the number of records times 2, plus 1 if their subs rise instead of their main revisions
+ *     kept      whole runs of revisions, in their order; see RUN
  *     records   whole records (kv_record.h), in their order; none that compaction has given up
- *     end       8 bytes: the sum of all records that the writer's store can read
+ *     end       8 bytes: the sum of all records that the sender's store can read
+ *
+ * RUN, a sequence of successive revisions
+ *     varint    2 * (its first main revision - the last main revision of the previous run), plus 1 if the next two
+ *               varints follow. Without them, the run is a single record, whose sub is 0
+ *     varint    the first sub
+ *     varint    2 * the number of records, plus 1 if their subs rise instead of their main revisions
  */
 #ifndef DECREE_KV_DELTA_H
 #define DECREE_KV_DELTA_H

@@ -36,16 +36,16 @@ struct delta_walk {
     struct record record; /* the present record, as store_read_head() returns it */
 };
 
-/* Moves to the next record. Returns false, without moving, if there is none or it is later than the
- * revision. */
+/* Moves to the next record. Returns false, without moving, if there is no next record or if it
+ * is later than `revision`. */
 bool delta_walk_next(struct delta_walk *walk, const struct kv *kv, int64_t revision);
 
 /* ---- delta_sum.c ---- */
 
 struct delta_sum {
     int64_t revision, compacted;
-    /* From this revision on, records may have replaced older ones that are still in the
-     * index. */
+    /* The revision at which the search for obsolete records begins. A record from here on may
+     * have replaced an older one that is still in the index. */
     int64_t untrimmed;
     uint64_t end;
     uint32_t slab;
@@ -54,8 +54,8 @@ struct delta_sum {
     uint64_t sum;
 };
 
-/* Begins to sum the store's present records that a compaction to this revision leaves. The store
- * must stay pinned. */
+/* Begins to sum those of the store's present records that would survive a compaction to the
+ * revision `compacted`. The store must stay pinned. */
 void delta_sum_init(struct delta_sum *sum, const struct kv *kv, int64_t compacted);
 
 /* Adds a slice of the records to the sum. Returns true if there is more to do. */

@@ -1,9 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* delta_sum.c -- computes the checksum of the records that a compaction leaves, without waiting for that compaction.
+/* delta_sum.c -- computes the sum of the records that a compaction would leave, without waiting
+ * for that compaction.
  *
- * The slabs know the sum of the records in the index. Of these, a put is obsolete if the next record of its key is not
- * after the compaction. That next record is at or after the point up to which the index is trimmed. So a walk from there
- * finds each obsolete put once, and each obsolete tombstone too.
+ * The slabs already know the sum of the records in the index, so only the obsolete ones must be
+ * subtracted. A put is obsolete if its key has a later record at or before the revision of the
+ * compaction.
+ *
+ * Earlier compactions have cleaned the index up to some revision, so any such later record lies
+ * at or after that revision. A walk over the records from there to the new compaction thus finds
+ * each obsolete put exactly once, through its successor. It finds the obsolete tombstones too.
  */
 #include "delta_inside.h"
 
@@ -33,9 +38,13 @@ void delta_sum_init(struct delta_sum *sum, const struct kv *kv, int64_t compacte
         sum->untrimmed = compacted + 1;
 }
 
-/* Adds up the checksums of the slabs, less those of their compacted records. The last slab may have
- * grown meanwhile, so its later records are subtracted. No answer depends on when compacted records
- * are summed, so a reader may do it. */
+/* Adds up the sums of the slabs, less those of their compacted records. Records that were
+ * appended to the last slab after delta_sum_init() are subtracted too. Returns true if there is
+ * more to do.
+ *
+ * This may update a slab's sum of compacted records although `kv` is const. That is harmless,
+ * because no answer of the store depends on when that sum is computed.
+ */
 static bool delta_sum_slabs(struct delta_sum *sum, const struct kv *kv)
 {
     struct delta_walk later = {.next = sum->end};

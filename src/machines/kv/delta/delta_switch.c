@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* delta_switch.c -- puts the checked records of a delta into the index, and then makes the new state visible.
+/* delta_switch.c -- puts the checked records of a delta into the index, and then makes the new
+ * state visible.
  *
- * Readers see the keys of the old leases until the end. So a new lease at first shares the keys of the old one with its
- * id, and gets a copy when a record changes them.
+ * Readers must see the keys of the old leases until the switch ends. So each new lease at first
+ * shares its set of keys with the old lease of the same id. The set is copied when a record of
+ * the delta changes it.
  */
 #include "delta_inside.h"
 
@@ -115,8 +117,8 @@ static void switch_end(struct kv *kv, struct kv *rest)
     kv->keyless = rest->keyless;
     kv->revision = rest->revision;
     kv->compacted = rest->compacted;
-    /* The notes on compactions become invalid, because the store's total checksum lacks the records
-     * that the delta has left out. */
+    /* Drop the compaction notes (struct compaction_note). They rely on the sum of all records
+     * that the store has ever had, and that sum lacks the records that the delta has left out. */
     kv->note_count = 0;
     kv_forget(kv);
     kv->shown = (struct kv_shown){.end = 0};

@@ -125,9 +125,9 @@ static void taker_end_rest(struct delta_taker *taker)
     taker->phase = TAKER_SUMS;
 }
 
-/* Seals the store's last slab, and hides all later records from readers. The tombstones of large
- * deletions were written before the records were summed, so only the taker adds records from now
- * on. */
+/* Seals the store's last slab, and hides all later records from readers. From now on only the
+ * taker adds records. The store itself has none left to add, because it wrote the pending
+ * tombstones of large deletions before its records were summed. */
 static void taker_begin_adding(struct delta_taker *taker)
 {
     struct kv *kv = taker->kv;
@@ -166,9 +166,12 @@ static void taker_read_run(struct delta_taker *taker)
         taker->fault = NO_SENSE;
 }
 
-/* Drops a record that the sender has compacted. If it is a key's current put, the key gets a
- * tombstone. But if the sender's compaction is at the very next revision, the sender supplies all
- * tombstones. */
+/* Drops one of the store's records that the sender has removed by compaction. If the record is a
+ * key's current put, the key must have been deleted, so it gets a tombstone.
+ *
+ * No tombstone is added if the sender has compacted only up to this store's next revision. The
+ * delta itself then still contains all tombstones.
+ */
 static void taker_drop_record(struct delta_taker *taker)
 {
     struct kv *kv = taker->kv;
@@ -192,9 +195,9 @@ static bool run_has(const struct delta_run *run, struct revision revision)
            (run->rises_in_sub ? revision.main == run->first.main : revision.sub == run->first.sub);
 }
 
-/* Compares the store's records with the list of those that the sender has kept. When the list has
- * ended, all remaining records are dropped. Returns false if it needs the next chunk, or has
- * reached the last record. */
+/* Compares the store's records with the sender's list of kept records, and drops those that are
+ * not in it. Once the list has ended, all remaining records are dropped. Returns false if it
+ * needs the next chunk, or has reached the last record. */
 static bool taker_walk_some(struct delta_taker *taker, bool has_list_ended)
 {
     struct delta_walk *walk = &taker->walk;

@@ -20,7 +20,7 @@ struct delta_writer {
     struct delta_sum sum; /* the checksum, with the delta's revision and compacted revision */
     struct delta_walk walk;
     struct delta_run run; /* the run that is not written yet; its count may be 0 */
-    int64_t last_main;    /* the main revision of the previous run */
+    int64_t last_main;    /* the last main revision of the previous run */
     struct byte_buffer chunk;
     /* `ready` is the size of a complete chunk, or 0. `sent` is how much of it the reader has
      * got. */
@@ -258,8 +258,8 @@ bool delta_writer_is_done(const struct delta_writer *writer)
     return writer->phase == PHASE_DONE && writer->ready == 0;
 }
 
-/* A call continues with another slice only if the last one has completed a large chunk. Any other
- * slice counts as a full call's work. */
+/* To bound its time, a call usually does only one slice of work. It goes on to another slice
+ * only if the last one has filled a whole chunk. */
 bool delta_writer_read(struct delta_writer *writer, uint8_t *data, size_t size, size_t *ret_size)
 {
     bool has_time = true;

@@ -14,16 +14,18 @@
  * later. It has no record that a compaction has given up by then. Until the writer is freed,
  * compaction frees no memory.
  *
- * A list is an image without records and leaves. It names the slab files (slab_file.h) that have the records, so it is of
- * use only in its own folder. The loader builds the index from the tables of these files.
+ * A "list" is a kind of image without records and leaves. Instead it names the slab files (slab_file.h) that have the
+ * records, so it is of use only in its own data directory. The loader builds the index from the tables of these files.
  *
  * Numbers are little-endian; a checksum is XXH3, 64 bits; a varint has 7 bits a byte, lowest first.
  *
  * HEADER
  *      0  8  "decreeI\n"
- *      8  4  version of the format: 3 for a list; 4 if it may have damaged values; else 2 if it has a chunk of kind 6; else 1.
- *            Commit feb1b02f is the first with version 2 in this form, commit 04db365e the first that writes version 3,
- *            and commit decdb127 the first that writes version 4
+ *      8  4  version of the format, which is the first of these that applies:
+ *                3  it is a list                 (first written by commit 04db365e)
+ *                4  it may have damaged values   (commit decdb127)
+ *                2  it has a chunk of kind 6     (in this form, commit feb1b02f)
+ *                1  any other image
  *     12  4  zero
  *     16  8  checksum of bytes 0 to 15; seed 0
  *
@@ -31,33 +33,39 @@
  *      0  4  bytes of its contents, at least 1
  *      4  1  kind: 1 rest, 2 slab, 3 records, 4 leaves, 5 end, 6 extension, 7 list
  *      5  3  zero
- *      8  8  checksum of bytes 0 to 7 and of the contents; seeded with that of the chunk before, of
- *            the first with the header's
+ *      8  8  checksum of bytes 0 to 7 and of the contents. Its seed is the checksum of the previous chunk,
+ *            or that of the header for the first chunk
  *     16     the contents
  *
  * CONTENTS, in this order
- *     rest      the next part of a snapshot of the store that has no records (snapshot.h). It holds
- *               the users, so its version makes builds without users refuse the image
- *     extension its section (kv_extension.h), in one chunk; only if the custody has an era. The image
- *               then has the records that the custody holds back from compaction
+ *     rest      the next part of a snapshot (snapshot.h) that has everything but the records. That includes the
+ *               users, so a build without users refuses the image because of the snapshot's version
+ *     extension the extension's section (kv_extension.h), in one chunk; only if the custody has an era. The image
+ *               then also has the records that the custody holds back from compaction
  *     slab      4 bytes: size of the next slab. Chunks with its records follow, until it is full. In version 4, the size is
  *               followed by an entry for each value that the writer has not checked, in the order of revisions: 8 bytes each
- *               for main, sub, and the sum of the true record (slab_sums.h). An entry without a record means nothing
+ *               for main, sub, and the sum of the true record (slab_sums.h). An entry that matches no record is ignored
  *     records   the next part of the slab: records (kv_record.h) by revision, without gaps. A record
  *               may begin in one chunk and end in another
  *     leaves    entries, without gaps: a leaf of the index, or revisions of the last leaf's keys
- *     list      in a list, in place of the three before: entries of files and slabs, without gaps
- *     end       8 bytes number of records, 8 bytes number of keys. A list has instead of the keys the revision from
- *               which on the records may still replace some that compaction has given up
+ *     list      only in a list, instead of slab, records and leaves: entries FILE and SLAB, without gaps
+ *     end       8 bytes number of records, 8 bytes number of keys. In a list, the second number is a revision instead:
+ *               compaction had removed its obsolete records from the index only up to that revision
  *
  * FILE, before its first slab
  *     byte 1; 8 bytes its number; varints: its size, and the offset of its first value
  *
  * SLAB, in the order of revisions
  *     byte 2
- *     varints   its file, counted from 0 in this list; the offset of its table, and its size; the offset of its values, and
- *               their size; the number of its records; the end of their names; main and sub of the first revision; the
- *               last main less the first; the last sub; the number of dead records
+ *     varints   its file, counted from 0 in this list
+ *               the offset of its table, and the table's size
+ *               the offset of its values, and their size
+ *               the number of its records
+ *               the end of their names
+ *               main and sub of the first revision
+ *               the last main less the first
+ *               the last sub
+ *               the number of dead records
  *     8 bytes   the sum of the live records (slab_sums.h)
  *     if any is dead: a bit for each record, lowest first, in whole bytes; 1 is dead
  *
@@ -80,10 +88,11 @@
  * A revision is the place of its record: bits 35 to 63 number of the slab, from 0, bits 3 to 34
  * offset in it; bit 1 is set for a tombstone, and bits 0 and 2 are clear.
  *
- * DAMAGE. A store with damaged values would have no image, and a peer that needs its state could never vote. So version 4 copies
- * the large values of damaged slabs unchecked, with the sums that they were written with. The loader compares them. It takes a
- * value that differs from the store that it replaces, if that has it. Otherwise the value is as damaged in the new store as in
- * the writer's: each read fails, the digests of both stores are equal, and any peer with a whole copy can mend it (kv_mend.h).
+ * DAMAGE. A store with damaged values must still be able to write an image. Otherwise a peer that needs its state could never
+ * vote. So version 4 copies the large values of damaged slabs unchecked, each with the sum that it had when it was written.
+ * The loader checks each such value against its sum. If they differ, it takes an intact copy from the store that it is
+ * replacing, if that has one. Otherwise the value stays damaged, as in the writer's store: each read of it fails, the digests
+ * of both stores are equal, and any peer with an intact copy can mend it (kv_mend.h).
  *
  * TRUST. An image may come over a network. The loader checks the checksums; all sizes, numbers and
  * places; each record by itself; and that each record is in the index once. It does not check
@@ -142,16 +151,17 @@ void image_loader_free(struct image_loader *loader); /* NULL is fine */
  * each use. */
 void image_loader_replace(struct image_loader *loader, struct kv *const *present);
 
-/* Frees the loader before its end, or after an error. Returns what it has loaded so far, for the
- * caller to free with kv_free_some(), and for nothing else. The result may be NULL. */
+/* Frees the loader before its end, or after an error. Returns the partly loaded store, or NULL.
+ * The caller may only free that store, with kv_free_some(). */
 struct kv *image_loader_abandon(struct image_loader *loader);
 
 /* Takes the next bytes, which are untrusted, in portions of any size; 64 KiB take less than half a
  * millisecond, unless the loader has to wait for the disk. After an error nothing more is taken. */
 enum snapshot_error image_loader_add(struct image_loader *loader, const uint8_t *data, size_t size);
 
-/* Completes the store, after the last bytes. Writes *ret_kv only on success. For a list of slab
- * files it reads all their tables, and the store is incomplete if one is damaged (kv_mend.h). */
+/* Completes the store, after the last bytes. Writes *ret_kv only on success. If the image is a
+ * list of slab files, this reads the tables of all those files. If a table is damaged, the
+ * resulting store is incomplete (kv_mend.h). */
 enum snapshot_error image_loader_finish(struct image_loader *loader, struct kv **ret_kv);
 
 /* After an error, this returns what is wrong, and the offset of the header or chunk where it was

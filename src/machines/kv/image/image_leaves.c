@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /* image_leaves.c -- writes the leaves of the index without reading the records of their keys.
  *
- * Commands change the index between two calls: keys come, leaves are split, and keys get more
- * revisions. All these are newer than the image, and left out by their positions. What is left of a
- * leaf has a prefix, hints and a separator that are right for it.
+ * Commands change the index between two calls: keys are added, leaves are split, and keys get
+ * more revisions. The new keys and revisions are left out of the image; the positions of their
+ * records show that they are newer. A leaf's prefix, hints and separator are still right for the
+ * keys that remain.
  *
- * A leaf in the image has a bounded number of revisions, so a key with very many is alone in its
- * leaf, and its revisions are written in several calls.
+ * A leaf in the image has a bounded number of revisions. A key with very many revisions gets a
+ * leaf of its own, and its revisions are written in several calls.
  */
 #include "image_leaves.h"
 
@@ -14,8 +15,8 @@
 
 #define KEY_NS 30u      /* the estimated time to write a key */
 #define REVISION_NS 60u /* The estimated time to write one revision of a key that has several. */
-/* A leaf has at most this many revisions of keys with several. It ends before a key that would
- * exceed the limit. */
+/* The limit for the revisions in one leaf of the image. Keys with a single revision do not
+ * count. A leaf ends before a key that would exceed the limit. */
 #define LEAF_REVISIONS 2048u
 #define SURVEY_NS 300u /* the estimated time to check a key that has several revisions */
 /* One call of image_leaves_survey() checks at most this many keys and revisions. */
@@ -252,8 +253,9 @@ static void write_long(struct image_leaves *leaves, struct index_cursor *cursor,
     leaves->is_amid_leaf = cursor->at < cursor->leaf->count;
 }
 
-/* Returns the separator for the next leaf of the image. If earlier keys came from the same leaf of
- * the index, that leaf's separator is not above them, so the first key itself is used. */
+/* Returns the separator for the next leaf of the image, which must be above all keys written so
+ * far. Usually that is the separator of the index's leaf. But if some keys of that leaf were
+ * already written, the new leaf's first key is used instead. */
 static struct kv_bytes find_separator(const struct image_leaves *leaves,
                                       const struct index_cursor *cursor,
                                       const struct image_leaf *leaf)

@@ -7,8 +7,9 @@
 #include "image_slabs.h"
 #include "kv_inside.h"
 
-/* The place at which a walk over the index continues in the next call. No key leaves the index of a
- * pinned store, so the oldest record of a key finds that key again. */
+/* The place at which a walk over the index continues in the next call. The next key is
+ * remembered by its oldest record. That record always leads back to the key, because nothing is
+ * removed from the index while the store is pinned. */
 struct image_walk {
     uint64_t next; /* the position of the next key's oldest record */
     bool has_begun, is_over;

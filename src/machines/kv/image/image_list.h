@@ -2,8 +2,10 @@
 /* image_list.h -- writes the entries of a list (image.h), which name the store's slabs and their
  * files.
  *
- * The store is pinned, so no record dies meanwhile. A slab may still move to another file, before or after its entry. Either
- * file has its records, and stays for as long as the list needs it (slab_folder.h).
+ * The store is pinned, so compaction discards no record meanwhile. A slab may still move to
+ * another file, before or after its entry is written. That is harmless: both files have the
+ * slab's records, and the file that the list names is kept for as long as the list needs it
+ * (slab_folder.h).
  */
 #ifndef DECREE_KV_IMAGE_LIST_H
 #define DECREE_KV_IMAGE_LIST_H

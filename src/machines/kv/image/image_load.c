@@ -12,7 +12,8 @@
 #include "image_load_inside.h"
 #include "kv_extension.h"
 
-/* The largest chunk. The separator before a leaf may be a large key. */
+/* The limit for the contents of a chunk. It includes the size of a command, because a leaf's
+ * separator may be as large as the largest key. */
 #define CONTENTS_MAX (COMMAND_BYTES_MAX + IMAGE_RECORDS_BYTES)
 #define ROOM_MIN (64u << 10)
 

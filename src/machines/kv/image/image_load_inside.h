@@ -3,12 +3,12 @@
  * they include it.
  *
  *     image_load.c             assembles the bytes into chunks
- *       image_load_list.c      the files and slabs that a list names
- *       image_load_leaves.c    the index, from left to right
- *         image_load_records.c slabs, and what of their records the index needs
- *           image_load_damage.c  values that the writer has not checked
+ *       image_load_list.c      loads an image that is a list of slab files
+ *       image_load_leaves.c    builds the index, from left to right
+ *         image_load_records.c fills the slabs, and notes what the index needs from their records
+ *           image_load_damage.c  checks the values that the writer has not checked
  *
- * A function that returns a text returns what is wrong with the image, or NULL on success.
+ * Functions that return a string return NULL on success, or else what is wrong with the image.
  */
 #ifndef DECREE_KV_IMAGE_LOAD_INSIDE_H
 #define DECREE_KV_IMAGE_LOAD_INSIDE_H
@@ -43,8 +43,9 @@ struct image_records {
     struct image_leased *leased; /* an array with one element for each slab */
     uint32_t leased_capacity;
     uint64_t leased_count;
-    /* These are sums of a hash over all records, and over all revisions in the index. They are
-     * equal if both sets are the same. The hash has a seed, so nobody can forge equal sums. */
+    /* These sums verify that the index refers to exactly the loaded records. record_sum adds up
+     * a hash of each record, and index_sum a hash of each revision in the index. The hash has a
+     * seed, so nobody can forge equal sums. */
     uint64_t record_sum, index_sum;
     bool no_memory;
 };
@@ -65,8 +66,8 @@ struct image_files {
     struct slab_file **all;
     size_t count, capacity;
     struct revision last;
-    /* Loading failed for lack of memory, or for another reason than damage; see
-     * slab_folder_claim(). */
+    /* Loading failed, but not because of damage. Either memory ran out, or slab_folder_claim()
+     * had another error. */
     bool no_memory;
 };
 
@@ -74,8 +75,8 @@ struct image_files {
 
 const char *image_files_add(struct image_files *files, const uint8_t *data, size_t size);
 
-/* Checks the tables of the slabs, and builds the index up to the first damaged one. Call this when
- * the list is complete. */
+/* Checks the table of each slab, and builds the index as far as the first slab whose table is
+ * damaged. Call this after the whole list is loaded. */
 void image_files_finish(struct image_files *files);
 
 /* ---- image_load_records.c ---- */
@@ -84,7 +85,7 @@ void image_records_release(struct image_records *records);
 const char *image_records_begin_slab(struct image_records *records, const uint8_t *data,
                                      size_t size);
 
-/* Returns true if a slab is being filled, and lacks at least so many bytes. */
+/* Returns true if a slab is being filled, and has room for `size` more bytes. */
 static inline bool image_records_lack(const struct image_records *records, size_t size)
 {
     return records->bytes != NULL && size <= records->size - records->filled;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* image_load_leaves.c -- builds the index of an image leaf by leaf. No key is looked for, and only
- * records that belong to leases are read. */
+/* image_load_leaves.c -- builds the index from an image, leaf by leaf. This needs no search for
+ * any key. It reads only those records that belong to leases. */
 #include "image_load_inside.h"
 
 static const char NO_SENSE[] = "a leaf of the index makes no sense";
@@ -21,8 +21,8 @@ static const char *attach_key(struct kv *kv, uint64_t position)
                : "the keys of a lease are not in order";
 }
 
-/* Attaches the leaf's keys to their leases. Call this when the keys have all their revisions. The
- * latest revision shows whether a key is on a lease; a tombstone never is. */
+/* Attaches the leaf's keys to their leases. Call this when the keys have all their revisions. A
+ * key belongs to the lease of its latest record; a deleted key belongs to none. */
 static const char *complete_leaf(struct image_index *index)
 {
     const struct key_index *key_indexes = leaf_key_indexes(index->leaf);
@@ -50,8 +50,8 @@ static const char *find_lacking(struct image_index *index)
 
 /* ---- leaves ---- */
 
-/* Checks the word of a key_index, and notes that the index refers to its record. For a key with
- * several records, it only checks their number. */
+/* Checks a key_index as the image has it, which is one word. If the key has one record, this
+ * notes that the index refers to that record. If it has several, this only checks their number. */
 static bool claim_word(struct image_index *index, uint64_t word)
 {
     uint64_t count = (word & KEY_INDEX_LIST) != 0 ? word >> 2 : 1;

@@ -89,7 +89,7 @@ static const char *add_slab(struct image_files *files, struct reader *reader)
         slab->wasted_summed = ++slab->wasted_count;
     }
     slab->sum = sum;
-    /* The whole slab counts as waste until its table is read. */
+    /* Count the whole slab as waste for now. check_table() subtracts the live records. */
     slab->waste = slab->used;
     store->record_count += layout.count - slab->wasted_count;
     return slab->wasted_count == dead_count ? NULL : NO_SENSE;
@@ -113,10 +113,13 @@ const char *image_files_add(struct image_files *files, const uint8_t *data, size
 
 /* ---- tables ---- */
 
-/* Checks a slab's table, and passes its records to the merge that builds the index, unless some
- * table was damaged. The checksum shows that these are the records that the list means, and not
- * those of another file. Revisions may repeat, because the tombstones that a delta adds share one
- * (delta.h). */
+/* Checks a slab's table. It also passes the records to the merge that builds the index, as long
+ * as no table has been found damaged.
+ *
+ * The image's list has a checksum for the slab. A match proves that the table belongs to this
+ * slab, and not to another file. Tombstones may repeat a revision, because all those that a
+ * delta adds have the same one (delta.h).
+ */
 static void check_table(struct store *store, struct slab *slab, struct key_merge *merge)
 {
     struct filed_slab *filed = slab->filed;
@@ -154,8 +157,8 @@ static void check_table(struct store *store, struct slab *slab, struct key_merge
     filed->live_bytes = file_bytes;
 }
 
-/* Checks the file's header, and notes dead space that is still allocated. A crash may have come
- * before its holes were punched. */
+/* Checks the file's header, and notes how much dead space in the file still occupies the disk.
+ * Such space remains if the process crashed before it had punched holes there. */
 static void check_file(struct slab_folder *folder, struct slab_file *file)
 {
     int error = slab_check_header((struct slab_origin){&folder->disk, file->number}, file->mapped);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* image_load_records.c -- takes the records of an image as they are, and checks each one by itself.
+/* image_load_records.c -- loads the records of an image into slabs, unchanged, and checks each
+ * record separately.
  *
- * The records that belong to leases are noted by their offsets, so that the keys of leases can be
- * found without reading all records again in the order of keys.
+ * It notes the offsets of the records that belong to leases. So the loader can later find the
+ * keys of leases without reading all records again.
  */
 #include <stdlib.h>
 
@@ -139,7 +140,7 @@ static const char *end_slab(struct image_records *records)
     return NULL;
 }
 
-/* A record that is not complete yet is tried again with the next bytes. */
+/* If the bytes end in the middle of a record, the next call parses that record again. */
 const char *image_records_add(struct image_records *records, size_t size)
 {
     const uint8_t *end = records->bytes + records->filled + size, *next;

@@ -17,7 +17,8 @@ struct image_out {
      * got. */
     size_t ready, sent;
     uint64_t checksum; /* the checksum of the previous chunk */
-    /* This is a generous estimate of the present call's work, because machines/kv/ has no clock. */
+    /* The time that the present call has worked so far. It is a generous estimate, because the
+     * code in machines/kv/ has no clock. */
     uint32_t work_ns;
     bool failed; /* out of memory */
 };

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* image_slabs.c -- copies slabs, and leaves out records that compaction has given up.
+/* image_slabs.c -- copies slabs into an image, and leaves out the compacted records.
  *
- *     store   |aaa--aa|aaaa|--a---|aaaaaaaa|      a kept   - given up
+ *     store   |aaa--aa|aaaa|--a---|aaaaaaaa|      a kept   - compacted
  *     image   |aaaaaaaaaa|aaaaaaaa|
  *
- * A slab without gaps is copied as it is. In others, the offsets that store_waste() keeps tell which
- * records are gaps, and the gaps are noted: they are subtracted from the offsets of later records.
- * Small remainders of successive slabs share a slab in the image.
+ * A slab without compacted records is copied as it is. In other slabs, these records are found by the
+ * offsets that store_waste() has noted, and each leaves a gap. A record's offset in the image is lower
+ * by the size of the gaps before it. If little remains of successive slabs, they share one slab in the
+ * image.
  */
 #include "image_slabs.h"
 
@@ -22,8 +23,8 @@
 #define BYTES_PER_NS 4u    /* the estimated speed of copying and summing */
 #define SLABS_AHEAD 8u     /* This many slabs are read from their files in advance. */
 
-/* No record is shorter than this. So a bitmap with one bit for this many bytes has a separate bit
- * for each record. */
+/* The bitmap `lacking` has one bit for this many bytes of a slab. No record is shorter, so no
+ * two records share a bit. */
 #define UNIT_BYTES 4u
 
 struct image_gap {
@@ -135,8 +136,9 @@ static bool add_gap(struct image_slab *slab, uint32_t *capacity, uint32_t at, ui
     return true;
 }
 
-/* Returns the end of the record at offset `at`. If the slab's file has no record there, it returns
- * the end of that gap, and *ret_is_kept is false. The slab may move to a file between two calls. */
+/* Returns the offset at which the record at `at` ends. *ret_is_kept says whether the image keeps
+ * that record. A slab in a file may have a gap at `at`; then this returns the end of the gap.
+ * The slab may move from memory to a file between two calls. */
 static uint32_t find_end(const struct image_slabs *slabs, uint32_t at, uint32_t used,
                          bool *ret_is_kept)
 {
@@ -186,8 +188,8 @@ static void measure_slab(struct image_slabs *slabs, struct image_out *out)
     const struct slab *source = &slabs->store->slabs[slabs->next];
     struct image_slab *slab = &slabs->all[slabs->next];
 
-    /* This is checked only once, because a slab that has only compacted records may become empty at
-     * any time. */
+    /* Read the slab's size only in the first slice. A slab that has only compacted records may
+     * become empty between two slices. */
     if (slabs->measured == 0)
         slab->used = source->used == 0 ? 0 : used_bytes(slabs, slabs->next);
     if (source->waste > 0 || slab->obsolete_count > 0 || source->used == 0) {
@@ -318,8 +320,8 @@ static void write_slab_head(struct image_slabs *slabs, struct image_out *out)
     slabs->is_planned = true;
 }
 
-/* Moves past gaps, and to the next slab at the end of one. Returns the number of bytes that follow
- * without a gap, or 0 if the slab of the image is complete. */
+/* Advances to the next byte to be copied, which may be behind a gap or in the store's next slab.
+ * Returns how many bytes follow there without a gap, or 0 if the image's slab is complete. */
 static uint32_t find_run(struct image_slabs *slabs)
 {
     while (slabs->first < slabs->next) {
@@ -347,8 +349,12 @@ static void begin_next_slab(struct image_slabs *slabs)
     slabs->is_planned = false;
 }
 
-/* Writes a chunk of records. The image fails if any mapped page has turned into zeros meanwhile,
- * because that can happen after a value's check, and be over at the next one. */
+/* Writes a chunk of records.
+ *
+ * A mapped page that the disk cannot read shows zeros for a while. Checking the values may miss
+ * that, because the zeros can come and go between two checks. So the image fails if any page has
+ * been zeroed since the image began.
+ */
 static void write_records(struct image_slabs *slabs, struct image_out *out)
 {
     uint32_t room = IMAGE_RECORDS_BYTES, run;

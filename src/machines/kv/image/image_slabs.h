@@ -33,8 +33,8 @@ struct image_slabs {
      * began. */
     uint32_t last_used, last_records;
     bool has_open; /* the last slab gets records that are newer than the image */
-    /* These describe the next slab of the image. It joins the store's slabs from `first` to before
-     * `next`. */
+    /* These describe the next slab of the image. It combines the store's slabs with the numbers
+     * from `first` to next - 1. */
     uint32_t number, size, record_count;
     uint32_t first, next;
     uint32_t prefetched; /* This many of the store's first slabs were prefetched. */

@@ -13,7 +13,7 @@
 #define CHECK_WORK (UINT64_C(1) << 20)
 
 enum image_phase {
-    PHASE_MEASURE = 1, /* measures the snapshot that has everything but records */
+    PHASE_MEASURE = 1, /* measures a snapshot of all of the store except its records */
     PHASE_REST,
     PHASE_EXTENSION,
     PHASE_SURVEY,
@@ -163,8 +163,8 @@ static bool write_section(struct image_writer *writer)
     return false;
 }
 
-/* Each slab is checked after its records are written, so that an image never puts a fresh checksum
- * on corrupt bytes. */
+/* Does the next piece of the work on the slabs. After a slab's records are written, it verifies
+ * the slab's own checksum. Otherwise the image could give corrupt bytes a new, valid checksum. */
 static bool write_slabs(struct image_writer *writer)
 {
     bool has_more = writer->check.slab < writer->slabs.first ||

@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* index.h -- the index of the store: a B+-tree of all keys, each with its revisions (key_index.h).
+/* index.h -- the index of the store: a B+-tree of all keys, each with its revisions
+ * (key_index.h).
  *
- * Deleted keys stay, for reads of the past, until they are taken out; each inner node knows how many
- * keys under each child are alive, so that a range is counted by its two ends. A node that lost
- * keys is not merged with its neighbours, but one that lost all of them is removed.
+ * A deleted key stays in the index until index_remove(), because reads of the past need it. Each
+ * inner node knows how many live keys are under each of its children. So counting the keys of a
+ * range takes only a search for each of its ends. Nodes are never merged, but an empty node is
+ * removed.
  *
- * A cursor names a place between keys: before the key that index_at() gives, or the end. It is good
- * until the next index_insert() or index_remove().
+ * A cursor is a place between two keys, or the end of the index. index_at() returns the key
+ * after it. A cursor is valid until the next index_insert() or index_remove().
  */
 #ifndef DECREE_KV_INDEX_H
 #define DECREE_KV_INDEX_H
@@ -20,8 +22,8 @@
 #include "key_index.h"
 #include "store.h"
 
-/* This limits the levels of inner nodes. Each node has 32 children or more, except at the end of
- * the tree. */
+/* The most levels of inner nodes that an index can have. Each node has 32 children or more,
+ * except at the right edge of the tree. */
 #define INDEX_HEIGHT_MAX 12u
 
 struct index {
@@ -45,7 +47,8 @@ struct index_cursor {
 void index_init(struct index *index, struct allocator *allocator, const struct store *store);
 void index_release(struct index *index);
 
-/* Makes the nodes of an empty index split earlier. A leaf that is loaded may still have more keys. */
+/* Makes leaves split at `leaf_keys` keys, and makes inner nodes smaller in proportion. The index
+ * must be empty. A leaf that is loaded from an image may still have more keys. */
 void index_narrow(struct index *index, unsigned leaf_keys);
 
 /* Frees at most leaves_max leaves. Returns true if more are left. After this call the index can
@@ -76,8 +79,13 @@ void index_prefetch(const struct index *index, const struct index_cursor *cursor
 /* Works like index_prefetch(), for a caller that also reads the values, which may be on disk. */
 void index_expect(const struct index *index, const struct index_cursor *cursor);
 
-/* Prefetches all that a put of each of these keys will read. That is a chain of four to six places for each, which are
- * seldom in the cache. Taking one step for all keys at a time lets the memory fetch them at once. */
+/* index_prefetch_keys() prefetches the memory that puts of these keys will read. It takes at
+ * most INDEX_KEYS_AT_ONCE keys.
+ *
+ * Each put follows a chain of four to six pointers, whose targets are seldom in the cache. The
+ * function follows the chains of all keys together, step by step, so that their cache misses
+ * overlap.
+ */
 #define INDEX_KEYS_AT_ONCE 32u
 void index_prefetch_keys(const struct index *index, const struct kv_bytes *keys, unsigned count);
 
@@ -88,8 +96,8 @@ bool index_same(const struct index_cursor *a, const struct index_cursor *b);
 void index_insert(struct index *index, struct index_cursor *cursor, struct kv_bytes key,
                   struct key_index key_index);
 
-/* These update the counts of live keys, when the key after the cursor is put again or is
- * deleted. */
+/* These update the counts of live keys for the key after the cursor. Call index_revived() when a
+ * deleted key is put again, and index_died() when a key is deleted. */
 void index_revived(struct index *index, struct index_cursor *cursor);
 void index_died(struct index *index, struct index_cursor *cursor);
 

@@ -1,15 +1,19 @@
 /* SPDX-License-Identifier: MIT */
-/* index_leaf.h -- a leaf of the index: up to LEAF_KEYS_MAX keys in order, without the keys' bytes.
+/* index_leaf.h -- a leaf of the index: up to LEAF_KEYS_MAX keys in order, without the keys'
+ * bytes.
  *
- * A key's bytes are in the store, once; the leaf reaches them through the key_index. To look there
- * seldom, it keeps the length of the prefix that its keys share and, per key, a hint: the next four
- * bytes as a number, zeros past the end of the key. Hints order as keys do, but keys with equal
- * hints must be looked at. A key that is sought may lack the prefix: the way down the tree has
- * shown some bytes of it to be right, and the leaf's copy of its tail mostly answers for the rest.
+ * The bytes of a key are only in the store, where its key_index points. A search should seldom
+ * have to read them. So the leaf keeps the length of its keys' common prefix, and a hint for
+ * each key. A hint is the four bytes after the prefix as a number, padded with zeros. Hints have
+ * the same order as their keys, so a search reads only keys whose hints are equal.
  *
- * Paths such as /pods/ns-7/name and /pods/ns-8/name have long runs of equal hints, so each key also
- * has a tag: a byte of its checksum, or 0 if that is not known. Tags only choose which key of a run
- * is looked at first, so no result depends on them.
+ * A search must also check that the wanted key has the common prefix. The way down the tree has
+ * compared the first bytes of the prefix, and the leaf has a copy of the last ones. Usually
+ * these two cover all of it.
+ *
+ * Keys such as /pods/ns-7/name and /pods/ns-8/name give long runs of equal hints. So each key
+ * also has a tag: one byte of its checksum, or 0 if that is not known. Tags only choose which
+ * key of a run is read first, so no result depends on them.
  */
 #ifndef DECREE_KV_INDEX_LEAF_H
 #define DECREE_KV_INDEX_LEAF_H
@@ -33,8 +37,8 @@ struct leaf {
     uint32_t hints[]; /* `capacity` hints, followed by as many key_index structs and tags */
 };
 
-/* Returns the array of key_index structs that follows the hints. The capacity is even, so it is
- * aligned. */
+/* Returns the array of key_index structs that follows the hints. The array is aligned to 8
+ * bytes, because the number of hints (`capacity`) is even. */
 static inline struct key_index *leaf_key_indexes(struct leaf *leaf)
 {
     return (struct key_index *)(void *)(leaf->hints + leaf->capacity);
@@ -66,8 +70,8 @@ struct kv_bytes leaf_key(struct leaf *leaf, const struct store *store, unsigned 
 /* Prefetches a leaf that will be searched soon. */
 void leaf_prefetch(const struct leaf *leaf);
 
-/* Returns the place where the key is, or would be. The caller knows that its first `known` bytes
- * equal those with which the leaf's keys begin. */
+/* Returns the place where the key is, or would be. The first `known` bytes of the key are not
+ * compared: the caller knows that all keys of the leaf begin with them. */
 unsigned leaf_search(struct leaf *leaf, const struct store *store, struct kv_bytes key,
                      uint32_t known, bool *ret_found);
 
@@ -83,14 +87,16 @@ void leaf_learn(struct leaf *leaf, unsigned at, struct kv_bytes key);
  * read. */
 unsigned leaf_find(struct leaf *leaf, const struct store *store, struct kv_bytes key);
 
-/* Adds a key at the place where leaf_search() did not find it. The leaf has room; it may move. */
+/* Inserts a key at the place that leaf_search() has returned for it. The leaf must not be full.
+ * It may move in memory. */
 void leaf_insert(struct leaf **leaf, struct allocator *allocator, const struct store *store,
                  unsigned at, struct kv_bytes key, struct key_index key_index);
 
 /* Removes a key, and frees its list of revisions. The leaf may move in memory. */
 void leaf_remove(struct leaf **leaf, struct allocator *allocator, unsigned at);
 
-/* Moves the keys from at on to a new leaf, which is returned; the old one may move. */
+/* Moves the key at the place `at`, and all later keys, to a new leaf. Returns that leaf. The old
+ * leaf may move in memory. */
 struct leaf *leaf_split(struct leaf **leaf, struct allocator *allocator, const struct store *store,
                         unsigned at);
 

@@ -25,8 +25,8 @@ struct key_index {
     uint64_t word;
 };
 
-/* A mark is a revision in a key_index: its position << KEY_INDEX_SHIFT, plus KEY_INDEX_DELETED for a
- * tombstone. */
+/* A mark is the entry for one revision in a key_index. It is (position << KEY_INDEX_SHIFT), plus
+ * KEY_INDEX_DELETED if the revision is a tombstone. */
 #define KEY_INDEX_LIST 1u
 #define KEY_INDEX_DELETED 2u
 #define KEY_INDEX_DOOMED 4u
@@ -48,15 +48,17 @@ void key_index_append(struct key_index *key_index, struct allocator *allocator, 
 /* Marks a live key as deleted, before its tombstone is written. Such a key is called doomed. */
 void key_index_doom(struct key_index *key_index);
 
-/* Adds the tombstone of a key that was doomed. Later revisions may have come before it. */
+/* Adds the tombstone of a key that was doomed. The key may have got newer revisions meanwhile;
+ * the tombstone is then inserted before them. */
 void key_index_bury_doomed(struct key_index *key_index, struct allocator *allocator,
                            uint64_t position);
 
 /* The position of the latest revision, be it a put or a tombstone. */
 uint64_t key_index_last(struct key_index key_index);
 
-/* These prefetch the two places that key_index_last() reads. The second function reads the first
- * place. */
+/* These prefetch what key_index_last() reads: the head of the list of revisions, and the list's
+ * last entry. key_index_prefetch_last() reads the head, so call key_index_prefetch() some time
+ * before it. */
 void key_index_prefetch(struct key_index key_index);
 void key_index_prefetch_last(struct key_index key_index);
 
@@ -91,7 +93,8 @@ const uint64_t *key_index_marks(const struct key_index *key_index, uint32_t *ret
  * `tombstone` says whether the latest is a tombstone. */
 struct key_index key_index_reserve(struct allocator *allocator, uint32_t count, bool tombstone);
 
-/* Adds the next revision. Returns false if it cannot be the next. */
+/* Adds the next revision to a key_index from key_index_reserve(). Returns false if the mark is
+ * invalid or out of order. *ret_complete says whether all revisions are there now. */
 bool key_index_load(struct key_index key_index, uint64_t mark, bool *ret_complete);
 
 /* Returns true if the key exists now. */

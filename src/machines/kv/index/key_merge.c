@@ -1,17 +1,19 @@
 /* SPDX-License-Identifier: MIT */
 /* key_merge.c -- see key_merge.h.
  *
- * A batch is a chain of blocks, which never leave the process. An entry in a block:
+ * A batch is a chain of blocks, which never leave the process. An entry in a block has these fields:
  *
- *     8  position << 2, plus ENTRY_TOMBSTONE and ENTRY_LEASED
- *     8  the lease, if ENTRY_LEASED
- *     1  the number of bytes that the key's copy shares with the one before
- *     1  the size of the copy
- *        its other bytes
+ *     bytes
+ *     8      position << 2, plus ENTRY_TOMBSTONE and ENTRY_LEASED
+ *     8      the lease, if ENTRY_LEASED
+ *     1      the number of bytes that the key's copy shares with the previous one
+ *     1      the size of the copy
+ *     ...    the other bytes of the copy
  *
- * The merge is a tree of losers with offset-value codes (Conner, 1977). A code says where a key first differs from a smaller
- * one, and what it has there. All keys on the way of the last winner have codes relative to that winner, so most matches
- * compare two numbers and no keys.
+ * The merge is a tournament tree of losers with offset-value codes (Conner, 1977). A key's code says
+ * where the key first differs from a smaller key, and which bytes it has there. Along the last winner's
+ * path to the root, all codes are relative to that winner. So most matches compare only two codes, and
+ * read no keys.
  */
 #include "key_merge.h"
 
@@ -70,8 +72,8 @@ struct key_merge {
     /* These fields hold the closed batches. */
     struct batch *batches;
     size_t batch_count, batch_capacity;
-    /* The tree of losers: the winner, then a loser for each batch but one. It is NULL before the
-     * merge begins. */
+    /* The tree of losers. Entry 0 is the overall winner, and each other entry is the loser of
+     * one match. It is NULL before the merge begins. */
     struct player *tree;
 };
 
@@ -129,8 +131,8 @@ void key_merge_free(struct key_merge *merge)
 
 /* ---- batches ---- */
 
-/* Keys are copied side by side, because the sort reads each several times. In their tables they lie
- * too far apart for the cache. */
+/* The keys are copied into one array, because the sort reads each key several times. In the
+ * slabs' tables they are too far apart to stay in the cache. */
 void key_merge_add(struct key_merge *merge, const struct record *record, uint64_t position)
 {
     struct kv_bytes key = record->key;
@@ -208,9 +210,12 @@ void key_merge_close_batch(struct key_merge *merge)
 
 /* ---- merging ---- */
 
-/* Returns the offset-value code of a key that shares `shared` bytes with a smaller one. The code
- * holds a digit, which is DIGIT_BYTES of the key's copy, and how many of these bytes the copy has.
- * A later digit gives a smaller code. */
+/* Returns the offset-value code of a key that shares `shared` bytes with a smaller key.
+ *
+ * The key's copy is divided into digits of DIGIT_BYTES each. The code describes the first digit
+ * that differs: its place, its bytes, and the number of these bytes. The later that digit comes,
+ * the smaller is the code.
+ */
 static uint64_t code_of(const struct key_copy *copy, uint32_t shared)
 {
     uint32_t digit = shared / DIGIT_BYTES, begin = digit * DIGIT_BYTES;
@@ -254,8 +259,8 @@ static uint64_t batch_advance(struct batch *batch, struct allocator *allocator)
     return shared == head->key.size ? CODE_EQUAL : code_of(&head->key, shared);
 }
 
-/* Compares the first keys of two batches whose offset-value codes are equal. Returns true if the
- * first is smaller, and gives the other its code relative to that winner. */
+/* Decides a match between two players whose codes are equal, by comparing their keys. Returns
+ * true if `one` has the smaller key. The loser gets a new code, relative to the winner. */
 static bool break_tie(const struct key_merge *merge, struct player *one, struct player *other)
 {
     const struct merged_record *a = &merge->batches[one->batch].head;
@@ -291,7 +296,8 @@ static inline struct player play(const struct key_merge *merge, struct player *n
     size_t batch_change;
 
     if (player.code == node->code && player.code != CODE_END) {
-        struct player tied = player; /* Only this copy needs an address. */
+        /* Pass a copy, so that the address of `player` is never taken. */
+        struct player tied = player;
 
         loses = -(uint64_t)!break_tie(merge, &tied, node);
         player.code = tied.code;

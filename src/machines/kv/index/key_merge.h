@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 /* key_merge.h -- returns the records of a store in key order, by merging sorted batches.
  *
- * A batch has some ten thousand successive records, so it is sorted within the processor's cache. It is then kept as 10 bytes
- * for each record, and the bytes in which the key differs from the one before. The merge reads all batches from front to
- * back, and frees them as it goes. So neither the tables nor the batches are read at random places, and both may be on disk.
+ * A batch has some ten thousand successive records, few enough to be sorted within the
+ * processor's cache. A sorted batch is stored compactly: each record takes 10 bytes, plus the
+ * bytes in which its key differs from the previous key. The merge reads each batch from front to
+ * back, and frees what it has read. So the slabs' tables and the batches are only read
+ * sequentially, and both may be on disk.
  *
- * Only the first KEY_COPY_BYTES of a key are copied. The rest is read from the store, so its records must keep their positions.
+ * A batch copies only the first KEY_COPY_BYTES of a key. The rest is read from the store, so the
+ * store's records must not move during the merge.
  */
 #ifndef DECREE_KV_KEY_MERGE_H
 #define DECREE_KV_KEY_MERGE_H

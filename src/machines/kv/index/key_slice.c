@@ -8,8 +8,9 @@
 
 #define FIRST_LOOK_KEYS 8u
 
-/* Asking for the number of disk reads is a system call. So short slices never ask, and longer ones
- * ask only when their count of keys has doubled. */
+/* The slice ends early if the number of disk reads has risen. Getting that number takes a system
+ * call. So it is first checked after FIRST_LOOK_KEYS keys, and then each time that the count of
+ * keys has doubled. */
 void key_slice_count(struct key_slice *slice, const struct store *store)
 {
     const struct slab_disk *disk;

@@ -7,7 +7,8 @@
 
 #include "quick_checksum.h"
 
-/* A word holds this many bytes of the key. Its lowest byte says how many of them the key has. */
+/* A word (key_place.word) holds up to this many bytes of a key. The lowest byte of the word is
+ * their number. */
 #define WORD_BYTES 7u
 #define DIGIT_BITS 8u
 #define DIGITS (1u << DIGIT_BITS)
@@ -67,8 +68,13 @@ static void group_sort_few(struct group group)
     }
 }
 
-/* Divides the group by the digit that begins at the first bit in which its words differ. Sorts all parts but the largest,
- * which it returns, so the calls nest only as often as the group can be halved. */
+/* Does one pass of the radix sort. The digit for this pass begins at the first bit in which the
+ * group's words differ.
+ *
+ * It divides the group into parts by that digit, and sorts all parts but the largest. It returns
+ * the largest part for the caller to sort. So each recursive call has at most half of the keys,
+ * which limits the depth.
+ */
 static struct group group_divide(struct group group, uint64_t differences)
 {
     unsigned shift = 64u - DIGIT_BITS - (unsigned)__builtin_clzll(differences | (DIGITS - 1));

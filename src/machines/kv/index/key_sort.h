@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* key_sort.h -- sorts keys by their bytes, without comparing them: a radix sort that begins at the front.
+/* key_sort.h -- sorts keys by their bytes, with a radix sort that begins at the first byte.
  *
- * Each entry holds the next seven bytes of its key, so a key is read again only if others share
- * these too. Bits that all keys of a group share cost no pass. So the time depends on the number of
- * bytes that distinguish the keys, and not on the order of the input.
+ * Each entry caches the next seven bytes of its key. A key is read again only if other keys have
+ * the same seven bytes. Bits that are equal in all keys of a group are skipped without a pass.
+ * So the time depends on the number of bytes that distinguish the keys, and not on the order of
+ * the input.
  */
 #ifndef DECREE_KV_KEY_SORT_H
 #define DECREE_KV_KEY_SORT_H
@@ -17,8 +18,8 @@ struct key_place {
     uint32_t at;   /* the index into `keys` */
 };
 
-/* Fills the first count places in the order of the keys. Equal keys keep their order. The sort needs room for twice as
- * many places. */
+/* Sorts the keys. Afterwards places[i].at is the index of the i-th smallest key. Equal keys keep
+ * their order. `places` must have room for 2 * count elements. */
 void key_sort(const struct kv_bytes *keys, uint32_t count, struct key_place *places);
 
 #endif

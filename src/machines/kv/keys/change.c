@@ -52,7 +52,8 @@ static void change_lease(struct kv *kv, struct kv_bytes key, int64_t before, int
 
 /* ---- puts ---- */
 
-/* Reads the present pair of a key that index_seek() has looked for. Errors: KEY_NOT_FOUND; DAMAGED, with the pair. */
+/* Reads a key's current record. `cursor` and `found` are the results of index_seek() for the
+ * key. Errors: KEY_NOT_FOUND; DAMAGED, in which case *ret_record is still set. */
 static enum kv_error read_present(const struct kv *kv, struct index_cursor *cursor, bool found,
                                   bool needs_value, struct record *ret_record)
 {
@@ -112,8 +113,8 @@ static void put_again(struct kv *kv, struct index_cursor *cursor, struct record 
         index_revived(&kv->index, cursor);
 }
 
-/* The store is const for readers, but they may change this field, because no answer depends on
- * it. */
+/* The callers are readers, which have only a const store. Casting the const away is safe,
+ * because no answer depends on this field. */
 void kv_expect_previous(const struct kv *kv)
 {
     ((struct kv *)(uintptr_t)kv)->expects_previous_until = kv->revision + EXPECTED_REVISIONS;

@@ -1,8 +1,17 @@
 /* SPDX-License-Identifier: MIT */
 /* change_bytes.h -- encodes one change of the history, for code that copies a history to another store.
  *
- *     CHANGE     byte 1 for a deletion, else 0; varint main, varint sub, BYTES key; unless it is a deletion: varint
- *                create_revision, varint version, 8 bytes lease, BYTES value
+ *     byte      1 for a deletion, 0 for a put
+ *     varint    main revision
+ *     varint    sub revision
+ *     BYTES     key
+ *
+ * A put continues with:
+ *
+ *     varint    create_revision
+ *     varint    version
+ *     8 bytes   lease
+ *     BYTES     value
  */
 #ifndef DECREE_KV_CHANGE_BYTES_H
 #define DECREE_KV_CHANGE_BYTES_H

@@ -1,22 +1,23 @@
 /* SPDX-License-Identifier: MIT */
-/* compaction.c -- discards old history. Readers see that at once, and the memory is freed in
- * slices.
+/* compaction.c -- discards old history. A compaction takes effect at once, but the memory is freed
+ * later, in slices.
  *
- * A compaction sets the oldest revision that can be read. Of each key, the record that was current
- * at that revision remains, and all later ones. A tombstone remains only if it is of that very
- * revision, for watches that begin there.
+ * A compaction sets the oldest revision that can be read. Each key keeps the record that was current
+ * at that revision, and all later records. If the current record is a tombstone, it is kept only if it
+ * has exactly that revision, because a watch may begin there.
  *
- * kv_tidy() then frees memory in two passes, a slice in each call:
+ * kv_tidy() then frees memory in two passes. Each call does one slice.
  *
- *     trim     walks over the records since the last compaction, because only keys that changed
- *              there can have obsolete records; these leave the index and count as waste
- *     sweep    copies slabs in memory that have much waste; jobs do that for files (store_files.h)
+ *     trim     Removes the obsolete records from the index, and counts them as waste. It visits only
+ *              the keys that have changed since the previous compaction, since no others have any.
+ *     sweep    Rewrites the slabs in memory that have much waste. Slabs in files are rewritten by
+ *              background jobs (store_files.h).
  *
- * The custody (kv.h) can hold this back, because another master may still need the history.
+ * No answer of the store depends on the progress of this work. The work waits:
  *
- * No answer of the store depends on the progress of this work. A reader that works in slices, such
- * as a snapshot, pins the store: then all records stay in place. They also stay until all
- * tombstones of large deletions are written (deletion.c), which comes first.
+ *   - while the custody (kv.h) holds the history, because another master may still need it;
+ *   - while the store is pinned by a reader that works in slices, such as a snapshot;
+ *   - until all tombstones of large deletions are written (deletion.c).
  */
 #include <assert.h>
 
@@ -143,7 +144,8 @@ bool kv_is_needed(const struct kv *kv, struct kv_bytes key, uint64_t position, i
     return count < key_index_size(*key_index) && position >= key_index_at(*key_index, count);
 }
 
-/* A reader may change the pin count of a const store, because no answer depends on it. */
+/* Lets readers change the pin count, although they have a const store. That is safe, because no
+ * answer depends on the count. */
 static uint32_t *pins_of(const struct kv *kv)
 {
     return &((struct kv *)(uintptr_t)kv)->pins;
@@ -222,8 +224,8 @@ static void trim_some(struct kv *kv)
             return;
         }
         kv->trimmed = record.revision.main;
-        /* A key's first version replaces nothing, and the tombstone before it is trimmed when the
-         * walk reaches it. */
+        /* Skip a put that creates its key, because it makes no record obsolete. If a tombstone
+         * precedes the put, the walk has trimmed the key at that tombstone. */
         if (record.tombstone || record.version > 1)
             wastes_left -= trim_key(kv, record.key, wastes_left);
     }
@@ -257,8 +259,8 @@ static uint32_t copy_needed(struct kv *kv, struct rewrite *rewrite, struct move 
     return count;
 }
 
-/* Replaces a slab by a copy without its compacted records. The index reads keys from the old slab
- * until then, so it gets the new positions only afterwards. */
+/* Replaces a slab by a copy without its compacted records. The index gets the new positions only
+ * after the copy is complete, because the copying looks up keys that are still in the old slab. */
 static void rewrite_slab(struct kv *kv, uint32_t number)
 {
     size_t moves_size = kv->store.slabs[number].record_count * sizeof(struct move);
@@ -286,8 +288,8 @@ static bool tidy_memory(struct kv *kv)
 {
     if (kv->deletions != NULL) {
         (void)kv_delete_some(kv);
-        /* Return true even after the last deletion, so that watches get its changes before they are
-         * trimmed. */
+        /* Return even if that was the last deletion. Watches must get its tombstones before a
+         * compaction trims them. */
         return true;
     }
     if (kv->forgotten < 0 || !store_end_warming(&kv->store, false) || kv->pins > 0)
@@ -306,8 +308,8 @@ static void begin_tidying(struct kv *kv)
     kv_move_slab(kv);
 }
 
-/* Ends a call of kv_tidy() with the work on slab files. A file is considered for a rewrite only
- * after the index is trimmed, because that may still find more obsolete records in it. */
+/* Does the work on slab files, at the end of each kv_tidy(). No rewrite of a file begins until
+ * the index is trimmed, because trimming may still find more obsolete records in that file. */
 static void end_tidying(struct kv *kv)
 {
     if (kv->store.folder == NULL)

@@ -2,21 +2,22 @@
 /* deletion.c -- deletes very many keys. The deletion takes effect at once, but its tombstones are
  * written in slices.
  *
- * A deletion costs a tombstone for each key, and five million of them take seconds. So a large one only
- * dooms its keys at first: it marks them in the index, which takes some nanoseconds for each. From
- * then on no reader of the present sees them, and the numbers of keys are right. The tombstones get
- * their revisions, and a gap in the store for their records (store_gap.c). Then kv_delete_some()
- * writes them, some in each call, while other commands are applied.
+ * Each deleted key needs a tombstone, and writing five million of them takes seconds. So a large
+ * deletion at first only marks its keys in the index as "doomed", which takes some nanoseconds for
+ * each. From then on, reads of the current state neither see nor count these keys. The deletion also
+ * reserves revisions for the tombstones, and a gap in the store (store_gap.c). kv_delete_some() then
+ * fills the gap, a slice in each call, while other commands are applied.
  *
  *     slabs    ... records before | gap: tombstones of the deletion | records of later commands ...
  *                                 ^ begin
  *
- * A key is deleted if the last of its records before begin is a put. So what later commands do to the
- * key does not matter, and what is written does not depend on when. Older deletions are written
- * first.
+ * A key of the deletion gets a tombstone if its last record before `begin` is a put. Later commands
+ * cannot change that, so the tombstones are the same whenever they are written. Older deletions are
+ * written first.
  *
- * Readers of the past ask kv_is_deleted_at(). Hashes, snapshots and watches need the records
- * themselves, and wait for them. Compaction waits too, so no key leaves the index meanwhile.
+ * While tombstones are missing, reads of the past ask kv_is_deleted_at(). Hashes, snapshots and
+ * watches need the tombstones themselves, and wait for them. Compaction waits too, so no key leaves
+ * the index meanwhile.
  */
 #include <assert.h>
 #include <string.h>
@@ -81,8 +82,8 @@ uint32_t kv_first_gap(const struct kv *kv)
 
 /* ---- beginning ---- */
 
-/* Returns how many tombstones go into one slab. They are so few that they fit even if every key has
- * the greatest possible length. */
+/* Returns how many tombstones go into one slab. They must fit even if every key is as long as
+ * the store's largest slab. */
 static uint32_t slab_records(const struct kv *kv)
 {
     uint64_t longest = 0, count;
@@ -133,9 +134,14 @@ void kv_delete_span(struct kv *kv, const struct command_delete_range *range, str
     (void)begin_deletion(kv, doomed, range->key, range->range_end);
 }
 
-/* Returns how many keys of the lease can be marked as deleted in one step: the rest of the leaf if
- * `first` begins it and the lease has all its keys, or else 1. The index has all keys of the lease,
- * so it is enough to check where the last one is. */
+/* Returns how many keys of the lease, beginning at `first`, can be marked as deleted in one
+ * step. If a whole leaf of the index begins there and belongs to the lease, that is the leaf's
+ * number of keys. Otherwise it is 1.
+ *
+ * For a leaf of n keys, it is enough to check that the lease's n-th key from here is the last of
+ * the leaf. The keys in between must then be the same too, because the index has all keys of the
+ * lease.
+ */
 static unsigned doomed_at_once(const struct kv *kv, const struct lease_keys *keys,
                                struct lease_keys_place *place, const struct index_cursor *first)
 {
@@ -285,8 +291,8 @@ void kv_forget_deletions(struct kv *kv)
         free_first(kv);
 }
 
-/* The store is const for readers, but they may write the tombstones, because no answer depends on
- * when that is done. */
+/* The callers are readers, which have only a const store. Casting the const away is safe,
+ * because no answer depends on when the tombstones are written. */
 bool kv_settle(const struct kv *kv, int64_t revision)
 {
     if (kv_settled(kv) < revision)

@@ -29,20 +29,22 @@ void kv_walk_seek(struct kv_walk *walk, int64_t revision);
  * returned true. */
 bool kv_walk_is_ready(const struct kv_walk *walk);
 
-/* Gets the next change. Returns false at the end. Compacted changes are returned too, unless
- * kv_tidy() has freed them. Bytes are valid until the next kv_apply() or kv_tidy(); kv_walk_again()
- * returns the same change later, and does not check its value again. */
+/* kv_walk_next() gets the next change, or returns false at the end. It also returns compacted
+ * changes that kv_tidy() has not freed yet. The bytes are valid until the next kv_apply() or
+ * kv_tidy(). After that, kv_walk_again() gets the same change once more, without checking its
+ * value again. */
 bool kv_walk_next(struct kv_walk *walk, struct kv_change *ret_change);
 void kv_walk_again(const struct kv_walk *walk, struct kv_change *ret_change);
 
-/* These do kv_walk_next() in two steps. After the first, a value that would have to be read from a
- * file has only its size. */
+/* These do kv_walk_next() in two steps. kv_walk_next_head() reads no value from a file, and sets
+ * only the size of such a value. kv_walk_add_value() then reads it. */
 bool kv_walk_next_head(struct kv_walk *walk, struct kv_change *ret_change);
 void kv_walk_add_value(const struct kv_walk *walk, struct kv_change *change);
 
-/* These ask about the last returned change, whose key the caller passes. kv_walk_is_kept() returns
- * true if the compaction keeps it, and kv_walk_is_current() if a read at the walk's revision
- * returns it. Each may take a search in the index. */
+/* These ask about the change that the walk has returned last. `key` must be the key of that
+ * change. kv_walk_is_kept() returns true if the change survives the compaction.
+ * kv_walk_is_current() returns true if a read at the walk's revision would return it. Each may
+ * search the index. */
 bool kv_walk_is_kept(const struct kv_walk *walk, struct kv_bytes key);
 bool kv_walk_is_current(const struct kv_walk *walk, struct kv_bytes key);
 

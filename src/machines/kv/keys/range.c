@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* range.c -- reads ranges of keys, at the current revision or at a past one.
  *
- * A reader works in slices. For a read of the current state, the first slice reads the present
- * keys, and counts the others by the index, which is quick. All later slices read the state as it
- * was at the first one, and ignore newer records.
+ * A reader works in slices. If it reads the current state, its first slice visits the first
+ * keys, and gets the count of the whole range from the index, which is quick. Later slices
+ * ignore all records that are newer than the first slice, so they see the same state.
  */
 #include <assert.h>
 
@@ -122,8 +122,8 @@ static bool read_past(struct kv_reader *reader, struct span *span, struct slice 
     return false;
 }
 
-/* Returns true if the request reads the current state. During a txn, that state has changes which
- * kv->revision does not include yet. */
+/* Returns true if the request reads the current state. A request for the revision kv->revision
+ * does not, if a txn has made changes already: those belong to the next revision. */
 static bool is_now(const struct kv *kv, const struct kv_range_request *request)
 {
     return request->moment == 0 &&

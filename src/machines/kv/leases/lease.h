@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 /* lease.h -- the leases that were granted, and the keys that are attached to each.
  *
- * The store has no clock. The lessor decides when a lease ends, and its revocation is a command like
- * any other. The store keeps only the times that all members must agree on after a change of leader:
- * the seconds that were granted, and those that were left at the last checkpoint.
+ * The store has no clock. The lessor decides when a lease ends, and its revocation is a command
+ * like any other. The store keeps only the times that all members must agree on after a change
+ * of leader: the seconds that were granted, and those that were left at the last lease
+ * checkpoint.
  *
- * Leases lie in a hash table by id. Clients choose the ids, so the hash has a seed. Otherwise a client
- * could make all its ids collide. Nothing but the order of leases_next() depends on it.
+ * The leases are in a hash table by id. Clients choose the ids, so the hash has a seed.
+ * Otherwise a client could make all its ids collide. The seed affects only the order of
+ * leases_next().
  */
 #ifndef DECREE_KV_LEASE_H
 #define DECREE_KV_LEASE_H
@@ -37,8 +39,9 @@ struct leases {
 void leases_init(struct leases *leases, struct allocator *allocator, uint64_t seed);
 void leases_release(struct leases *leases);
 
-/* Frees the leases from *at on, which begins at 0, but at most `budget` places and keys. Returns
- * true if more are left. After this call the table can only be released. */
+/* Frees a slice of the leases, and returns true if more are left. *at is the progress, and must
+ * be 0 for the first call. Each key and each place of the hash table costs 1 of `budget`. After
+ * this call the table can only be released. */
 bool leases_release_some(struct leases *leases, size_t *at, uint32_t budget);
 
 /* Returns the lease with this id, or NULL. The pointer is valid until the lease is removed. */

@@ -4,8 +4,8 @@
 
 #include <string.h>
 
-/* A checked record has no larger numbers, which leaves room for versions to grow without
- * overflow. */
+/* The largest version that a record from untrusted bytes may have. It leaves room for versions
+ * to grow without overflow. */
 #define NUMBER_MAX (UINT64_C(1) << 62)
 #define FLAGS_MAX 15u
 

@@ -63,8 +63,9 @@ struct slab_disk {
 
     /* ---- for the store's thread ---- */
 
-    /* Starts a job on a worker. Jobs with the same is_urgent run one after the other, in order.
-     * Those that punch or remove may run beside all others. */
+    /* Starts a job on a worker. Urgent jobs (is_urgent) run one at a time, in order, and so do
+     * the jobs that are not urgent. Jobs that punch holes or remove files may run at the same
+     * time as any other job. */
     void (*start)(void *context, struct slab_job *job);
     /* Returns true if the job is done. With `wait`, it waits for that. */
     bool (*is_done)(void *context, struct slab_job *job, bool wait);
@@ -87,9 +88,9 @@ struct slab_disk {
     int (*create)(void *context, uint64_t number, uint64_t size, bool frees_space, int *ret_file);
     int (*open)(void *context, uint64_t number, bool writes, int *ret_file);
     void (*close)(void *context, int file);
-    /* Writes the next bytes of a file; writes are sequential. Unless `hurries` is set, it waits
-     * until the disk has them. The file's large values begin at values_at, and are not needed to
-     * build the index. */
+    /* Appends bytes to a file. Unless `hurries` is set, it waits until they are on the disk.
+     * values_at is the offset at which the file's large values begin; building the index does
+     * not read that part. */
     int (*write)(void *context, int file, const uint8_t *data, size_t size, uint64_t offset,
                  uint64_t values_at, bool hurries);
     /* Pauses a job, to leave the disk to the journal. While clients write, this waits `factor`
@@ -108,8 +109,8 @@ struct slab_disk {
      * unreadable appear as zeros. The mapping outlasts the file's name and its descriptor. */
     int (*map)(void *context, int file, uint64_t size, const uint8_t **ret_mapped);
     void (*unmap)(void *context, const uint8_t *mapped, uint64_t size);
-    /* Reads these mapped bytes of a file again, if the disk has failed to read some of the file. Returns 0, or the errno with
-     * which it still fails. May be NULL. */
+    /* Tries again to read these mapped bytes, if a read of their file has failed before. Returns
+     * 0, or the errno if the read still fails. May be NULL. */
     int (*reread)(void *context, uint64_t number, const uint8_t *bytes, size_t size);
     /* Announces that these mapped bytes will be read soon, and does not wait for them. May be
      * NULL. */

@@ -100,8 +100,8 @@ static uint32_t item_check(uint64_t checksum, uint32_t name, uint32_t at)
     return (uint32_t)((checksum ^ ((uint64_t)name << 32 | at)) * ODD_FACTOR >> 32);
 }
 
-/* Finds the bytes of an item that follow its checksum. Returns false if they are damaged, or belong
- * to another record than `name`. */
+/* Checks the item at the index `at`, and gets its bytes after the check field. Returns false if
+ * the item is damaged, or is not that of the record `name`. */
 static inline bool table_item(const struct slab_table *table, uint32_t at, uint32_t name,
                               struct kv_bytes *ret_bytes, uint64_t *ret_checksum)
 {
@@ -168,7 +168,7 @@ bool slab_item_find_value(const struct slab_item *item, uint8_t *ret_value)
     assert(slab_item_is_apart(item));
     memcpy(ret_value, item->record.value.data, value.size);
     for (size_t at = 0; at < value.size && at <= SEARCHED_BYTES_MAX / 256 / value.size; at++) {
-        for (unsigned i = 0; i < 256; i++) { /* the last step restores the byte */
+        for (unsigned i = 0; i < 256; i++) { /* the 256th step restores the original byte */
             ret_value[at]++;
             if (slab_apart_sum(item->head, value) == item->sum)
                 return true;

@@ -43,7 +43,7 @@
 struct slab_table {
     const uint8_t *bytes, *values;
     uint32_t size, value_bytes;
-    uint32_t count; /* the number of records, whose entries fit into `size` */
+    uint32_t count; /* the number of records; `size` has room for that many entries */
     uint32_t end;   /* All its records had offsets below this in the slab. */
 };
 
@@ -70,12 +70,12 @@ uint32_t slab_item_file_bytes(const struct slab_item *item);
  * Nothing is checked. */
 uint32_t slab_table_name(const struct slab_table *table, uint32_t at);
 
-/* Returns true if the records' offsets in the slab (their names) are in ascending order. Dead
- * records count too, because the search reads their names. */
+/* Returns true if the records' offsets in the slab (their names) are in ascending order. It
+ * checks the dead records too, because slab_table_search() also reads their names. */
 bool slab_table_is_sorted(const struct slab_table *table);
 
-/* Returns the number of records whose offset in the slab is below `name`. It checks nothing, so the
- * caller must check the records on both sides of the result. */
+/* Returns the number of records whose offset in the slab is below `name`. Damage in the table
+ * can make the result wrong, so the caller must check the records on both sides of it. */
 uint32_t slab_table_search(const struct slab_table *table, uint32_t name);
 
 /* Reads and checks the record at this index, but does not touch a value that is stored outside the
@@ -96,9 +96,13 @@ void slab_table_prefetch_item(const struct slab_table *table, uint32_t name);
 /* Returns true if the value of an item from slab_table_read() matches its checksum. */
 bool slab_item_is_whole(const struct slab_item *item);
 
-/* Tries to repair a damaged value that is stored apart, by trying every change of one byte. The
- * time is bounded, so it begins with the first bytes, which decide how the value compares. Returns
- * true if a candidate has the record's sum. ret_value must have room for the value. */
+/* Tries to repair a damaged value that is stored outside the table. It tries every change of a
+ * single byte, and returns true if one of them gives the record's sum. ret_value must have room
+ * for the value.
+ *
+ * The time is limited, so in a large value only the first bytes are tried. These matter most for
+ * comparing the value.
+ */
 bool slab_item_find_value(const struct slab_item *item, uint8_t *ret_value);
 
 /* Reads the head of a damaged record without its check, so any field may be wrong. Returns false if it makes no sense. */

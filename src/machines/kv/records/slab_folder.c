@@ -8,8 +8,8 @@
 #include "arithmetic.h"
 #include "array.h"
 
-/* Freeable space is worth a checkpoint, or holes in a file, when it exceeds the live bytes divided
- * by this. */
+/* A checkpoint, or punching holes in a file, is worth its cost if it frees more than 1 /
+ * FREEABLE_PART of the live bytes. */
 #define FREEABLE_PART 32u
 /* The jobs that free space speed up (see folder_haste()) by this many steps whenever their backlog
  * grows by the size of one file. */
@@ -221,8 +221,8 @@ static void file_drop_plan(struct slab_folder *folder, struct slab_file *file)
     file->is_plan_due = false;
 }
 
-/* Returns true if another entry has the same file number. That happens if a start loads its list
- * twice. */
+/* Returns true if the folder has a second slab_file with this file's number. That happens if a
+ * start loads its checkpoint twice. */
 static bool file_has_twin(const struct slab_folder *folder, const struct slab_file *file)
 {
     for (const struct slab_file *at = NULL; (at = slab_folder_next(folder, at)) != NULL;)
@@ -257,8 +257,8 @@ static uint32_t folder_chores_max(const struct slab_folder *folder)
     return (uint32_t)min_u64(1 + haste - SLAB_RESTS_MAX, SLAB_CHORES_MAX - 1);
 }
 
-/* The rate halves whenever the backlog grows by another quarter of `allowed`, so it settles at the
- * speed at which space is freed. */
+/* The limit halves for each further quarter of `allowed` that waits to be freed. So writers end
+ * up as fast as the disk frees space. */
 uint64_t slab_folder_write_rate(const struct slab_folder *folder, uint64_t memory_bytes)
 {
     uint64_t allowed = max_u64(OWED_SLACKS * folder->limits.slack, folder->live_bytes / OWED_PART);
@@ -283,8 +283,8 @@ static void folder_begin_chore(struct slab_folder *folder, struct slab_job *job)
     slab_folder_start_job(folder, job);
 }
 
-/* Starts the removal of a file, unless too many jobs that free space are running. A removal frees
- * the most space, so it may exceed their limit by one. */
+/* Starts the removal of a file, unless too many jobs that free space are running. Removals may
+ * exceed the limit on those jobs by one, because they free the most space. */
 static void folder_try_removal(struct slab_folder *folder, struct slab_file *file)
 {
     struct slab_job *job = folder->chore_count <= folder_chores_max(folder)
@@ -302,8 +302,8 @@ static void folder_try_removal(struct slab_folder *folder, struct slab_file *fil
     folder_begin_chore(folder, job);
 }
 
-/* Starts punching the file's planned holes. It waits while other jobs read the file, because an
- * earlier job may still read the dead records. */
+/* Starts punching the file's planned holes, unless other jobs read the file. A job that began
+ * earlier may still need the records that are dead now. */
 static void folder_try_holes(struct slab_folder *folder, struct slab_file *file)
 {
     struct slab_job *job = file->plan;
@@ -395,7 +395,7 @@ void slab_folder_turn(struct slab_folder *folder)
         folder_look_at_files(folder);
 }
 
-/* The job is urgent, so that its space is free before the next file is written. */
+/* The job is marked as urgent, so that the old files are gone before the next file is written. */
 void slab_folder_sweep(struct slab_folder *folder)
 {
     struct slab_job *job = folder->must_sweep ? slab_folder_new_job(folder, SLAB_JOB_SWEEP) : NULL;
@@ -446,7 +446,7 @@ void slab_folder_release(struct slab_folder *folder)
 
 /* ---- lists ---- */
 
-/* Holes that were planned for a failed list stay planned, because their records are dead in this
+/* If the previous list has failed, its planned holes are kept. Their records are dead in the new
  * list too. */
 uint64_t slab_folder_begin_list(struct slab_folder *folder)
 {
@@ -456,8 +456,8 @@ uint64_t slab_folder_begin_list(struct slab_folder *folder)
     return ++folder->lists;
 }
 
-/* Plans the holes of one file, and returns the number of its slabs. Without memory for the plan,
- * the space stays in use until more records die. */
+/* Plans the holes of one file, and returns the number of the file's slabs. If there is no memory
+ * for the plan, the dead values keep their space until more records of the file are discarded. */
 static size_t folder_plan_holes(struct slab_folder *folder, struct slab_file *file)
 {
     struct slab_job *job = slab_folder_new_job(folder, SLAB_JOB_PUNCH);
@@ -492,8 +492,8 @@ bool slab_folder_plan_some(struct slab_folder *folder, const struct store *store
     return false;
 }
 
-/* A checkpoint that is not a list contains all records, and needs no file. It counts as a list that
- * names none. */
+/* The durable checkpoint may be a full image instead of a list. A full image contains all
+ * records and needs no slab file, so it is treated as a new list without files. */
 void slab_folder_on_durable(struct slab_folder *folder)
 {
     folder->durable = folder->has_whole_list ? folder->lists : ++folder->lists;

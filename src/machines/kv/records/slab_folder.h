@@ -5,15 +5,18 @@
  *     a store writes a file --> a list names it --> its last slab leaves --> a later list is durable --> it is deleted
  *                                      \--> the list is durable --> the values that it calls dead become holes
  *
- * A list is the checkpoint of a store with files (image.h). Lists are numbered as they begin. A start loads the list that
- * was durable last, or a later one: a list can have its name although its writer has seen an error. So nothing may be freed
- * that one of these needs:
+ * A list is the checkpoint of a store with files (image.h). Each list gets the next number when its
+ * writing begins. A start loads the last list that is known to be durable, or else a later one: a
+ * checkpoint may have been renamed into place although its writer got an error. So space is freed only
+ * if none of these lists needs it:
  *
- *  - A file is deleted when no slab is in it, and the last list that has named it is older than the durable one.
- *  - A hole is planned while a list is written, from records that are dead in it, and made when that list is durable. No
- *    record comes back to life, so later lists do not need it either.
- *  - A start deletes the files of earlier runs that the loaded list does not name. Each run numbers its files from a
- *    random number on, so that no name has two meanings.
+ *  - A file is deleted when it has no slab left, and the last list that named it is older than the
+ *    durable list.
+ *  - While a list is written, holes are planned for the records that are dead in it. They are punched
+ *    when that list is durable. Later lists do not need these records either, because a dead record
+ *    stays dead.
+ *  - A start deletes the files of earlier processes that the loaded list does not name. Each process
+ *    numbers its files from a random number on, so that no file name is used twice.
  *
  * One thread calls all functions.
  */
@@ -95,19 +98,19 @@ struct slab_folder {
     bool has_whole_list; /* The last list of files is complete, and may become durable. */
     /* The last checkpoint was for this member's own use: a list of slab files, or a small image. */
     bool has_lists;
-    /* A checkpoint should write a new list of files, because new files have replaced other files or
-     * a large image. */
+    /* New slab files have replaced other files, or a large image. So a checkpoint is wanted that
+     * lists the new files. */
     bool wants_list;
-    /* wants_list was set when the last list began, and that list is not durable yet. */
+    /* A list that wants_list has asked for is begun, but is not durable yet. */
     bool wanted_in_list;
-    /* The member has loaded its checkpoint, so images that are lists of files are refused from now
-     * on. One from a peer would name that peer's files. */
+    /* The member has loaded its checkpoint. From now on, an image that is a list of slab files
+     * is refused: it could only come from a peer, and would name that peer's files. */
     bool is_started;
     /* Files that earlier processes have left are yet to be deleted. The owner of a data directory
      * sets this. */
     bool must_sweep;
-    bool is_resting;  /* a write has failed, so only a checkpoint tries again */
-    bool has_failed;  /* the last write has failed */
+    bool is_resting; /* A write has failed. Until kv_retry_files(), only checkpoints write files. */
+    bool has_failed; /* the last write has failed */
     bool lacks_holes; /* the file system cannot punch holes */
     bool has_work;    /* the next slab_folder_turn() has work */
     /* The next checkpoint would free this many bytes. slab_folder_turn() updates this field,
@@ -126,8 +129,8 @@ struct slab_folder {
     /* the running jobs that punch holes and remove files, or NULL */
     struct slab_job *chores[SLAB_CHORES_MAX], *sweep;
     uint32_t chore_count;
-    /* The backlog of the jobs that punch holes and remove files. It is the space that new files
-     * have taken while these jobs ran, less the space that the jobs have freed. */
+    /* The backlog of the jobs that punch holes and remove files. While such jobs run, each new
+     * file adds its size to it, and each finished job subtracts the space that it has freed. */
     uint64_t owed_bytes;
     uint32_t jobs;         /* the jobs under way, without those of scrubs */
     uint32_t unread_slabs; /* the number of slabs that have a read error */
@@ -202,9 +205,13 @@ void slab_folder_report(const struct slab_folder *folder, enum slab_event_kind k
                         const struct filed_slab *slab);
 void slab_folder_note_flaw(struct slab_folder *folder, struct slab_file *file, int error);
 
-/* slab_folder_add() registers the file that a job has written. slab_folder_claim() maps a file that
- * the loaded list names, even if it is short or missing. After any other error it sets
- * folder->unclaimed, and returns NULL. Both return NULL when out of memory. */
+/* slab_folder_add() registers the file that a job has written.
+ *
+ * slab_folder_claim() maps a file that the loaded list names. It succeeds even if the file is
+ * short or missing. After any other error it sets folder->unclaimed, and returns NULL.
+ *
+ * Both return NULL when out of memory.
+ */
 struct slab_file *slab_folder_add(struct slab_folder *folder, const struct slab_job *job);
 struct slab_file *slab_folder_claim(struct slab_folder *folder, uint64_t number, uint64_t size,
                                     uint64_t values_at);
@@ -235,7 +242,8 @@ struct slab_source *slab_job_add_filed(struct slab_job *job, const struct filed_
 
 void slab_folder_start_job(struct slab_folder *folder, struct slab_job *job);
 
-/* Returns true, once, when the job has ended. With `wait`, it waits for that. */
+/* Returns true if the job has ended. After that, do not call it again for this job. With `wait`,
+ * it waits for the end. */
 bool slab_folder_end_job(struct slab_folder *folder, struct slab_job *job, bool wait);
 void slab_folder_free_job(struct slab_folder *folder, struct slab_job *job); /* NULL is fine */
 

@@ -61,8 +61,9 @@ static bool walk_memory(struct source_walk *walk, struct slab_item *ret_item)
 
         if (next == NULL)
             return walk_fail(walk);
-        /* Prefetch a later record, assuming similar sizes. Otherwise each head is loaded only after
-         * the previous one. */
+        /* Prefetch a later record. Its address is a guess, which assumes that the records have
+         * similar sizes. Without the prefetch, each record could be loaded only after the
+         * previous one is parsed. */
         if ((size_t)(next - at) < (source->table.end - walk->at) / PREFETCHED_RECORDS)
             __builtin_prefetch(at + (size_t)(next - at) * PREFETCHED_RECORDS);
         ret_item->name = walk->at;
@@ -201,8 +202,9 @@ static size_t plan_file(struct slab_job *job, const struct slab_disk *disk)
     return largest;
 }
 
-/* Checks the copied table against its source. A page of the source may be dropped after its check,
- * and then be read wrongly or not at all, so only a check of the copy counts. */
+/* Returns true if the copy of a table is intact and equal to its source. It is not enough that
+ * the source was checked before the copying. The kernel may have dropped a page of the source
+ * since then, and may have read it again wrongly or not at all. */
 static bool table_copy_is_right(const struct file_out *out, struct slab_source *source)
 {
     const struct slab_layout *layout = &source->layout;
@@ -242,8 +244,8 @@ static void write_table(struct file_out *out, struct slab_source *source)
     out_add(out, out->copy, source->layout.table_bytes);
 }
 
-/* Copies a value from the old file, and checks the copy. If only the copy is wrong, the source is
- * not marked as damaged, and a later job can succeed. */
+/* Copies a value from the old file, and checks the copy. If the copy is wrong but the old file's
+ * value is intact, the old slab is not marked as damaged, so a later job can succeed. */
 static void write_filed_value(struct file_out *out, struct source_walk *walk,
                               const struct slab_item *item)
 {
@@ -286,8 +288,9 @@ static void write_each(struct file_out *out,
     }
 }
 
-/* Writes and syncs the file. A member's store may read it only after the sync, because the kernel
- * drops pages that it has failed to write. A restore's disk postpones the sync, and fails as a whole. */
+/* Writes, syncs and maps the file. The store may read the file only after the sync, because the
+ * kernel drops pages that it has failed to write. During a restore, the slab_disk postpones the
+ * sync; if that fails later, the whole restore fails. */
 static void fill_file(struct file_out *out)
 {
     const struct slab_disk *disk = out->disk;
@@ -397,8 +400,8 @@ static void punch_between(struct slab_job *job, const struct slab_disk *disk, in
     job_rest(job, disk);
 }
 
-/* Punches holes between the live values. Each hole ends at a value whose item was checked, so
- * damage cannot extend it into live bytes. */
+/* Punches holes between the file's live values. The bounds of each hole come from table items
+ * that have passed their check. So a damaged table cannot make a hole cover live bytes. */
 static void punch_file(struct slab_job *job, const struct slab_disk *disk, int file)
 {
     uint64_t begin = job->values_at;
@@ -457,9 +460,12 @@ static void sweep_visit(void *argument, uint64_t number)
         sweep->numbers[sweep->count++] = number;
 }
 
-/* Deletes the files that earlier processes have left, after a sync of the folder. The last process
- * may have ended between the rename of its checkpoint and that sync. A power cut could then bring
- * back the previous checkpoint, without its files. */
+/* Deletes the files that earlier processes have left.
+ *
+ * It syncs the folder first, because the previous process may have renamed its checkpoint into
+ * place without syncing the folder. A power cut could then bring back the older checkpoint,
+ * which needs the deleted files.
+ */
 static void run_sweep(struct slab_job *job, const struct slab_disk *disk)
 {
     struct sweep sweep = {.job = job};

@@ -31,8 +31,9 @@ struct slab_layout {
     struct revision first, last;
 };
 
-/* A record in memory whose value was already damaged when it came from a peer. In the file it gets
- * the checksum of its true value, so that each read finds the damage. */
+/* Describes a record in memory whose value was already damaged when it came from a peer. When
+ * the record moves to a file, it gets the checksum of its true value there. So each read notices
+ * the damage. */
 struct lost_value {
     uint32_t name;
     uint64_t sum;
@@ -40,8 +41,8 @@ struct lost_value {
 
 struct slab_source {
     uint32_t number; /* the slab's number in its store */
-    /* The slab's file, or NULL if the slab is in memory. Of `table`, only `bytes` and `end` are set
-     * then. */
+    /* The slab's file, or NULL if the slab is in memory. For a slab in memory, `table` has only
+     * its fields `bytes` and `end`. */
     struct slab_file *file;
     uint64_t file_number, file_size;
     struct slab_table table;
@@ -69,15 +70,15 @@ struct slab_source {
 struct slab_job {
     enum slab_job_kind kind;
     bool is_urgent; /* A checkpoint waits for the job, or memory is short. */
-    /* The job pauses this many times as long as it works. The store may change this while the job
-     * runs. */
+    /* After each piece of work, the job pauses for `rests` times as long as that work took. The
+     * store may change this while the job runs. */
     _Atomic uint32_t rests;
     bool frees_space; /* see slab_disk.create */
     uint32_t block_bytes;
     struct slab_source *sources;
     size_t source_count, source_capacity;
-    /* A SLAB_JOB_SWEEP keeps the files with these numbers, and also those with the SLAB_RUN_NUMBERS
-     * numbers from `number` on. */
+    /* The numbers of the files that a SLAB_JOB_SWEEP must keep. It also keeps the files of this
+     * process, whose range begins at `number` and has the length SLAB_RUN_NUMBERS. */
     uint64_t *kept;
     size_t kept_count;
     /* These describe the file. A job that writes sets all of them but the number. */

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* slab_read.h -- checked reads of a mapped slab file, which tell a wrong checksum from an error of the disk.
+/* slab_read.h -- checked reads of a mapped slab file. They distinguish a wrong checksum from a
+ * read error of the disk.
  *
- * A page that the disk fails to read shows zeros (slab_disk.h), and so fails its check. These functions then have it read
- * again, and repeat the check. They return 0 if the bytes are whole, SLAB_BAD_SOURCE if the disk delivers bytes with a wrong
- * checksum, or the errno with which it delivers none. Any thread may call them.
+ * A page that the disk fails to read shows zeros (slab_disk.h), and so fails its check. After a
+ * failed check, these functions therefore read the page again, and repeat the check. They return
+ * 0 if the bytes are intact, SLAB_BAD_SOURCE if the checksum is wrong, or an errno if the disk
+ * cannot read the bytes. Any thread may call them.
  */
 #ifndef DECREE_KV_SLAB_READ_H
 #define DECREE_KV_SLAB_READ_H

@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 /* slab_sums.h -- checksums of the records in slabs.
  *
- * Each slab has the sum of its records' checksums, from the moment when they were written. A sum does not depend
- * on how records are spread over slabs. So the sums of all slabs, less their waste, are equal at all members.
+ * The checksum of a record is called its sum, and is computed when the record is written. The
+ * sum of a slab adds up those of its records. The total of all slabs, without their waste, does
+ * not depend on how the records are divided into slabs. So it is equal at all members. A slab in
+ * a file has only the sum of its live records.
  *
- * The sum of a record is its quick checksum (quick_checksum.h). If its value is apart in a file (slab_file.h), it is
- * x ^ x >> 32 instead, where x = (h ^ v) * 0x9e3779b97f4a7c15, v is the quick checksum of the value, and h that of the rest.
- * A slab in a file has only the sum of its live records.
+ * For most records, the sum is the quick checksum (quick_checksum.h) of their bytes. A large
+ * value is stored outside the table in a file (slab_file.h). For a record with such a value, the
+ * sum is x ^ x >> 32, where x = (h ^ v) * 0x9e3779b97f4a7c15. Here v is the quick checksum of
+ * the value, and h that of the rest of the record.
  */
 #ifndef DECREE_KV_SLAB_SUMS_H
 #define DECREE_KV_SLAB_SUMS_H

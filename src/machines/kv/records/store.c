@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /* store.c -- slabs of records, whose bytes kv_record.h defines.
  *
- * A slab is as large as all before it together, between 64 KiB and 1 MiB, or as its only record if
- * that is larger. The store never touches its unused end. Slabs of small records
- * are smaller: copying a slab cannot be interrupted, and takes a search for each of its records.
+ * A new slab is as large as all earlier slabs together, but between 64 KiB and 1 MiB. A larger
+ * record gets a slab of its own. The store never touches the unused end of a slab.
+ *
+ * If the records are small, slabs are made smaller. That limits the time to copy a slab, which
+ * cannot be interrupted and takes a search in the index for each record.
  */
 #include "store.h"
 
@@ -329,7 +331,8 @@ struct horizon store_horizon(const struct store *store, int64_t revision)
 {
     uint32_t begun = slabs_begun(store, revision);
 
-    /* If no slab begins that early, store_visible() finds no record of the first one visible. */
+    /* If all slabs begin after the revision, slab 0 gives the right result too: store_visible()
+     * then sees none of its records. */
     return (struct horizon){.revision = revision, .slab = begun > 0 ? begun - 1 : 0};
 }
 
@@ -517,8 +520,8 @@ bool store_next_head(const struct store *store, uint64_t *position, struct recor
     return true;
 }
 
-/* Joins a record's head and its separate value in store->raw. A reader may change that buffer of a
- * const store, because no answer depends on it. */
+/* Copies a record's head and its separately stored value into store->raw, to get the whole
+ * record. Casting the const away is safe, because no answer depends on that buffer. */
 static const uint8_t *join_record(const struct store *store, uint64_t place, size_t size,
                                   struct kv_bytes value)
 {
@@ -553,8 +556,9 @@ bool store_next(const struct store *store, uint64_t *position, struct record *re
 
 /* ---- loading ---- */
 
-/* Slabs of the usual size all get blocks of one size, so each can reuse the memory of a slab that
- * has moved to a file. Getting new memory would take more time than all the other work. */
+/* A slab of more than half the maximum size gets a block of the maximum size. These equal blocks
+ * let a new slab reuse the memory of one that has moved to a file. Getting fresh memory would
+ * take longer than all the rest of the loading. */
 uint8_t *store_load_begin(struct store *store, uint32_t size)
 {
     uint32_t first = size < STORE_SLAB_BYTES_MAX ? size : STORE_SLAB_BYTES_MAX;
@@ -564,9 +568,9 @@ uint8_t *store_load_begin(struct store *store, uint32_t size)
         ->bytes;
 }
 
-/* Grows a large slab only as its bytes come, because a failed allocation ends the process, and a
- * few bytes of input can claim gigabytes. It grows eightfold in each step, so little of it is
- * copied. */
+/* A large slab grows only as its bytes arrive. A few bytes of input can claim a slab of
+ * gigabytes, and a failed allocation would end the process. Each step grows the slab eightfold,
+ * so little of it is copied. */
 uint8_t *store_load_room(struct store *store, uint32_t needed, uint32_t size)
 {
     struct slab *slab = &store->slabs[store->slab_count - 1];

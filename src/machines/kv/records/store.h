@@ -2,14 +2,20 @@
 /* store.h -- all changes that compaction has not removed, as records in the order of their
  * revisions, in slabs of memory.
  *
- * Records are added at the end, or into a gap of empty slabs that store_add_gap() has reserved. A
- * record that is not needed any more is first counted as waste, in place; a slab with much waste is
- * copied without it, under its old number. Only then do positions and borrowed bytes change, and
- * only those of this slab. The order of positions is the order of revisions, so comparing slab
- * numbers mostly answers whether revision R made a record, without reading it. A full slab may move
- * to a file (store_files.h): its positions stay valid, bytes borrowed from it do not.
+ * A record is known by its position:
  *
  *   position   bits 32..60 number of the slab, bits 0..31 offset of the record in it
+ *
+ * Records are added at the end, or into a gap of empty slabs that store_add_gap() has reserved. So
+ * positions have the same order as revisions. To tell whether a record existed at a revision, its slab
+ * number is usually enough, and the record need not be read.
+ *
+ * A record that is no longer needed at first stays in place, and counts as waste. A slab with much
+ * waste is replaced by a copy without the waste, which keeps the slab's number. Only that changes
+ * positions, and only those in this slab. It also invalidates the bytes borrowed from the slab.
+ *
+ * A full slab may move to a file (store_files.h). Its positions then stay valid, but bytes borrowed
+ * from it do not.
  */
 #ifndef DECREE_KV_STORE_H
 #define DECREE_KV_STORE_H
@@ -42,8 +48,8 @@ struct slab {
      * discarded. */
     uint32_t *wasted;
     int64_t first_revision; /* the main revision of its first record */
-    /* `sum` is the checksum of all records, and waste_sum that of the first wasted_summed discarded
-     * ones; see slab_sums.h. */
+    /* `sum` is the checksum of all records (slab_sums.h). waste_sum is the checksum of the
+     * discarded records, but so far covers only the first wasted_summed of them. */
     uint64_t sum, waste_sum;
     size_t wasted_summed;
     bool is_moving; /* a job is writing it to a file */
@@ -65,7 +71,8 @@ struct store {
     uint64_t wastes;       /* the number of records discarded so far */
     uint64_t total;        /* the sum of the checksums of all appended records */
     uint64_t memory_bytes; /* the memory of the slabs */
-    /* Describes corruption that only a restart can cure, or is NULL. */
+    /* If the store has found corruption that only a restart can cure, this text describes it.
+     * Otherwise it is NULL. */
     const char *rot;
     /* These fields are for slab files. */
     struct slab_folder *folder; /* NULL: all slabs stay in memory */
@@ -85,9 +92,9 @@ struct store {
     uint32_t gap_end; /* slabs before this one get no records by store_append() */
 };
 
-/* A horizon separates the records that existed at a revision from later ones. The earlier ones are
- * all records in the slabs before `slab`, and some in that slab. If `end` is not 0, they are
- * instead all records before that position. */
+/* A horizon divides the records into those that existed at some moment, and later ones. If `end`
+ * is 0, the moment is `revision`. Then all records of the slabs before `slab` existed, and some
+ * of that slab itself. If `end` is not 0, exactly the records before the position `end` existed. */
 struct horizon {
     int64_t revision;
     uint32_t slab;
@@ -171,7 +178,8 @@ static inline bool store_read_value_on(const struct store *store, uint64_t posit
            store_read_on(store, position, record);
 }
 
-/* Returns true if a record with a damaged value had this value, judging by its size and sum. */
+/* For a record whose value is damaged: returns true if the original value was `value`. The
+ * record's size and sum decide that. */
 bool store_had_value(const struct store *store, uint64_t position, struct kv_bytes value);
 
 /* Tries to reconstruct a record's damaged value; see slab_item_find_value(). */
@@ -202,8 +210,8 @@ uint64_t store_seek(const struct store *store, int64_t revision);
 /* Marks the record as waste, because it is not needed any more. */
 void store_waste(struct store *store, uint64_t position);
 
-/* Returns false if the record at this position is known to be needed. The position must come from a
- * walk over the store. */
+/* Returns true if the record at this position may be waste, and false if it certainly is not.
+ * The position must come from a walk over the store. */
 bool store_may_be_waste(const struct store *store, uint64_t position);
 
 /* The new copy of a slab, without its waste; see store_rewrite_begin(). */
@@ -239,9 +247,9 @@ bool store_next(const struct store *store, uint64_t *position, struct record *re
 bool store_next_head(const struct store *store, uint64_t *position, struct record *ret_record,
                      uint64_t *ret_place);
 
-/* These two read the next record in two steps, but parse it only once. The first works like
- * store_next_head(), and fills ret_item->record. Nobody may read its value before the second has
- * checked it, as store_read_on() does. */
+/* These read the next record in two steps, and parse it only once. store_next_item() works like
+ * store_next_head(), and fills ret_item->record. store_check_item() then checks the value, as
+ * store_read_on() does. Do not read the value before that check. */
 bool store_next_item(const struct store *store, uint64_t *position, struct slab_item *ret_item,
                      uint64_t *ret_place);
 bool store_check_item(const struct store *store, uint64_t place, const struct slab_item *item);

@@ -10,8 +10,8 @@
 #include "arithmetic.h"
 #include "store_files.h"
 
-/* A value is prefetched by itself only from this size on. A smaller one has so many neighbours that
- * some of them are needed soon anyway. */
+/* Smaller values than this are not prefetched one by one. The kernel's read-ahead around such a
+ * value covers so many others that some of them are needed soon anyway. */
 #define EXPECTED_VALUE_BYTES_MIN 1024u
 /* A prefetch may cover this many bytes, because a disk reads them nearly as fast as one page. */
 #define EXPECTED_BYTES 32768u
@@ -96,8 +96,9 @@ static bool next_damaged(const struct filed_slab *filed, uint32_t *at, struct kv
     return false;
 }
 
-/* Clears a slab's damage when its last damaged value was discarded. Otherwise the slab would still
- * be reported as damaged, and would keep its file alive. */
+/* Call this when the record `dead` has been discarded. If it had the slab's last damaged value,
+ * the slab no longer counts as damaged. Otherwise the slab would still be reported, and its file
+ * would be kept. */
 static void forget_dead_damage(const struct store *store, const struct slab *slab,
                                const struct slab_item *dead)
 {
@@ -157,8 +158,8 @@ static void set_read_error(struct slab_folder *folder, struct filed_slab *filed,
     folder->unread_slabs += filed->read_error != 0;
 }
 
-/* A slab with a wrong checksum may get a read error too. It stays damaged when the read error is
- * over. */
+/* A slab that is damaged already may get a read error in addition. The end of that read error
+ * does not end the earlier damage. */
 void store_note_fault(const struct store *store, const struct slab *slab, enum slab_damage damage,
                       int read_error)
 {
@@ -189,8 +190,9 @@ void store_note_damage(const struct store *store, const struct slab *slab, enum 
     store_note_fault(store, slab, damage, 0);
 }
 
-/* Reads a slab's table again after a check of it has failed. This returns only if the caller should
- * repeat the check, which it may do once. Otherwise it ends the process. */
+/* Handles a failed check of a slab's table. The first time, it reads the table again, and
+ * returns so that the caller repeats the check. If that read fails, or the check has failed a
+ * second time, it ends the process. */
 static void store_reread_or_halt(const struct store *store, const struct slab *slab,
                                  bool *has_reread)
 {
@@ -206,7 +208,8 @@ static void store_reread_or_halt(const struct store *store, const struct slab *s
     abort();
 }
 
-/* A disk may take seconds to fail a read. So after one read error, only a job tries again; see
+/* If the slab has had a read error before, a failed check does not read the value again, because
+ * a disk may take seconds to fail a read. Only a background job retries; see
  * store_check_unread(). */
 bool store_check_value(const struct store *store, const struct slab *slab,
                        const struct slab_item *item)
@@ -253,8 +256,8 @@ uint32_t store_filed_item(const struct store *store, const struct slab *slab, ui
     return at;
 }
 
-/* Without this prefetch, a page fault would make the kernel read up to megabytes around the value,
- * while the event loop waits. */
+/* Without this prefetch, reading the value would cause a page fault. The kernel would then read
+ * up to megabytes around the value, while the event loop waits. */
 void store_filed_expect(const struct store *store, const struct slab *slab, uint32_t name)
 {
     const struct slab_disk *disk = &store->folder->disk;
@@ -274,9 +277,11 @@ void store_filed_expect(const struct store *store, const struct slab *slab, uint
     disk->prefetch(disk->context, file->mapped + begin, (size_t)(end - begin));
 }
 
-/* Finds the first live record from the offset `name` on. A damaged offset in the table may lead the
- * search past a record. So unless `name` itself is found, the live record before the result is
- * checked too. Returns false if a check fails. */
+/* Finds the first live record at or after the offset `name`. Returns false if it meets damage.
+ *
+ * A damaged offset in the table could make the search skip a record. So unless the result is
+ * exactly at `name`, the live record before the result is checked too.
+ */
 static bool filed_find_next(const struct filed_slab *filed, uint32_t name,
                             struct slab_item *ret_item, bool *ret_is_found)
 {
@@ -307,8 +312,8 @@ bool store_filed_next(const struct store *store, const struct slab *slab, uint32
     return is_found;
 }
 
-/* Copies the part of `bytes` from *offset on, as far as it fits, and advances *offset. `begin` is
- * the offset of their first byte. */
+/* `bytes` is a piece of the slab, and begins at the slab's offset `begin`. This copies the part
+ * of it from the slab's offset *offset on, as far as `out` has room, and advances *offset. */
 static void copy_part(struct kv_bytes bytes, uint32_t begin, uint32_t *offset, struct writer *out)
 {
     size_t skipped = *offset - begin, part;

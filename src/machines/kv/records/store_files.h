@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /* store_files.h -- the slabs of a store that are in files, and those on their way there. Only machines/kv/ includes it.
  *
- *     store_move.c     when slabs move from memory to a file, or from files with much waste to a new one
- *     store_filed.c    a slab in a file: its records, its waste, its damage
+ *     store_move.c     moves slabs from memory to a file, and from files with much waste to a new one
+ *     store_filed.c    reads a slab in a file, and tracks its waste and its damage
  *
- * A record keeps its position when its slab moves. So the index does not notice a move, and no pin delays one. Only the
- * waste is gone afterwards, and bytes borrowed before are invalid.
+ * A record keeps its position when its slab moves. So the index need not change, and slabs may move
+ * while the store is pinned. A move drops the slab's waste, and invalidates the bytes borrowed from it.
  */
 #ifndef DECREE_KV_STORE_FILES_H
 #define DECREE_KV_STORE_FILES_H
@@ -14,27 +14,31 @@
 
 /* ---- store_move.c; only between commands ---- */
 
-/* Moves the slabs of a finished write to their file, and starts writing the next full slabs before
- * `end` if they are due. It blocks and repeats this while the slabs in memory exceed their limit.
- */
+/* Drives the writing of slabs to files. If a write has finished, its slabs move to the new file.
+ * If more full slabs before `end` are due, the next write starts. While the slabs in memory
+ * exceed their limit, this blocks and repeats both steps. */
 void store_move_slabs(struct store *store, uint32_t end);
 
-/* Moves the newest slab, which has just been loaded with these damaged values, to a file at once.
- * Only a file has a checksum for each record, so only there can the slab count as damaged. Waits
- * for the disk. Returns false if that fails; then nobody may read the store. */
+/* Writes the newest slab to a file, and waits for the disk. The slab has just been loaded, and
+ * `lost` lists its damaged values. It cannot stay in memory, because only a file has a checksum
+ * for each record, by which readers notice the damage. Returns false if the write fails; then
+ * nobody may read the store. */
 bool store_file_lost_values(struct store *store, const struct lost_value *lost, size_t count);
 
 /* Moves the slabs of a finished rewrite to their new file. With may_begin, it starts the next
  * rewrite if one is worth its cost. */
 void store_tend_files(struct store *store, bool may_begin);
 
-/* Has a worker read the files' tables, if they are small, so that a compaction does not wait for
- * the disk. Returns true when that is done, until store->is_warm is reset. */
+/* store_warm() has a worker read the files' tables into the page cache, so that a compaction
+ * does not wait for the disk. Tables that are a large part of their file are skipped. It returns
+ * true once the worker is done, and starts no new one until store->is_warm is reset. */
 bool store_warm(struct store *store);
 bool store_end_warming(struct store *store, bool wait);
 
-/* Begins to check the records of slabs in files, from this one on and for about so many bytes. Returns the number after the
- * last slab. store_end_check() notes the damage, and returns false while the check is under way. */
+/* store_begin_check() starts a job that checks slabs in files. The job begins with the slab
+ * `first`, and covers about `bytes` bytes. The function returns the number of the first slab
+ * that is not covered. store_end_check() returns false while the job runs, and afterwards
+ * records the damage that it has found. */
 uint32_t store_begin_check(struct store *store, uint32_t first, uint64_t bytes);
 bool store_end_check(struct store *store);
 
@@ -66,9 +70,10 @@ void store_note_damage(const struct store *store, const struct slab *slab, enum 
 void store_note_fault(const struct store *store, const struct slab *slab, enum slab_damage damage,
                       int read_error);
 
-/* These read from a slab in a file, and end the process if its table is damaged. The first two read
- * the record at the offset `name`, which must exist. The third reads the first live record from
- * that offset on, and returns false if no such record exists. */
+/* These read from a slab in a file, and end the process if its table is damaged.
+ * store_filed_head() and store_filed_item() read the record at the offset `name`, which must
+ * exist. store_filed_next() reads the first live record at or after that offset, and returns
+ * false if there is none. */
 const uint8_t *store_filed_head(const struct store *store, const struct slab *slab, uint32_t name);
 uint32_t store_filed_item(const struct store *store, const struct slab *slab, uint32_t name,
                           struct slab_item *ret_item);
@@ -84,8 +89,12 @@ void store_filed_expect(const struct store *store, const struct slab *slab, uint
 bool store_check_value(const struct store *store, const struct slab *slab,
                        const struct slab_item *item);
 
-/* Copies bytes of successive live records, as they were in memory; the offset may be inside a record. With checks_values,
- * a value is checked before it is copied, and again at its end if it takes several calls. Returns false if one is damaged. */
+/* Copies `size` bytes of successive live records, laid out as they were in memory. `offset` may
+ * be inside a record.
+ *
+ * With checks_values, each value is checked before it is copied, and a damaged one makes this
+ * return false. A value whose copy takes several calls is checked again after its last byte.
+ */
 bool store_filed_copy(const struct store *store, const struct slab *slab, uint32_t offset,
                       uint8_t *data, uint32_t size, bool checks_values);
 

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* store_gap.c -- a gap is a run of reserved slabs that are filled after later slabs have been added.
+/* store_gap.c -- a gap is a run of reserved slabs that are filled after later slabs have been
+ * added.
  *
- * Positions are in the order of revisions. So a deletion that writes its tombstones bit by bit
- * reserves all the slabs that they need at once, and later commands write after those slabs. A slab
- * of a gap grows while it is filled. That moves its bytes, but no reader has borrowed any: it has
- * nothing but tombstones.
+ * Positions must be in the order of revisions. So a deletion that writes its tombstones in
+ * slices first reserves all the slabs that they need, and later commands write after those
+ * slabs.
+ *
+ * A slab of a gap grows while it is filled, which moves its bytes in memory. That is safe,
+ * because the slab has only tombstones, whose bytes no reader has borrowed.
  */
 #include <string.h>
 

@@ -13,14 +13,14 @@
  * whatever that costs. */
 #define SPACE_FACTOR 2u
 #define SMALL_PART 8u /* A file counts as small below the usual size divided by SMALL_PART. */
-/* A file also counts as small below all live bytes divided by this, which bounds the number of
- * mappings. */
+/* A file also counts as small if it has less than 1 / FILES_WANTED of the store's live bytes.
+ * That limits the number of mapped files. */
 #define FILES_WANTED 4096u
 #define SMALL_FILES_MAX 32u /* Small files are merged when there are more than this. */
-/* Rewrites of files count as lagging when the files exceed SPACE_FACTOR times their live bytes by
- * this many files of the usual size. */
+/* The files should take at most SPACE_FACTOR times their live bytes. If the excess is more than
+ * this many files of the usual size, the rewrites count as lagging. */
 #define BEHIND_FILES 4u
-/* On a disk that is short of space, the slabs for this many files are written as one file. */
+/* On a disk that is short of space, one file may get the slabs of this many usual files. */
 #define TIGHT_FILES 16u
 /* A file's tables are read in advance only if they take at most 1 / WARM_PART of it. */
 #define WARM_PART 4u
@@ -37,7 +37,8 @@ static struct slab_job *store_new_write(struct store *store)
     return slab_folder_new_job(store->folder, SLAB_JOB_WRITE);
 }
 
-/* Returns the store's slab that a job has read, unless it has left its file meanwhile. */
+/* Returns the store's slab that corresponds to this source of a job. Returns NULL if the slab
+ * has left the source's file since the job began. */
 static struct slab *source_slab(const struct store *store, const struct slab_source *source)
 {
     struct slab *slab = &store->slabs[source->number];
@@ -48,8 +49,9 @@ static struct slab *source_slab(const struct store *store, const struct slab_sou
                : NULL;
 }
 
-/* Returns the records that were discarded since the job began: their offsets for a slab in memory,
- * or else their indexes in the new table. */
+/* Returns an array of the slab's records that were discarded while the job ran. For a slab that
+ * was in memory, each element is the record's offset. For a slab that was in a file, it is the
+ * record's index in the new table. */
 static uint32_t *source_late_waste(struct store *store, const struct slab_source *source,
                                    const struct slab *slab)
 {
@@ -198,9 +200,10 @@ static bool store_find_unwritten(struct store *store, uint32_t end)
     return false;
 }
 
-/* Returns how long the job that writes slabs to a file pauses (slab_job.rests). It runs as slowly
- * as the writers allow, because the journal's syncs wait behind its bytes. The pauses end when the
- * slabs in memory reach 7/4 of limits.held. */
+/* Returns the pause factor (slab_job.rests) for the job that writes slabs from memory to a file.
+ * The job should be as slow as possible, because its writes delay the journal's syncs. So it
+ * speeds up only as slabs pile up in memory. When they reach 7/4 of limits.held, it no longer
+ * pauses. */
 static uint32_t flush_rests(const struct store *store)
 {
     uint64_t held = store->folder->limits.held;
@@ -210,10 +213,14 @@ static uint32_t flush_rests(const struct store *store)
     return SLAB_RESTS_MAX - (uint32_t)min_u64(steps, SLAB_RESTS_MAX);
 }
 
-/* Starts writing slabs from memory to a file, if they take too much memory or a checkpoint needs
- * them. A flush for a checkpoint frees the journal's space, so it may use the room that is reserved
- * for the journal. It should do so only if all of it fits, because deletions and a compaction need
- * that room otherwise. */
+/* Starts a flush, which writes slabs from memory to a file, if they take too much memory or a
+ * checkpoint needs them.
+ *
+ * A flush for a checkpoint may use the room on the disk that is reserved for the journal,
+ * because the checkpoint frees the journal's space. But it should take that room only if all its
+ * slabs fit. Otherwise the room is better left for deletions and a compaction. So after a failed
+ * write, the slabs go into one large file.
+ */
 static void store_begin_flush(struct store *store, uint32_t end)
 {
     struct slab_folder *folder = store->folder;
@@ -297,8 +304,8 @@ bool store_file_lost_values(struct store *store, const struct lost_value *lost, 
 
 struct file_survey {
     uint64_t small_bytes; /* A file with fewer live bytes counts as small. */
-    /* The space that the files take on the disk. Planned holes do not count, because making them
-     * may lag. */
+    /* The space that the files take on the disk now. Holes that are only planned are not
+     * subtracted, because punching them may take a while. */
     uint64_t used_bytes;
     uint32_t small_count;
     const struct slab_file *sparsest;
@@ -324,8 +331,9 @@ static uint64_t file_waste(const struct slab_folder *folder, const struct slab_f
     return bytes > needed ? bytes - needed : 0;
 }
 
-/* Returns true if the disk is short of space, and rewriting this file would help. Files that get
- * holes are skipped, because holes are cheaper. A file with readers may be getting some now. */
+/* Returns true if the disk is short of space, and rewriting this file would help. A file that
+ * will get holes is not rewritten, because punching holes is cheaper. Nor is a file that a job
+ * reads, because that job may be punching holes now. */
 static bool file_relieves_tight_disk(const struct slab_folder *folder, const struct slab_file *file)
 {
     return folder->is_tight && file->readers == 0 && !slab_file_wants_holes(folder, file) &&
@@ -510,9 +518,9 @@ void store_check_unread(struct store *store)
     slab_folder_start_job(store->folder, job);
 }
 
-/* Updates a slab's damage from the result of a check. The damage ends if the damaged value was
- * discarded, or if the disk can read it again. A damaged table stays damaged, because its keys get
- * into the index only at a start. */
+/* Updates a slab's damage from the result of a check. The slab is no longer damaged if its
+ * damaged value was discarded, or if the disk can read that value again. A damaged table is
+ * never cleared here, because only a start of the member puts its keys into the index. */
 static void store_note_check(struct store *store, const struct slab *slab,
                              const struct slab_source *source)
 {

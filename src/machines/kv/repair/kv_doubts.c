@@ -30,8 +30,11 @@ static bool compare_is_doubtful(const struct kv_doubts *doubts,
            (is_of_revision && doubts_have_revision(doubts, compare->number));
 }
 
-/* Returns true if the op depends on a key or a revision that may be wrong. A read of the past fails
- * its txn if that revision is compacted, and a shift of revisions can move the compacted one. */
+/* Returns true if the op depends on a key or a revision that may be wrong.
+ *
+ * A read at a past revision counts too, once revisions may have shifted. The shift can change
+ * the compacted revision, and a txn fails if it reads a compacted one.
+ */
 static bool op_is_doubtful(const struct kv_doubts *doubts, const struct command *op)
 {
     const struct command_txn_body *body = &op->u.txn_body;
@@ -106,8 +109,9 @@ static void doubts_note_shift(struct kv_doubts *doubts, const struct kv *kv)
         doubts->sure_revision = kv->revision;
 }
 
-/* Notes the effects of a command whose result may differ from its first one. A put outside a txn
- * always takes one revision, whatever its value, so it shifts no later revision. */
+/* Notes the effects of a command whose result may differ from the one that it had originally.
+ * The keys that it can write are in doubt. A txn that can write may also shift all later
+ * revisions. A single put cannot, because it always takes exactly one revision. */
 static void doubts_add_command(struct kv_doubts *doubts, const struct kv *kv,
                                const struct command *command)
 {

@@ -1,16 +1,23 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_doubts.h -- replays the journal on a store that has lost data and has no replica. It reports
- * each key that may end with another value than the first time. Such a key is "in doubt".
+/* kv_doubts.h -- replays the journal on a store that has lost data and has no replica. It reports each key
+ * whose final value may differ from the one before the loss. Such a key is "in doubt".
  *
- * The journal has the commands, but not their results. So if a command depends on something that is lost, nobody knows what it did
- * the first time. The doubt then spreads to later commands in two ways:
+ * The journal has the commands, but not their results. So if a command depends on something that is lost,
+ * nobody knows what it did originally. Such a command is doubtful. A command depends on:
  *
- *     by keys        a later command depends on a key that a doubtful one may have written
- *     by revisions   a doubtful command may have written or not, so later writes may get other revisions than clients have seen
+ *   - the keys and revisions that it compares;
+ *   - the revision at which it reads;
+ *   - a key whose value or lease it keeps.
  *
- * A command depends on the keys and revisions that it compares, on the revision at which it reads, and on a key whose value or lease
- * it keeps. After a loss, a command that fails is doubtful too, because it may lack a lease or a right. All keys that a doubtful command
- * can write, in any branch, are named. Every other key gets the same values as the first time, unless a lost write has changed it.
+ * After a loss, a command that fails is doubtful too, because a lost lease or right may be the cause.
+ * The doubt spreads to later commands in two ways:
+ *
+ *     by keys        A later command depends on a key that a doubtful command may have written.
+ *     by revisions   It is unknown whether a doubtful command took a revision. So later writes may get
+ *                    other revisions than clients have seen.
+ *
+ * All keys that a doubtful command can write, in any branch, are reported. Every other key gets the same
+ * values as originally, unless a lost write has changed it.
  */
 #ifndef DECREE_KV_KV_DOUBTS_H
 #define DECREE_KV_KV_DOUBTS_H
@@ -41,8 +48,9 @@ void kv_doubts_note_loss(struct kv_doubts *doubts, const struct kv *kv);
 void kv_doubts_apply(struct kv_doubts *doubts, struct kv *kv, const uint8_t *data, size_t size,
                      struct kv_result *ret_result);
 
-/* Applies a command although it has returned KV_DAMAGED. Where the value's checksum does not reveal
- * the result, the damaged bytes are used, and the keys that the command can write are reported. */
+/* Applies a command for which kv_doubts_apply() has returned KV_DAMAGED. It first tries to find
+ * the true value by its checksum. If that fails, it uses the damaged bytes, and reports the keys
+ * that the command can write. */
 void kv_doubts_apply_despite_damage(struct kv_doubts *doubts, struct kv *kv, const uint8_t *data,
                                     size_t size, struct kv_result *ret_result);
 

@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: MIT */
 /* kv_mend.c -- see kv_mend.h.
  *
- * A mended slab is a new one in memory, which moves to a file like any other. Each of its records is chosen so:
+ * A repair builds a new slab in memory, which later moves to a file like any other. The records that
+ * other stores have sent are called offers. The source of each record of the new slab depends on the
+ * state of its item in the old table (slab_file.h):
  *
- *     item and value are whole     the slab's own record
- *     only the value is damaged    the offered record with the item's revision and sum
- *     the item is damaged          the offered records between the whole items on both sides
+ *     item and value are intact    the slab's own record
+ *     only the value is damaged    the offer with the item's revision and sum
+ *     the item is damaged          all offers whose revisions lie between the intact items on both sides
  *
- * In the last case there may be too many records, if the other store has not compacted as far. With
- * one damaged item, the sum that the slab lacks shows which of them is meant.
+ * The last case may give too many records, if the other store has compacted less than this one. If only
+ * one item is damaged, the right offer is the one that makes the slab's sum come out right.
  */
 #include "kv_mend.h"
 
@@ -24,8 +26,9 @@ uint64_t kv_spoiled_reads(const struct kv *kv)
     return slab_folder_spoiled_reads(kv->store.folder);
 }
 
-/* If the count of damaged reads has risen without a failed check, a mapped page has turned into
- * zeros, which is a read error. */
+/* The count of damaged reads also rises when the disk fails to read a mapped page.
+ * folder->spoiled describes only the last failed check. So if the count has risen since that
+ * check, the latest cause is a read error. */
 bool kv_is_unreadable(const struct kv *kv)
 {
     const struct slab_folder *folder = kv->store.folder;
@@ -178,8 +181,8 @@ static void choices_add(struct choices *choices, const struct choice *choice)
         choices->all[choices->count++] = *choice;
 }
 
-/* Parses the bytes that other stores have sent, and adds their records to `offers` unless that is
- * NULL. Returns the size of the complete records. */
+/* Parses the bytes that other stores have sent, and adds their records to `offers` unless that
+ * is NULL. Returns the number of bytes up to the end of the last complete record. */
 static size_t mender_read(const struct kv_mender *mender, struct choices *offers)
 {
     const struct byte_buffer *bytes = &mender->offered;
@@ -220,12 +223,12 @@ static int compare_offers(const void *a, const void *b)
     const struct choice *one = a, *other = b;
     int order = revision_compare(one->revision, other->revision);
 
-    /* Among records of one revision, that from the later store comes first. */
+    /* If several stores have sent the same revision, the last store's record comes first. */
     return order != 0 ? order : (one->head.data > other->head.data) ? -1 : 1;
 }
 
-/* Skips the records from other stores that are before the revision `end`. With `takes`, it chooses
- * one of them for each of their revisions. */
+/* Advances over the offers (the records from other stores) whose revisions are before `end`.
+ * With `takes`, it also adds them to the chosen records, one for each revision. */
 static void choose_before(struct chooser *chooser, struct revision end, bool takes)
 {
     const struct choice *offers = chooser->offers.all;
@@ -279,8 +282,9 @@ static void choose_all(struct chooser *chooser, const struct filed_slab *filed)
     choose_before(chooser, (struct revision){filed->last.main, filed->last.sub + 1}, has_gap);
 }
 
-/* Returns true if the chosen records match the slab's count and checksum. To make them match, it
- * may drop all but one of those with is_guess. */
+/* Returns true if the chosen records match the slab's count and checksum. If the slab lacks
+ * exactly one record and there are several guesses (is_guess) for it, this keeps only the guess
+ * that makes the checksum match. */
 static bool choices_settle(struct choices *chosen, const struct slab *slab)
 {
     size_t live = slab->record_count - slab->wasted_count, known = 0, kept = 0;
@@ -302,8 +306,8 @@ static bool choices_settle(struct choices *chosen, const struct slab *slab)
 
 /* ---- installing ---- */
 
-/* Fills `marks` with the places in the index that point to the chosen records. It reads keys from
- * the old slab meanwhile. */
+/* Finds the index's entry for each chosen record, and stores its address in `marks`. The old
+ * slab must still be in place, because the search reads keys from it. */
 static void find_marks(struct kv *kv, uint32_t number, const struct choices *chosen,
                        uint64_t **marks)
 {
@@ -317,8 +321,8 @@ static void find_marks(struct kv *kv, uint32_t number, const struct choices *cho
     }
 }
 
-/* Replaces the slab by a new one with the chosen records. Their sums were computed before this
- * copy, so corruption during it is still detected. */
+/* Replaces the slab by a new one with the chosen records. The new slab keeps the old checksum,
+ * so corruption during this copy is still detected later. */
 static void install(struct kv *kv, uint32_t number, const struct choices *chosen, uint64_t **marks)
 {
     struct store *store = &kv->store;
@@ -372,7 +376,8 @@ static enum kv_mend_result mend_with(struct kv *kv, uint32_t number, struct choi
     return KV_MENDED;
 }
 
-/* The records get new positions, so the repair waits for all readers that keep a position. */
+/* The repair gives the slab's records new positions. So it must wait until nothing that
+ * remembers a position is under way. */
 enum kv_mend_result kv_mender_finish(struct kv_mender *mender, struct kv *kv)
 {
     uint32_t number = mender->damage.slab;
@@ -448,8 +453,8 @@ static void sift_record(struct sifting *sifting, uint32_t at)
     }
 }
 
-/* Drops the damaged records of a slab, and returns their number. If all records look intact but
- * their sum is wrong, they belong to some other file. */
+/* Drops the damaged records of a slab, and returns their number. If each record looks intact but
+ * the slab's sum is wrong, they all come from some other file, and all are dropped. */
 static size_t give_up_slab(struct kv *kv, uint32_t number, struct sifting *sifting)
 {
     struct slab *slab = &kv->store.slabs[number];
@@ -479,8 +484,9 @@ static size_t give_up_slab(struct kv *kv, uint32_t number, struct sifting *sifti
     return live - sifting->kept_count;
 }
 
-/* Reads the whole slab, and returns true if the disk fails on a part of it. The check at the
- * member's start cannot show that, because it stops at a table's first fault and reads no value. */
+/* Reads the whole slab. If the disk fails to read a part of it, this records the error and
+ * returns true. The check at the member's start may have missed such an error, because it stops
+ * at a table's first fault, and reads no value. */
 static bool note_read_error(const struct store *store, const struct slab *slab)
 {
     const struct filed_slab *filed = slab->filed;

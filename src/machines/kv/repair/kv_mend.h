@@ -6,22 +6,24 @@
  *     kv_mender_add ... <----------------------------
  *     kv_mender_finish
  *
- * Each read checks its record (slab_file.h). What follows depends on the part that is damaged:
+ * Each read checks its record (slab_file.h). The effect of damage depends on where it is:
  *
- *     a value    The reader gets the damaged bytes, and kv_spoiled_reads() rises, so code that passes values on compares that
- *                number before and after. A command whose effect depends on the value returns KV_DAMAGED,
- *                unless it only asks whether the value equals another: the record's size and sum tell that.
- *     a table    At a start, the store stays incomplete: its index lacks keys, so nobody may read it, and each command
- *                returns KV_DAMAGED. Later the scrub reports corruption, and any other reader reports
- *                SLAB_TABLE_NEEDED, which ends the process.
+ *     in a value   A reader gets the damaged bytes, and kv_spoiled_reads() rises. So code that passes values
+ *                  on must compare that number before and after it reads them. A command whose effect
+ *                  depends on the value returns KV_DAMAGED. A comparison for equality still works, because
+ *                  the record's size and sum decide it.
+ *     in a table   If the start finds the damage, the store stays incomplete: its index lacks keys, nobody
+ *                  may read it, and each command returns KV_DAMAGED. If the scrub finds the damage later, it
+ *                  reports corruption. Any other reader reports SLAB_TABLE_NEEDED, which ends the process.
  *
- * Bytes that the disk cannot read have the same effects, but keep their errno (slab_read.h). kv_retry_files() has them read again,
- * and the damage ends when that succeeds.
+ * A read error of the disk has the same effects as damage, but its errno is recorded (slab_read.h).
+ * kv_retry_files() tries such reads again, and the damage ends if they succeed.
  *
- * KV_DAMAGED changes nothing. The command and all later ones must wait, and be applied in order after the repair.
+ * A command that returns KV_DAMAGED has changed nothing. It and all later commands must wait, and be applied
+ * in order after the repair.
  *
- * The other stores need not be trusted, equal or whole, because the slab's own sum decides. A store without replicas can only give
- * the damaged records up, and continue with kv_doubts.h.
+ * The other stores need not be trusted, equal to this one, or intact, because the repaired slab must match
+ * its own sum. A store without replicas can only drop the damaged records, and continue with kv_doubts.h.
  */
 #ifndef DECREE_KV_KV_MEND_H
 #define DECREE_KV_KV_MEND_H
@@ -94,11 +96,13 @@ struct kv_loss { /* consecutive lost records of one slab */
     struct kv_bytes key;
 };
 
-/* Completes an incomplete store without the records that are damaged in the slabs with damaged
- * tables, and returns their number. The key of a dropped record falls back to its previous record.
- * A history with gaps would mislead watches and fail in snapshots, so the history is compacted.
+/* Makes an incomplete store complete, by dropping the damaged records of each slab whose table
+ * is damaged. Returns the number of dropped records. The key of such a record falls back to its
+ * previous record. The history is then compacted, because gaps in it would mislead watches, and
+ * would make snapshots fail.
  *
- * A read error is no damage. If the disk cannot read a part of these slabs, the store stays incomplete.
+ * A read error does not count as damage here. If the disk cannot read a part of these slabs, the
+ * store stays incomplete.
  */
 uint64_t kv_give_up_damage(struct kv *kv, void (*report)(void *context, const struct kv_loss *loss),
                            void *context);

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_reindex.c -- builds the index of a store that was loaded from a list of slab files. So the tables of the slabs are
- * the only durable form of the index, and no checkpoint writes a key twice.
+/* kv_reindex.c -- builds the index of a store that was loaded from a list of slab files. The
+ * index itself is never saved, so no checkpoint writes a key twice. It is rebuilt from the
+ * tables of the slabs.
  *
- * The records are sorted by their keys (key_merge.h), and the tree is built from left to right, without a search. The work
- * begins when all tables are whole, and no slab is mended until it ends, because the sorted records keep their positions.
+ * The records are sorted by their keys (key_merge.h), and the tree is built from left to right,
+ * without a search. The work begins when all tables are intact. No slab is repaired until it
+ * ends, because a repair would change the positions of records that are being sorted.
  */
 #include <string.h>
 
@@ -11,7 +13,8 @@
 #include "kv_inside.h"
 #include "store_files.h"
 
-/* Sorting takes this many times keys_per_step records in one batch, and merging in one slice. */
+/* A batch of the sort, and a slice of the merge, have keys_per_step * RECORDS_PER_KEY_OF_STEP
+ * records. */
 #define RECORDS_PER_KEY_OF_STEP 32u
 /* A new leaf gets this many keys. It is not filled completely, so the first new keys split no
  * leaf. */
@@ -114,9 +117,9 @@ static struct kv_bytes leaf_key_at(const struct kv *kv, unsigned at)
     return key_copy_whole(copy, &kv->store, key_index_last(kv->reindex->key_indexes[at]));
 }
 
-/* Attaches a key to the lease of its latest record. That lease is missing only if the key's
- * deletion was dropped as damaged. The key then gets a lease that ends soon, and so is deleted
- * again. */
+/* Attaches a key to the lease of its latest record. If that lease no longer exists, the key was
+ * deleted with it, and the tombstone was dropped as damaged. The lease is then granted again for
+ * one second, so that the key is deleted again. */
 static void end_key(struct kv *kv, struct kv_bytes key)
 {
     int64_t id = kv->reindex->lease;

@@ -68,9 +68,9 @@ static void make_incomplete(struct kv *kv)
     kv->is_incomplete = true;
 }
 
-/* Loads the saved store, and drops the damaged records of its slab files. An intact list of slab
- * files shows which records are alive, so only the damaged ones are lost. Returns NULL if the saved
- * store is damaged itself, or if the disk cannot read a slab. */
+/* Loads the store from its checkpoint, and drops the damaged records of its slab files. The
+ * checkpoint's list of files says which records are alive, so nothing else is lost. Returns NULL
+ * if the checkpoint itself is damaged, or if the disk cannot read a slab. */
 static struct kv *load_by_list(struct rebuilding *rebuilding, const struct kv_options *options)
 {
     struct kv_salvage *salvage = rebuilding->salvage;
@@ -119,8 +119,8 @@ static const char *take_auth(void *context, const struct command_auth *change, u
     return NULL;
 }
 
-/* The lease keeps its stamp, because a command of the journal ends a lease only if it has the
- * expected stamp. */
+/* Keep the lease's stamp. The journal's commands will be applied again, and whether one of them
+ * ends the lease depends on that stamp. */
 static const char *take_lease(void *context, const struct snapshot_lease *lease)
 {
     struct lease *added = leases_add(&((struct rebuilding *)context)->kv->leases, lease->id,
@@ -242,8 +242,9 @@ static void sort_records(struct salvaged_records *records,
         qsort(records->all, records->count, sizeof(records->all[0]), compare);
 }
 
-/* Drops the records after the store's revision, and returns that revision. Files may have later
- * records than the checkpoint, and the journal has these too. */
+/* Determines the revision of the rebuilt store, drops the records after it, and returns it. The
+ * slab files may have newer records than the checkpoint. These can be dropped, because the
+ * journal has their commands. */
 static int64_t drop_later_records(struct rebuilding *rebuilding)
 {
     struct salvaged_records *records = &rebuilding->records;

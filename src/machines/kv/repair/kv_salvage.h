@@ -1,16 +1,23 @@
 /* SPDX-License-Identifier: MIT */
 /* kv_salvage.h -- builds a store from the remains of a damaged checkpoint and its slab files, and
- * reports the keys that may be wrong in it.
+ * reports the keys that may be wrong in it. Such a key is "in doubt".
  *
- * If the image and all that it names are whole, the store is exact. If only slab files are damaged, it lacks just the damaged records,
- * as after kv_give_up_damage(). If the image is damaged, each key gets its latest record that can be found, and the history is
- * dropped. A record that was found is a true one, but a later one of its key may be gone:
+ * The result depends on what is damaged:
  *
- *     by damage        Keys up to the last revision that may be lost are in doubt.
- *     by compaction    It removes a tombstone while an older file still has the put, and only the list says that this is dead.
- *                      So keys up to the compacted revision are in doubt, and all keys if that revision is not known.
+ *     nothing           The store is exact.
+ *     only slab files   The store lacks just the damaged records, as after kv_give_up_damage().
+ *     the image         Each key gets its latest record that can be found, and the history is dropped.
  *
- * Users, roles and leases are only in the image. They have checksums of their own there, so they survive damage behind them.
+ * In the last case each record that is found is genuine, but a later record of its key may be gone, for
+ * one of two reasons:
+ *
+ *     damage       A key is in doubt if its record is not newer than the last revision that may be lost.
+ *     compaction   It may have removed a tombstone while an older file still has the put. Only the image's
+ *                  list said that this put is dead. So a key is in doubt if its record is not newer than the
+ *                  compacted revision. If that revision is unknown, all keys are in doubt.
+ *
+ * Users, roles and leases are only in the image. They have their own checksums there, so damage in later
+ * parts of the image does not affect them.
  */
 #ifndef DECREE_KV_KV_SALVAGE_H
 #define DECREE_KV_KV_SALVAGE_H
@@ -25,8 +32,8 @@ struct kv_salvage {
     struct kv_bytes saved; /* the checkpoint's saved state; untrusted, and may be empty */
     bool is_snapshot;      /* `saved` is a snapshot (snapshot.h), and not an image */
     bool is_outdated; /* The snapshot is older than the slab files, so their later records count. */
-    /* This is called for records that are lost. If loss->file is 0, the count may be missing. The
-     * loss is then only a range of revisions, in which records may be missing. */
+    /* This is called for lost records. If loss->file is 0, loss->count may be unknown. The loss
+     * then only gives a range of revisions in which records may be missing. */
     void (*report_loss)(void *context, const struct kv_loss *loss);
     void (*report_doubt)(void *context, struct kv_bytes key);
     void *context;

@@ -1,9 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* salvage_files.c -- reads a slab file (slab_file.h) without the list that says where its parts are.
+/* salvage_files.c -- reads a slab file (slab_file.h) without the list that says where its parts
+ * are.
  *
- * The first entry of a table leads to the first item, so it gives the number of records, and the last item gives the table's end.
- * The values of a table follow those of the table before, and the last ones end with the file. If the file is cut or a table is
- * damaged, only one of these two rules holds. The sum of a record shows which.
+ * A table describes itself. Its entries end where its first item begins, which gives the number
+ * of records. Its last item gives the end of the table.
+ *
+ * There are two ways to find a table's values. One counts back from the end of the file, where
+ * the last table's values end. The other counts forward from the end of the tables. If the file
+ * is truncated or a table is damaged, only one way may work. A record's sum shows which one
+ * does.
  */
 #include <stdlib.h>
 
@@ -33,7 +38,8 @@ struct file_scan {
 
 /* ---- tables ---- */
 
-/* Returns true if a table begins at this offset whose first or last item is whole. */
+/* Returns true if a table begins at this offset. To count as a table, it must have an intact
+ * first or last item. */
 static bool table_at(struct kv_bytes file, size_t at, struct slab_table *ret_table)
 {
     size_t left = (size_t)min_u64(file.size - at, UINT32_MAX);
@@ -122,8 +128,9 @@ static bool place_value(struct kv_bytes file, uint64_t values_at, struct slab_it
     return true;
 }
 
-/* Finds the item's value in the file. The earlier tables have bytes_before bytes of values.
- * *values_at is 0 until an intact value has shown where those of this table begin. */
+/* Finds the item's value in the file, and returns true if it is intact. bytes_before is the size
+ * of the values of all earlier tables. *values_at is the offset of this table's values. It is 0
+ * at first, and is set when the first intact value is found. */
 static bool find_value(const struct file_scan *scan, uint64_t bytes_before, uint64_t *values_at,
                        struct slab_item *item)
 {

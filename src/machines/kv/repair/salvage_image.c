@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* salvage_image.c -- reads what is left of an image (image.h).
  *
- * The seed of a chunk's checksum is stored in the chunk before, so each chunk can be checked
- * although an earlier one is damaged. One wrong bit spoils the checksum of 64 KiB of records. So
- * the records of such a chunk are returned too, but marked as unsure.
+ * The seed of a chunk's checksum is stored in the previous chunk. So a chunk can be checked even
+ * if earlier ones are damaged. A chunk has up to 64 KiB of records, and a single wrong bit makes
+ * its check fail. So the records of a damaged chunk are still returned, but are marked as
+ * unsure.
  */
 #include "image_format.h"
 #include "salvaged_records.h"
@@ -39,8 +40,9 @@ static bool chunk_is_whole(struct kv_bytes bytes, size_t at, uint64_t seed)
                                             seed) == stored_sum(bytes, at);
 }
 
-/* Returns the end of a damaged chunk, whose stored size may be wrong. The next chunk is taken to be
- * the first one that is intact, or that an intact one follows. */
+/* Returns the end of a damaged chunk. Its stored size may be wrong, so this searches for the
+ * head of the next chunk. A candidate is accepted if it is intact itself, or if the chunk after
+ * it is. */
 static size_t end_of_damaged(struct kv_bytes bytes, size_t damaged)
 {
     for (size_t at = damaged + IMAGE_CHUNK_HEAD_BYTES; at < bytes.size; at++) {
@@ -61,7 +63,9 @@ static void add_damaged_records(struct salvaged_image *image, struct kv_bytes co
     image->damage_end = image->records.size + 1;
 }
 
-/* A damaged chunk may also have a wrong kind, so its position decides what it is. The part IMAGE_REST has checksums of its own. */
+/* The stored kind of a damaged chunk may be wrong, so the kind of the last intact chunk is used
+ * to guess it. Damaged chunks of IMAGE_REST are collected like intact ones, because their
+ * contents have checksums of their own. */
 void salvage_image_chunks(struct kv_bytes bytes, struct salvaged_image *ret_image)
 {
     unsigned last_kind = IMAGE_REST; /* the kind of the last intact chunk */
@@ -106,8 +110,9 @@ static size_t record_end(const struct byte_buffer *bytes, size_t at, int64_t hig
     return (size_t)(next - bytes->data);
 }
 
-/* Finds the next offset that probably begins a record. Many bytes look like a record by chance, but
- * few are followed by a later record or by the end. */
+/* Finds the next offset that probably begins a record. Random bytes often parse as a record. So
+ * a candidate counts only if a record with a later revision follows it, or if it ends with the
+ * buffer. */
 static size_t next_likely_record(const struct byte_buffer *bytes, size_t at, int64_t highest)
 {
     struct record one, next;
@@ -122,8 +127,8 @@ static size_t next_likely_record(const struct byte_buffer *bytes, size_t at, int
     return at;
 }
 
-/* A wrong size can shift the records after the damage. So the first of them is marked as unsure
- * too, and so is the first record that a search finds. */
+/* Records in the damaged range are marked as unsure. So is the first record after damage,
+ * because a wrong size before it may have made the parser begin at a wrong offset. */
 void salvage_image_records(const struct salvaged_image *image, int64_t highest,
                            struct salvaged_records *records)
 {

@@ -8,11 +8,12 @@
 #include "arithmetic.h"
 #include "checksum.h"
 
-#define TAG_IS_OPEN UINT64_C(1) /* The key's last step must not stay its last. */
+#define TAG_IS_OPEN UINT64_C(1) /* The key must get another step (is_last_forbidden). */
 #define TAG_IS_USED UINT64_C(2)
 #define FIRST_PLACES_MAX 64u
 #define GROWTH 4u
-/* A step waits for this many later ones, while the processor fetches its place. */
+/* Each step is queued until this many later ones have come. Meanwhile the processor prefetches
+ * the step's place in the table. */
 #define WAITING_STEPS 16u
 #define PLACES_PER_CACHE_LINE 4u
 
@@ -57,8 +58,9 @@ static struct place *find_place(const struct key_states *states, uint64_t tag)
     return &states->places[at];
 }
 
-/* Returns the next size of the table, or 0. The sizes are derived from the largest, which fits into
- * the limit together with the one before it. */
+/* Returns the number of places that the table should grow to, or 0 if it cannot grow. While it
+ * grows, the old and the new table exist together. So the largest size is chosen such that both
+ * fit into the memory limit. Each smaller size is the next larger one divided by GROWTH. */
 static size_t next_place_count(const struct key_states *states)
 {
     uint64_t most = min_u64(states->memory.bytes_max, SIZE_MAX) / sizeof(struct place);

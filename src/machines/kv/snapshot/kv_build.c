@@ -72,8 +72,8 @@ static struct record record_of(const struct kv_change *change)
                            .tombstone = change->deleted};
 }
 
-/* Adds the first record of a key. Compaction may have removed earlier ones, but none after the
- * compacted revision. */
+/* Adds the first record of a key. If the record is newer than the compacted revision, it must be
+ * the put that creates the key. Otherwise a compaction may have removed that put. */
 static const char *add_first(struct kv *kv, struct index_cursor *cursor,
                              const struct record *record)
 {
@@ -142,7 +142,8 @@ const char *kv_build_loose_change(struct kv *kv, const struct kv_change *change)
 
     if (record.revision.main > kv->compacted)
         return kv_build_change(kv, change);
-    /* This change leaves the compaction more to remove, so the notes on compactions are invalid. */
+    /* This change may add a record that the compaction should have removed. The notes on
+     * compactions do not account for it, so drop them. */
     kv->note_count = 0;
     kv_move_slab(kv);
     if (!index_seek(&kv->index, record.key, &cursor))
@@ -157,8 +158,9 @@ const char *kv_build_loose_change(struct kv *kv, const struct kv_change *change)
 
 /* ---- records in bulk ---- */
 
-/* A key_merge carries one number with each record, in the field `lease`. Here that holds both the
- * create_revision and the version of a put. */
+/* A key_merge carries one number with each record, in the field `lease`. This file uses that
+ * field for other data: it packs a put's create_revision and version into it. The version has
+ * the low VERSION_BITS bits. */
 #define VERSION_BITS 24u
 #define VERSION_END (INT64_C(1) << VERSION_BITS)
 #define CREATED_END (INT64_C(1) << (63 - VERSION_BITS))
@@ -168,7 +170,8 @@ static int64_t numbers_of(const struct record *record)
     return record->tombstone ? 0 : record->create_revision * VERSION_END + record->version;
 }
 
-/* A compacted tombstone is refused, because only the index can show whether it must be kept. */
+/* A tombstone at or before the compacted revision cannot be added in bulk, because only the
+ * index can show whether it must be kept. */
 bool kv_build_bulk_change(struct kv *kv, const struct kv_change *change)
 {
     struct record record = record_of(change);
@@ -180,7 +183,8 @@ bool kv_build_bulk_change(struct kv *kv, const struct kv_change *change)
         return false;
     if (record.revision.main <= kv->compacted)
         kv->note_count = 0;
-    /* The memory grows only with a new slab, whose first record has the offset 0. */
+    /* Memory grows only when a new slab begins, so only then check whether slabs should move to
+     * a file. A new slab's first record has the offset 0. */
     if ((uint32_t)store_append(&kv->store, &record) == 0)
         kv_move_slab(kv);
     return true;
@@ -241,8 +245,9 @@ struct key_states *kv_build_new_states(const struct kv *kv, struct key_states_me
     return key_states_new(memory, kv->leases.seed);
 }
 
-/* A key's state is numbers_of() its last record, and the steps are those that may_follow() allows.
- * A compacted record must be the first of its key, because the earlier ones would be obsolete. */
+/* Adds a step that makes the same check as may_follow(). The state of a key is the result of
+ * numbers_of() for its last record. A put at or before the compacted revision must be the first
+ * record of its key, because the compaction would have removed any earlier one. */
 void kv_build_note_change(const struct kv *kv, struct key_states *states,
                           const struct kv_change *change)
 {

@@ -38,33 +38,46 @@ const char *kv_build_change(struct kv *kv, const struct kv_change *change);
  * should have removed. */
 const char *kv_build_loose_change(struct kv *kv, const struct kv_change *change);
 
-/* The first changes of a store can be added in bulk, because one sort of all their keys is several times faster than a search for
- * each. This acts as kv_build_loose_change(), but leaves the index and the checks to kv_build_end_bulk(). It returns false, and adds
- * nothing, if the change needs the index. The caller then ends the bulk, and adds this and all later changes one by one. */
+/* Adds a change in bulk, which is possible only for the first changes of a store. It works like
+ * kv_build_loose_change(), but leaves the index and the checks to kv_build_end_bulk(). That
+ * sorts all keys at once, which is several times faster than a search for each.
+ *
+ * Returns false, and adds nothing, if this change needs the index. The caller must then call
+ * kv_build_end_bulk(), and add this change and all later ones singly.
+ */
 bool kv_build_bulk_change(struct kv *kv, const struct kv_change *change);
 
 /* Builds the index for the changes that were added in bulk, and checks them. Returns NULL, or the
  * reason why one cannot follow the earlier ones. *ret_revision is then that change's revision. */
 const char *kv_build_end_bulk(struct kv *kv, int64_t *ret_revision);
 
-/* A store that is only written to a snapshot, or to a list of slab files, needs no index. To skip
- * it, add the leases first, and note each change that kv_build_bulk_change() has taken in a table
- * from kv_build_new_states(). The caller frees that table, which may be NULL. */
+/* A store that will only be written to a snapshot, or to a list of slab files, needs no index. To
+ * skip building it:
+ *
+ *   1. Add the leases before any change.
+ *   2. Get a table from kv_build_new_states(). It may be NULL, and the caller frees it.
+ *   3. Call kv_build_note_change() for each change that kv_build_bulk_change() has accepted.
+ *   4. Call kv_build_skip_index().
+ */
 struct key_states *kv_build_new_states(const struct kv *kv, struct key_states_memory memory);
 void kv_build_note_change(const struct kv *kv, struct key_states *states,
                           const struct kv_change *change);
 
-/* Takes the place of kv_build_end_bulk() and kv_build_attach_leases(), if the table confirms that
- * these would refuse no change, and would find neither a compacted change nor a missing lease.
- * Otherwise it does nothing, and returns false. Nobody may look for keys, or compact the store,
- * until kv_build_skipped_index() is called. */
+/* Ends the bulk without building the index. Call it instead of kv_build_end_bulk() and
+ * kv_build_attach_leases(). It succeeds only if the table confirms that all changes are valid,
+ * that none is obsolete, and that no lease is missing. Otherwise it does nothing, and returns
+ * false.
+ *
+ * After a success, nobody may look up keys or compact the store until kv_build_skipped_index()
+ * is called.
+ */
 bool kv_build_skip_index(struct kv *kv, struct key_states *states);
 
 /* Builds the index if it was skipped. Returns false if a slab file has become damaged. */
 bool kv_build_skipped_index(struct kv *kv);
 
-/* Sets the revision that kv_keyless() returns. The highest one counts, and one that is not
- * compacted is ignored. */
+/* Sets the revision that kv_keyless() returns. The call is ignored if an earlier call has set a
+ * higher revision, or if this one is above the compacted revision. */
 void kv_build_keyless(struct kv *kv, int64_t revision);
 
 /* Gives each lease the keys whose last change names it. A lease that is missing is granted for

@@ -22,7 +22,8 @@ struct account {
     /* The user's roles; the values are struct account_role. For the role root the value is NULL,
      * because that role need not exist. */
     struct name_table roles;
-    uint64_t since; /* the auth revision that has made the user, or has set its password */
+    /* the auth revision at which the user was created, or its password was last set */
+    uint64_t since;
     bool no_password;
     size_t hash_size;
     uint8_t hash[AUTH_HASH_BYTES_MAX];

@@ -101,8 +101,9 @@ static bool may_use_keys(const struct account *user, enum auth_access access, st
     return false;
 }
 
-/* Returns true if the user has this access to all keys of the lease. Deleted keys must not count,
- * because members detach them from the lease at different times. */
+/* Returns true if the user has this access to all keys of the lease. A key that a large deletion
+ * has deleted is ignored, even if the lease still lists it. Members detach such keys at
+ * different times, but must all get the same result. */
 static bool may_use_lease(const struct kv *kv, const struct account *user, enum auth_access access,
                           int64_t id)
 {

@@ -12,21 +12,23 @@
 
 #include "kv.h"
 
-/* Changes of users are accepted under the NOSPACE alarm, so they have limits of their own. The limits
- * decide the results of commands: members with other limits would diverge. */
+/* These limits bound the space for users and roles, because the NOSPACE alarm does not stop
+ * changes to them. All members must have the same limits: the results of commands depend on
+ * them, so the members would otherwise diverge. */
 #define AUTH_HASH_BYTES_MAX 256u
 #define AUTH_NAMES_MAX 10000u /* This limits the users, and also the roles. */
 #define AUTH_USER_ROLES_MAX 256u
 #define AUTH_ROLE_PERMISSIONS_MAX 10000u
-/* This limits the size of all permissions of roles and all roles of users together. Each counts its
- * keys, its names, and 64 bytes. */
+/* This limits the total size of all grants. A grant is a permission that a role has, or a role
+ * that a user has. It counts as the size of its keys and names, plus 64 bytes. */
 #define AUTH_GRANTS_BYTES_MAX ((size_t)8 << 20)
 
 struct kv_user {
     struct kv_bytes name;
     struct kv_bytes password_hash; /* empty if no_password */
     bool no_password;
-    uint64_t since; /* the auth revision that has made the user, or has set its password */
+    /* the auth revision at which the user was created, or its password was last set */
+    uint64_t since;
     const struct kv_bytes *roles; /* sorted */
     size_t role_count;
 };

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* permissions.c -- see permissions.h.
  *
- * The bytes of a permission are one block: key, a zero, range_end. The key with that zero is the next
- * possible key, so it is the end of the interval of a single key.
+ * A permission's bytes are stored in one block: its key, a zero byte, and its range_end. The key
+ * followed by that zero is the next possible key. So for a permission on a single key, the block
+ * also provides the end of the interval.
  */
 #include "permissions.h"
 
@@ -42,7 +43,8 @@ static void intervals_append(struct key_intervals *intervals, struct allocator *
     intervals->all[intervals->count++] = added;
 }
 
-/* Adds the permissions from first on to the intervals; if first is 0, the intervals are rebuilt. */
+/* Adds the permissions with the index `first` and above to the intervals. If `first` is 0, the
+ * intervals are cleared beforehand. */
 static void permissions_join(struct permissions *permissions, struct allocator *allocator,
                              size_t first)
 {
@@ -170,8 +172,8 @@ static void intervals_release(struct key_intervals *intervals, struct allocator 
     *intervals = (struct key_intervals){0};
 }
 
-/* Halves the array. The limits count permissions and not memory, so the memory of revoked ones must
- * be freed. */
+/* Halves the capacity of the array. The limits on permissions count only those that exist, so
+ * they bound the memory only if revoked ones give theirs back. */
 static void permissions_shrink(struct permissions *permissions, struct allocator *allocator)
 {
     size_t bytes = permissions->capacity * sizeof(permissions->all[0]);
