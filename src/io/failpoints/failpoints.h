@@ -78,7 +78,8 @@ enum failpoint_when failpoints_armed(const struct failpoints *failpoints, enum f
                                      uint32_t *ret_receivers);
 
 /* Returns true if each of these members, except this node, has answered a heartbeat since it was
- * last unreachable. Then a message to them is not still waiting in this process when it dies. */
+ * last unreachable. A message to them then leaves this process at once. Otherwise it might still
+ * be queued when the process dies. */
 bool failpoints_reaches(const struct failpoints *failpoints, uint32_t receivers);
 
 /* A fault that a test injects into the store's next command, at this member only. */

@@ -10,8 +10,9 @@
 #include "spinner.h"
 #include "store_error.h"
 
-/* A turn passes requests to the engine and runs it at most this many times. So new requests from
- * completions are served in the same turn, but cannot prolong it for ever. */
+/* A round passes requests to the engine, and then runs the engine. A turn has at most this many
+ * rounds. So requests that completions submit are served in the same turn, but cannot prolong it
+ * for ever. */
 #define ROUNDS_PER_TURN_MAX 16u
 
 /* At most this many requests move into the engine before it runs. The first commands of a long
@@ -93,7 +94,8 @@ static void publish_status(struct host *host)
     uv_mutex_unlock(&host->status_lock);
 }
 
-/* Tells the spinner how calls come, so that it can find out whether polling pays. */
+/* Tells the spinner (spinner.h) how many calls the engine has begun, and how many are open. From
+ * that, it works out whether polling before a sleep pays off. */
 static void report_calls(struct host *host, uint64_t now_ns)
 {
     struct engine_calls calls;
@@ -172,8 +174,8 @@ void host_turn(struct host *host)
         histogram_add(&host->turn_ns, uv_hrtime() - began_ns);
     if (host->writes_on_loop)
         journal_at_ns = journal_thread_work(host->common.journal_thread);
-    /* The timer is set even if nothing was due, because the loop's clock is coarse and a timer may
-     * fire early. */
+    /* Set the timer even if nothing was due in this turn. The loop's clock is coarse, so the
+     * timer may have fired early, and its deadline may still be ahead. */
     set_timer(host, journal_at_ns);
 }
 

@@ -85,8 +85,8 @@ struct host_options {
     bool without_registers;
     uint64_t register_versions; /* how many versions of each register are kept; default: all */
     bool scout_on_demand;       /* as in decree_config */
-    uint64_t
-        journal_bytes; /* size at which a checkpoint replaces the journal; default: 64 to 192 MiB */
+    /* size at which a checkpoint replaces the journal; default: 64 to 192 MiB */
+    uint64_t journal_bytes;
     /* The limit for a journal segment, unless a record needs more. 0 means no limit. */
     uint64_t segment_bytes_max;
     bool announces_promptly, peers_poll; /* as in engine_config */
@@ -132,9 +132,9 @@ int host_open(struct host **ret_host, uv_loop_t *loop, const struct host_options
 struct request *host_new_proposal(struct host *host, uint32_t size, decree_done *done,
                                   void *argument);
 
-/* Submits a request; any thread may call this. The request completes with 0 or LOST, and that of a
- * register with its answer. After an error the caller still owns the request. Errors: FULL,
- * TOO_LARGE, INVALID, MISUSE, CLOSED. */
+/* Submits a request; any thread may call this. The request later completes with 0 or LOST. A
+ * register's request completes with the register's answer. If this function returns an error,
+ * the caller still owns the request. Errors: FULL, TOO_LARGE, INVALID, MISUSE, CLOSED. */
 int host_submit(struct host *host, struct request *request);
 
 /* Works like host_submit(), for the loop's own thread while the loop is not running. It wakes the
@@ -157,8 +157,8 @@ uint32_t host_member_version(const struct host *host, decree_node_id member);
  * iteration of the loop. */
 uint64_t host_kept_register_bytes(const struct host *host);
 
-/* Call this after host_engine() if the engine had no room for the request. It lets the loop sleep,
- * unless the engine has other work due. */
+/* host_engine() keeps the loop awake for another turn. Call this if the engine then had no room
+ * for the request. It lets the loop sleep again, unless the engine has other work due. */
 void host_not_taken(struct host *host);
 
 /* Copies the status as of the last turn. Any thread may call this. */
@@ -171,9 +171,9 @@ const struct decree_status *host_latest_status(const struct host *host);
  * none. */
 void host_unconnected_members(const struct host *host, char *ret_text, size_t size);
 
-/* Describes the progress of a checkpoint that this member is receiving, such as "receiving a
- * checkpoint from n2: 41 %". A member that joins or repairs itself reports that too. Returns false
- * otherwise. */
+/* Returns true if this member is catching up, and writes its progress, such as "receiving a
+ * checkpoint from n2: 41 %". It is catching up while it receives a checkpoint, joins the
+ * cluster, or repairs itself. */
 bool host_catching_up(const struct host *host, char *ret_text, size_t size);
 
 /* Returns a text about the node's end, an error of the journal, a state that differs from the

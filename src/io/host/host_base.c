@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* host_base.c -- loads the registers with which a restored member begins.
  *
- * They are read at each start, before the journal, until a checkpoint has replaced the restored state (the base). The journal
- * has them from then on, because each checkpoint appends all registers again.
+ * They are part of the restored state (the base), and are loaded from there at each start,
+ * before the journal is read. That ends when the first checkpoint replaces the base. From then
+ * on the journal has the registers, because each checkpoint writes all of them to the journal
+ * again.
  */
 #include <errno.h>
 #include <stdlib.h>

@@ -29,7 +29,8 @@ bool host_carried_has_ended(const struct host *host)
 
 static void on_closed(void *context)
 {
-    /* Nothing waits for this, because without a loop it runs before host_close() returns. */
+    /* There is nothing to do. A host without a loop is already closed when host_close() returns,
+     * so nobody waits for this callback. */
     (void)context;
 }
 

@@ -1,8 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /* host_carrier.h -- lets another component, the carrier, run a host that has no loop, threads or
- * sockets of its own. The carrier supplies journal and transport, and runs its turns, each on any
- * thread; one carrier can do that for many hosts at once. The host needs a data directory, and
- * members that can change. host_open() gets no loop, and runs no turn. */
+ * sockets of its own.
+ *
+ * The carrier supplies the host's journal and transport. It also runs the host's turns, each on
+ * any thread. One carrier can serve many hosts at once.
+ *
+ * Such a host needs a data directory, and members that can change. host_open() is given no loop,
+ * and runs no turn.
+ */
 #ifndef DECREE_NODE_HOST_CARRIER_H
 #define DECREE_NODE_HOST_CARRIER_H
 
@@ -38,8 +43,8 @@ struct host_carrier {
  * turn. */
 struct host_owner_calls {
     void (*on_thread)(void *context, bool is_on); /* called before and after each turn */
-    /* Is called before the host's turn, after the owner has asked for that with the carrier's
-     * call(). If is_awake is false, the host sleeps, and this function may only read. */
+    /* Called before the host's turn, if the owner has asked for that by passing `calls` to the
+     * carrier's wake(). If is_awake is false, the host sleeps, and this function may only read. */
     void (*on_call)(void *context, bool is_awake);
     void (*on_stop)(void *context); /* the host is about to close */
     void (*close)(void *context);   /* the carrier is closing, so the owner must close its host */

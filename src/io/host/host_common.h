@@ -54,9 +54,9 @@ void host_common_wake(void *context);
 int host_common_start_journal(struct host_common *common,
                               const struct journal_thread_options *given, char *sentence);
 
-/* Starts the turns. This must be the last step of opening, because libuv calls the newest prepare
- * handle first. The node's turn then comes before those of its transport, which write in the same
- * iteration what the node has sent. */
+/* Starts the turns. This must be the last step of opening. libuv calls the newest prepare handle
+ * first, so the node's turn then runs before the transport's turns. The transport can thus write
+ * the node's messages in the same iteration of the loop. */
 void host_common_start(struct host_common *common, const struct loop_part_calls *calls,
                        void *context);
 

@@ -48,8 +48,8 @@ uint32_t host_record_bytes_max(const struct host *host, const struct host_option
     return options->value_bytes_max > of_register ? options->value_bytes_max : of_register;
 }
 
-/* Is called when messages were sent. It yields the CPU core, because their receiver may be waiting
- * for this very core. */
+/* Called after messages were sent. It may yield the CPU core, because the receiver may be a
+ * process on this machine that waits for the same core. */
 static void host_on_passed_on(void *context)
 {
     (void)spinner_offer(((struct host *)context)->spinner);
@@ -102,8 +102,9 @@ static int open_engine(struct host *host, const struct host_options *options,
     config.pages = options->pages;
     config.announces_promptly = options->announces_promptly;
     config.peers_poll = options->peers_poll;
-    /* Unless the owner sets a limit, the node keeps only recent slots in memory. It then reuses a
-     * few pages for its log, instead of touching 16 MiB of new ones. */
+    /* A node with a data directory keeps only recent slots in memory, unless the owner has set
+     * log_bytes. Its log then reuses a few pages of memory, instead of touching 16 MiB of new
+     * ones. */
     config.keeps_recent = options->data_dir != NULL && options->memory.log_bytes == 0;
     if (options->carrier != NULL)
         config.core.log_slots_max = options->carrier->log_slots_max;

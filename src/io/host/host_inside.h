@@ -1,11 +1,16 @@
 /* SPDX-License-Identifier: MIT */
 /* host_inside.h -- the inside of struct host, for the files of the host alone.
  *
- *     host.c             the turn                          host_open.c        opening and closing
- *     host_members.c     the roster, and the fate          host_start.c       its side of start.h
- *     host_transport.c   the transport and its links       host_engine.c      the settings of the engine
- *     host_observe.c     log lines of the core             host_recover.c     a new cluster of one node
- *     host_events.c      log lines about members           host_order.c       the order of the founders
+ *     host.c             runs the turn
+ *     host_open.c        opens and closes the host
+ *     host_start.c       does the I/O for start.h
+ *     host_members.c     keeps the roster, and reports the node's end
+ *     host_transport.c   opens the transport, and updates its links
+ *     host_engine.c      derives the settings of the engine
+ *     host_observe.c     logs the events of the protocol core
+ *     host_events.c      logs the events about members
+ *     host_recover.c     makes a new cluster of one member
+ *     host_order.c       chooses the order of the founders
  */
 #ifndef DECREE_NODE_HOST_INSIDE_H
 #define DECREE_NODE_HOST_INSIDE_H
@@ -121,10 +126,10 @@ void host_on_transfer(void *context, decree_node_id from, decree_slot slot, uint
 /* Locks and reads the data directory, and opens transport, engine and journal. */
 int host_start_parts(struct host *host, struct host_start *start, char *error_text);
 
-/* These put the founders in the options and in the host into another order; see adopts_order in
- * host_members.h. host_choose_order() is called before all other steps. host_has_other_order()
- * returns true if the roster has the same founders in another order, and host_adopt_order() takes
- * that order. */
+/* These three handle founders whose settings list them in different orders; see adopts_order in
+ * host_members.h. host_choose_order() picks the order before all other steps of opening.
+ * host_has_other_order() returns true if `roster` has the same founders as `options`, but in
+ * another order. host_adopt_order() switches `options` and the host to the roster's order. */
 int host_choose_order(struct host *host, struct host_options *options);
 bool host_has_other_order(const struct host_options *options, const struct roster *roster);
 void host_adopt_order(struct host *host, struct host_options *options, const struct roster *roster);

@@ -39,8 +39,9 @@ static void cache_roster(const struct host *host, const struct roster *roster)
     }
 }
 
-/* Each call checks that the cache is current, because a change's completion runs before the
- * engine's event that reports the new roster. */
+/* Returns the cached roster, after checking that it is current. It is not enough to update the
+ * cache on the engine's event for a new roster. The completion of a change runs before that
+ * event, and may call this function. */
 const struct roster *host_roster(const struct host *host)
 {
     if (host->members.can_change && host->engine != NULL) {
@@ -100,8 +101,9 @@ const char *host_name_of(const struct host *host, decree_node_id id)
     return "?";
 }
 
-/* If the members cannot change, they exchange no greetings. Then only the link shows how a peer is
- * doing. */
+/* Returns how a member is doing. That normally comes from the members' greetings. If the members
+ * cannot change, they exchange none, so the result only says whether the link to the peer is
+ * connected. */
 struct engine_progress host_progress(const struct host *host, decree_node_id member)
 {
     struct peer_traffic traffic = {0};

@@ -25,17 +25,17 @@ struct host_member_options {
     /* If this is not NULL, the owner has asked the peers for the roster already, and this is their
      * answer. Its count is 0 if none answered. It is borrowed while the host opens. */
     const struct roster *admission;
-    /* On a hub or the user's own transport the peers cannot be asked for the roster. So
-     * host_options.cluster has the founders, and a member that was added later has this id and name
-     * instead of host_options.self. The name alone is enough for a node whose data directory makes
-     * the list outdated. */
+    /* These identify a member that is not a founder, on a hub or on the user's own transport.
+     * There the peers cannot be asked for the roster. So host_options.cluster lists only the
+     * founders, and a later member sets `id` and `name` instead of host_options.self. The name
+     * alone is enough if the node's data directory already has a newer roster than that list. */
     decree_node_id id;
     const char *name;
     bool force_new_cluster; /* makes a new cluster of this node alone, if it has data */
     /* This founder's machine begins with a state that is not in the log. */
     bool has_base;
-    /* With has_base, this says that the machine starts empty, because a checkpoint has replaced
-     * that first state. */
+    /* This applies only with has_base. It says that the machine starts empty this time, because
+     * a checkpoint has replaced its initial state. */
     bool lacks_base;
     /* The ids that clients see for the cluster and the founders. With 0, they see the internal
      * ids. */
@@ -43,9 +43,10 @@ struct host_member_options {
     bool saves_slots; /* see engine_members_config */
     enum engine_rank rank;
     enum refusal_wording wording;
-    /* The order of host_options.cluster gives the founders their ids. With adopts_order, the order
-     * that the folder or a running founder has is used instead. If neither exists, sorts_founders
-     * orders the founders by name. These cannot be combined with public_ids. */
+    /* The founders get their ids from their order in host_options.cluster. With adopts_order,
+     * the node uses the order in its data directory, or that of a running founder, instead. If
+     * there is neither, sorts_founders sorts the founders by name. These options cannot be
+     * combined with public_ids. */
     bool adopts_order, sorts_founders;
 
     /* on_roster() reports that the members have changed. It and on_fate() are called between turns,
@@ -98,9 +99,10 @@ int host_recover(const char *data_dir, uint64_t (*public_id)(const char *token, 
 int host_recover_on(struct fs *fs, const char *data_dir, struct host_recovery *recovery,
                     char *error_text);
 
-/* Simulates a recovery, and changes no file. The member's own machine, if it is given, gets the
- * checkpoint and the commands; it must not be able to save. The state that a restored cluster began
- * with must then exist too, as at a start. Errors: as host_recover(), IDENTITY. */
+/* Runs a recovery as a trial that changes no file. `machine` may be NULL. Otherwise it must be
+ * the member's own state machine, without a function to save its state, and it is given the
+ * checkpoint and the commands. If the cluster was restored, the machine also needs the state
+ * that the cluster began with, as at a normal start. Errors: as host_recover(), IDENTITY. */
 int host_try_recovery(struct fs *fs, const char *data_dir, const struct decree_machine *machine,
                       struct host_recovery *recovery, char *error_text);
 

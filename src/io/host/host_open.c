@@ -88,8 +88,8 @@ static void complete_options(struct host_options *options)
         options->value_bytes_max = SENT_VALUE_BYTES_MAX;
     if (options->network == 0)
         options->network = PEER_NETWORK_TCP;
-    /* If an id is given, it decides whether this node is a founder, because a founder of the same
-     * name may be another member. */
+    /* If an id is given, use it instead of the name to decide whether this node is a founder. A
+     * member that was added later may have the name of a founder. */
     if (options->members.id != 0)
         options->self = roster_added_in(options->members.id) == 0 ? options->members.id : 0;
 }
@@ -171,8 +171,9 @@ static void on_turn(void *context)
     host_notify(context);
 }
 
-/* Polls the journal while the loop spins. The completion of a direct write shows in shared memory
- * three system calls before the loop would get its event. */
+/* Polls the journal while the loop spins, and runs a turn if it has news. This is quicker than
+ * waiting for the loop's event. A finished direct write shows in shared memory at once, but its
+ * event takes three more system calls. */
 static bool look_at_journal(void *context)
 {
     struct host *host = context;
@@ -251,8 +252,8 @@ static int open_and_start(struct host **ret_host, uv_loop_t *loop, struct host_s
     host_common_start(&host->common, &part_calls, host);
     if (host->spinner != NULL && host->common.journal_thread != NULL)
         spinner_set_look(host->spinner, look_at_journal, host);
-    /* Unused pages are not given back if the machine has threads. One may write to host->lane
-     * already, and pages_trim() could undo that write. */
+    /* Return the struct's unused pages to the system, unless the machine has threads. One of
+     * those may already be writing to host->lane, and pages_trim() could undo that write. */
     if (start->options.machine_threads == NULL)
         pages_trim(host->pages, host, sizeof(*host));
     if (host->common.carrier == NULL)

@@ -16,8 +16,9 @@ static uint64_t order_wire_id(const struct host_options *options,
                            options->vote_quorum);
 }
 
-/* Puts the members of the settings into the order of the roster's founders. Returns true if that
- * order yields the cluster id that the roster has for the network. */
+/* Copies the members in `options` to ret_cluster, in the order that the founders have in
+ * `roster`. Returns true if the cluster id on the network (the wire id) that results from this
+ * order equals the roster's. */
 static bool order_as_roster(const struct host_options *options, const struct roster *roster,
                             struct cluster_spec *ret_cluster)
 {

@@ -208,8 +208,9 @@ int host_try_recovery(struct fs *fs, const char *data_dir, const struct decree_m
     return error;
 }
 
-/* Runs the recovery as a trial that changes no file, and then for real. The trial is needed because
- * a recovery sets damaged files aside before it knows whether enough is left. */
+/* Runs the recovery as a trial that changes no file, and then for real. A real recovery sets
+ * damaged files aside before it knows whether it can succeed. The trial finds that out first, so
+ * that a hopeless recovery leaves the files alone. */
 static int try_and_recover(const struct survivor *survivor, struct host_recovery *recovery,
                            char *error_text)
 {

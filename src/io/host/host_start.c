@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* host_start.c -- does the I/O for a member's start (start.h): it asks the peers over the network,
- * and logs the steps.
+/* host_start.c -- does the I/O for a member's start (start.h): it asks the peers over the
+ * network, and logs the steps.
  *
- * The node asks its peers before it listens, so founders that start together refuse each other's connections at once.
+ * The node asks its peers before it opens its own port. So founders that start together do not
+ * wait for each other's answers: their connections are refused at once.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -50,8 +51,9 @@ static void on_peer_answer(void *context, const uint8_t *data, size_t size)
     start_hear(&start->run.settings, &start->answer, &start->run.facts.peers);
 }
 
-/* Adopts a peer's order of the founders if it differs from this member's. If another peer has
- * answered with this member's order, that wins unless its roster is older. */
+/* If a peer has answered with the founders in another order than this member's, this adopts that
+ * order. The exception is that another peer has answered with this member's order, in a roster
+ * that is at least as new. */
 static void follow_other_order(struct host_start *start, struct start_peers *peers)
 {
     if (start->other_order.count == 0 || start->options.members.join ||
@@ -168,9 +170,10 @@ static int host_salvage(void *context, const struct decree_record *record)
     return error;
 }
 
-/* Explains why the checkpoint belongs to another kind of machine, or returns NULL. Without this
- * check, a user's machine in memory might mistake the position of a machine on disk for a whole
- * state. */
+/* Returns an error text if the checkpoint was written for a state machine on disk and this node
+ * has one in memory, or the reverse. Otherwise it returns NULL. A checkpoint of a machine on
+ * disk holds only a position. Without this check, a machine in memory might load that as its
+ * whole state. */
 static const char *explain_other_kind(const struct host_options *options, bool is_local)
 {
     enum refusal_wording wording = options->members.wording;

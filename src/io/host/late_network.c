@@ -80,9 +80,9 @@ static void late_send(struct transport *transport, const struct peer_message *me
         network->ops->send(network, message);
 }
 
-/* Flushes the network, if it is open. The http and grpc networks write in their own turns. Those
- * come before the host's turn, because the networks were opened later. So a timer adds an iteration
- * of the loop for them. */
+/* Flushes the network, if it is open. The http and grpc networks write only in their own turns.
+ * They were opened after the host, so their turn in this iteration of the loop has already run.
+ * A timer of 0 ms therefore forces another iteration, in which they write. */
 static void late_flush(struct transport *transport)
 {
     struct late_network *late = (struct late_network *)transport;

@@ -9,8 +9,9 @@
 
 #include "peer_network.h"
 
-/* Called when the network is open, and listens on this numeric address. The transport of
- * late_network_open() closes it. */
+/* Called when the network is open, and listens on this numeric address. The callee must not
+ * close `network`. It is closed together with the transport that late_network_open() has
+ * returned. */
 typedef void late_network_opened(void *context, struct transport *network, const char *name,
                                  const char *address);
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* request_block.c -- see request_block.h. A thread takes the current block out of request_blocks
- * while it allocates from it, so nobody waits for a lock. */
+/* request_block.c -- see request_block.h. There is no lock. Instead, a thread removes the open
+ * block from struct request_blocks while it allocates from it, and then puts it back. A thread
+ * that finds no block there opens a new one. */
 #include "request_block.h"
 
 #include <assert.h>
@@ -11,8 +12,9 @@
 #define BLOCK_BYTES (16u << 10)
 
 struct request_block {
-    /* The reference count. An open block counts as if each of its bytes were a piece, so taking a
-     * piece does not write to this cache line. */
+    /* The block's reference count. It starts at BLOCK_BYTES, which is more than the block can
+     * have pieces. So allocating a piece need not write to this cache line. Closing the block
+     * subtracts the references that no piece has used. */
     atomic_uint_least32_t pieces;
     uint8_t apart[LINE_BYTES];
     uint32_t used, taken;

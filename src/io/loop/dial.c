@@ -260,8 +260,8 @@ struct dial *dial_start_unix(uv_loop_t *loop, const char *path, dial_done *done,
     return dial;
 }
 
-/* A dial that has connected may still be waiting for its handles to close. Then its socket is
- * closed here. */
+/* Cancels the dial. It may already have connected, and only be waiting for its handles to close
+ * before it reports that. The connected socket is then closed here. */
 void dial_cancel(struct dial *dial)
 {
     if (!dial->is_over)

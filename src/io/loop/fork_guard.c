@@ -40,8 +40,9 @@ static bool guard_has(int descriptor)
            status.st_ino == file->inode;
 }
 
-/* Runs in a forked child, and points each guarded descriptor at /dev/null. The descriptors stay in
- * use, so that structs inherited from the parent never refer to the child's own files. */
+/* Runs in a forked child, and points each guarded descriptor at /dev/null. The descriptors are
+ * not simply closed, because the child would reuse their numbers. Structs inherited from the
+ * parent would then refer to the child's own files. */
 static void guard_in_child(void)
 {
     int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* fork_guard.h -- keeps a forked child from holding the sockets and locks of nodes.
  *
- * A child that only serves requests, as in a preforking server, would keep them open. Then the parent could not open its
- * node again, and peers would send to a connection that nobody reads. So the child gets /dev/null in their place.
+ * A child that does not call exec, as in a preforking server, would keep these descriptors open.
+ * The parent could then not open its node again, and peers would send to a connection that
+ * nobody reads. So in the child, they are replaced with /dev/null.
+ *
  * Any thread may call these functions.
  */
 #ifndef DECREE_LOOP_FORK_GUARD_H

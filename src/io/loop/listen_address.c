@@ -29,8 +29,9 @@ static int find_all(const char *host, uint16_t port, struct address_list *ret_ad
     return address_list_look_up(ret_addresses, host, port);
 }
 
-/* Returns true if this machine has the address. The test uses a socket of its own, because the
- * first address that libuv is given fixes its socket to IPv4 or IPv6. */
+/* Returns true if this machine has the address, which it tests by binding a temporary socket.
+ * The real listener cannot be used for the test, because libuv fixes its socket to IPv4 or IPv6
+ * at the first bind. */
 static bool is_ours(const struct sockaddr_storage *address)
 {
     socklen_t size = address->ss_family == AF_INET6 ? sizeof(struct sockaddr_in6)

@@ -24,9 +24,9 @@ int listen_address_find_own(const char *host, uint16_t port, char *ret_numeric);
 /* Works like listen_address_find_own(), for addresses that are looked up already. */
 int listen_address_choose(const struct address_list *addresses, char *ret_numeric);
 
-/* Binds and listens. As in Go, 0.0.0.0 and :: both stand for all addresses of IPv4 and IPv6, or of
- * IPv4 on a system without IPv6. 0.0.0.0 also stays with IPv4 if its port is taken on IPv6. Returns
- * 0 or libuv's error. */
+/* Binds and listens. As in Go, both 0.0.0.0 and :: mean all addresses of IPv4 and IPv6. Only
+ * IPv4 is used if the system has no IPv6, or if the address is 0.0.0.0 and the port is already
+ * taken on IPv6. Returns 0 or libuv's error. */
 int listen_address_open(uv_tcp_t *listener, const struct sockaddr_storage *address, int backlog,
                         uv_connection_cb on_connection, uint16_t *ret_port);
 

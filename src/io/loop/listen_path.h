@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* listen_path.h -- binds a unix socket to listen on. A uv_tcp_t takes any stream socket, so the
- * connections need no code of their own. */
+/* listen_path.h -- binds a unix socket to listen on. It uses a uv_tcp_t, which works with any
+ * stream socket. So the code for TCP connections also serves unix ones. */
 #ifndef DECREE_LOOP_LISTEN_PATH_H
 #define DECREE_LOOP_LISTEN_PATH_H
 

@@ -50,7 +50,8 @@ static void note_part(uv_handle_t *handle, void *argument)
     *newest = part;
 }
 
-/* A turn may close a part in the list. That is safe, because its memory stays until the loop runs
+/* Collects all parts in a list, and then runs their turns. One part's turn may close another
+ * part in the list. That is safe, because a closing part is not freed before the loop runs
  * again. */
 void loop_part_turn_all(uv_loop_t *loop)
 {

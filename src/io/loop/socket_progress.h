@@ -19,8 +19,9 @@ uint64_t socket_acked(const uv_tcp_t *socket);
 /* Returns the bytes that the kernel has taken and the other machine has not acknowledged. */
 uint64_t socket_waiting(const uv_tcp_t *socket);
 
-/* Probes an idle connection at this interval, and ends it after nine probes without an answer, as etcd does.
- * libuv alone probes once a second, so an outage of ten seconds could end every idle watch. */
+/* Turns TCP keepalive on, as etcd does. An idle connection is probed at this interval, and ends
+ * after nine probes without an answer. With libuv's own setting, unanswered probes are repeated
+ * each second, so an outage of ten seconds could end every idle watch. */
 void socket_keep_alive(uv_tcp_t *socket, unsigned interval_s);
 
 #endif

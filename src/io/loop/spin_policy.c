@@ -7,9 +7,9 @@
 #define CREDIT_TO_SPIN 32u
 #define CREDIT_MAX 64u
 #define LONG_WAIT_COST 3u
-/* A call costs this much credit if it overlaps the previous one, or comes long after it. That is
- * more than the short waits of three calls earn, but a single such call does not end the
- * polling. */
+/* A call costs this much credit if it overlaps the previous one, or comes long after it. The
+ * cost is more than three calls earn with their short waits, so frequent calls of this kind end
+ * the polling. It is less than CREDIT_MAX - CREDIT_TO_SPIN, so a single one does not. */
 #define STRAY_CALL_COST 20u
 #define IDLE_NS UINT64_C(10000000) /* a wait of this length removes all credit */
 /* The core counts as contended if a yield lasts this long. That is more than other members need
@@ -19,8 +19,9 @@
  * PAUSE_MAX_NS. */
 #define PAUSE_MIN_NS UINT64_C(1000000)
 #define PAUSE_MAX_NS UINT64_C(1000000000)
-/* The core counts as free when the loop has polled for this long without contention. Time in which
- * it has slept proves nothing, because a loop on a busy host sleeps most of the time. */
+/* The core counts as free again when the loop has polled for this long without contention. Time
+ * spent asleep does not count, because the loop cannot notice contention then. On a busy host,
+ * it sleeps most of the time. */
 #define FREE_NS UINT64_C(3000000)
 
 bool spin_policy_spins(const struct spin_policy *policy, uint64_t now_ns)
@@ -43,8 +44,9 @@ void spin_policy_note_wait(struct spin_policy *policy, uint64_t waited_ns, uint6
         policy->credit++;
 }
 
-/* The time between two calls is measured from the last turn with an open call. Other turns, such as
- * one for a late vote, do not count. */
+/* Charges credit for a new call that overlaps another, or comes limit_ns or more after the
+ * previous one. That gap is measured from the last turn in which a call was open. Later turns,
+ * such as one that handles a late vote, do not shorten it. */
 void spin_policy_note_calls(struct spin_policy *policy, uint64_t begun, uint64_t open,
                             uint64_t now_ns, uint64_t limit_ns)
 {

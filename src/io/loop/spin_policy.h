@@ -2,17 +2,17 @@
 /* spin_policy.h -- decides whether a loop polls before it sleeps. The caller supplies the time.
  *
  * Polling saves the time of a wake-up. That pays off for a client that calls again as soon as it has
- * its answer, because it saves that time on every call. So a loop polls only while all of this
- * holds:
+ * its answer, because it saves that time on every call. The loop never polls for longer than a LIMIT
+ * at a time, and polls only while all of this holds:
  *
- * 1. Most of its waits end within the limit. An idle member, or one with far peers and slow disks,
+ * 1. Most of its waits end within the limit. So an idle member, or one with far peers and slow disks,
  *    always sleeps.
- * 2. Nearly every call follows the one before: it begins after that one has ended, and within the
- *    limit. Of calls that come at random, most are either too early or too late for that, at any
- *    rate. Rule 1 does not find them, because each call causes several short waits.
- * 3. Its core is free. It stops polling for a while when other threads have kept the core for long,
- *    because a sleeping loop would have got the core back as soon as its event came. Each pause is
- *    twice as long as the one before, unless the core was free in between.
+ * 2. Nearly every call begins after the previous one has ended, and within the limit of that end.
+ *    This excludes calls that arrive at random: whatever their rate, most come too early or too late.
+ *    Rule 1 alone would not exclude them, because each call causes several short waits.
+ * 3. Its CPU core is free. If other threads have kept the core for long, the loop stops polling for a
+ *    while. Sleeping is then quicker, because a sleeping thread gets the core as soon as its event
+ *    comes. Each pause is twice as long as the one before, unless the core was free in between.
  */
 #ifndef DECREE_LOOP_SPIN_POLICY_H
 #define DECREE_LOOP_SPIN_POLICY_H
@@ -21,8 +21,8 @@
 #include <stdint.h>
 
 struct spin_policy { /* begins as all zero */
-    /* The loop polls only with enough credit. Short waits earn it. Long waits cost it, and so do
-     * calls that break rule 2 above. */
+    /* The loop polls only with enough credit. Short waits earn it. Long waits cost credit, and
+     * so does a call that overlaps the previous one or comes long after it. */
     uint32_t credit;
     uint64_t pause_ns, paused_until_ns;
     uint64_t free_ns;     /* how long the loop has polled since its core was last contended */

@@ -26,16 +26,18 @@ struct spinner { /* the owner keeps this memory until the loop has ended */
     void *look_context;
 };
 
-/* Starts the spinner. Call it before anything else is on the loop, because libuv runs the oldest
- * prepare handle last. The spinner does not keep the loop alive. */
+/* Starts the spinner. Call it before anything else is on the loop. The spinner must run after
+ * all other prepare handles, and libuv runs the oldest one last. The spinner does not keep the
+ * loop alive. */
 void spinner_start(struct spinner *spinner, uv_loop_t *loop);
 
 /* Sets the longest spin; at first it is 0, and the loop never polls. Any thread may call this. */
 void spinner_set_limit(struct spinner *spinner, uint64_t limit_ns);
 
-/* Sets a function that is called between two polls, to check for work that needs no system call. If
- * it has handled any, it returns true, which ends the spin. Such work must also raise an event,
- * because the loop may be asleep. look may be NULL. */
+/* Sets a function that the spinner calls between two polls, or NULL. The function looks for work
+ * that it can find without a system call. If it has handled some, it returns true, which ends
+ * the spin. Such work must still raise an event on the loop, because the function is not called
+ * while the loop sleeps. */
 void spinner_set_look(struct spinner *spinner, bool (*look)(void *context), void *context);
 
 /* Passes the owner's calls to spin_policy_note_calls(). now_ns is a time of uv_hrtime(). */

@@ -18,8 +18,8 @@ struct peer_certificates { /* all zero if the node has no TLS */
 /* The end of an error text for a member that needs TLS and has none. */
 extern const char peer_certificates_advice[];
 
-/* Returns true if any option is set. An empty string counts, so that a setting without a value does not switch TLS
- * off. */
+/* Returns true if any TLS option is set. An empty string counts as set. Otherwise an option
+ * whose value is missing by mistake would silently switch TLS off. */
 static inline bool peer_certificates_are_wanted(const struct decree_tls_options *options)
 {
     return options->certs_dir != NULL || options->cert_file != NULL || options->key_file != NULL ||

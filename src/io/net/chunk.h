@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* chunk.h -- reference-counted buffers for received bytes, which values can point into.
  *
- * The receiver has a reference on a chunk, and so has each message with values in it. So bytes go from the socket to
- * the journal, the peers and the state machine without another copy. But a value keeps its whole chunk in memory, so
- * values stay in a chunk only if they fill a large part of it (see decode.c). A chunk without values is used again.
+ * The receiver holds a reference on a chunk, and so does each message whose values lie in it. So bytes
+ * go from the socket to the journal, the peers and the state machine without another copy. But a value
+ * keeps its whole chunk in memory. Therefore values are copied out unless they fill a large part of
+ * the chunk (see decode.c). A chunk without values is used again.
  *
  * The inbox cuts a stream of bytes into frames:
  *
@@ -15,9 +16,10 @@
  *     inbox_expect(inbox, size)            the frame that begins there has size bytes
  *     inbox_take(inbox, size)              removes size bytes
  *
- * A frame that does not fit into the chunk moves to a chunk of its own. This one grows as bytes arrive, to at most twice
- * their number, or twice the largest frame so far. So a sender with a false length must first send as many bytes as it
- * wants to waste here.
+ * A frame that does not fit into the chunk moves to a chunk of its own. The length that the frame
+ * claims is not trusted for that. The new chunk grows as bytes arrive, to at most twice the bytes
+ * received, or twice the largest frame so far. So a sender cannot waste much more memory than it has
+ * sent bytes.
  */
 #ifndef DECREE_NET_CHUNK_H
 #define DECREE_NET_CHUNK_H

@@ -7,8 +7,8 @@
 /* A link first expects a line of this speed, about 1 MB a second. */
 #define FAST_BYTES_PER_MS 1024u
 
-/* Only calls of at least this size count as large. The time of a smaller one says more about the
- * peer and the distance than about the line. */
+/* Only calls of at least this size count as large. The duration of a smaller call depends more
+ * on the peer's speed and distance than on the bandwidth. */
 #define LARGE_BYTES (32u << 10)
 
 /* Each timeout raises link_pace.slowness by this step. So after one timeout a link expects 64 KB a

@@ -19,7 +19,8 @@
 
 /* A new link starts with all zero. */
 struct link_pace {
-    /* The network path may be slower than a fast one by 2 to the power of this number. */
+    /* The link expects at least the bandwidth of a fast line, divided by 2 to the power of this
+     * number. */
     uint32_t slowness;
     /* The size of the largest call that has begun since the link was last idle. */
     uint64_t largest_bytes;

@@ -4,12 +4,14 @@
 
 #include "arithmetic.h"
 
-/* A silence of at most this many checks counts as short. The peer confirms a busy connection twice
- * between two checks, and an idle one after each probe. */
+/* A silence of at most this many checks counts as short. A working peer is never silent for
+ * longer. It sends two receipts between two checks on a busy connection, and answers each probe
+ * on an idle one. */
 #define SHORT_CHECKS_MAX 2u
 
-/* The ordinary link is replaced only after the peer has answered on the urgent link at this many
- * checks in a row. That gives a peer that wakes up time to read both connections. */
+/* A silent ordinary link is replaced only after the peer has answered on the urgent link at this
+ * many checks in a row. So a peer that has just recovered from a stall gets time to read the
+ * ordinary link too. */
 #define WITNESSED_CHECKS 3u
 
 /* A slow line carries this many bytes between two checks. With the default timeout, that is 64 KiB a second. */

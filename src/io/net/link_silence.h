@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: MIT */
 /* link_silence.h -- decides when a connection of the tcp transport is replaced because nothing comes back on it. It is pure.
  *
- * An acknowledgement of TCP may come from a proxy, behind which a firewall drops everything. So only bytes from the peer itself
- * prove a connection. A link is checked LINK_CHECKS times within the timeout, and sends a probe at each check (peer_links.h).
+ * A TCP acknowledgement may come from a proxy, even while a firewall behind the proxy drops everything. So only bytes from
+ * the peer itself prove that a connection works. A link is checked LINK_CHECKS times within the timeout, and sends a probe
+ * at each check (peer_links.h).
  *
  *     - Silence is counted in checks and not in time, so a stall of this process counts only once.
- *     - A busy peer is silent on both links. The urgent link is replaced then, which loses little. The ordinary link, which may
- *       have a transfer under way, is replaced only while the peer answers on the urgent one.
- *     - Release 0.3.0 sends no receipts, so only its hello and its votes prove a connection. Without votes the connection is
- *       renewed after twice the timeout. It stays longer while a proxy on a slow line may still hold what was sent.
+ *     - A peer that is merely busy is silent on both links. The urgent link's connection is replaced anyway, because little
+ *       is lost. The ordinary link may have a transfer under way, so its connection is replaced only while the peer
+ *       answers on the urgent link.
+ *     - A peer of release 0.3.0 does not answer probes, so only its hello and its votes prove that a connection works.
+ *       If no votes come, the connection is renewed after twice the timeout. After much was sent, the renewal waits
+ *       longer, because a proxy on a slow line may still hold those bytes.
  */
 #ifndef DECREE_NET_LINK_SILENCE_H
 #define DECREE_NET_LINK_SILENCE_H
@@ -23,7 +26,8 @@
 struct link_silence {
     /* The number of checks since something last came back. */
     uint32_t checks;
-    /* The number of the latest checks in a row at which the peer was answering on the urgent link. */
+    /* Counts the consecutive checks, up to now, at which the peer was answering on the urgent
+     * link. */
     uint32_t witnessed;
     /* The bytes that were sent since something last came back. */
     uint64_t sent_bytes;
@@ -46,7 +50,7 @@ enum link_verdict {
 
 enum link_verdict link_silence_check(struct link_silence *silence, struct link_facts facts);
 
-/* Returns true if the peer answers as promptly as the probes allow. */
+/* Returns true if the silence is no longer than a healthy peer leaves between two receipts. */
 bool link_silence_is_short(const struct link_silence *silence);
 
 #endif

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 /* peer_link.c -- one link to a peer; its states are shown in peer_links_parts.h.
  *
- * When a connection ends that was UP for some time, the link connects again at once. If the peer's process has died, its
- * machine refuses, so the sink is notified within a round trip of the crash.
+ * When a connection ends that was UP for some time, the link connects again at once. If the
+ * peer's process has died, the peer's host refuses the new connection. So the sink learns of a
+ * crash within a round trip.
  *
- * When connecting fails, the messages in the queue are dropped, so that the peers of a dead node do not keep old messages
- * for it. The protocols above repeat the messages that matter.
+ * When connecting fails, the messages in the queue are dropped, so that old messages do not pile
+ * up for a dead node. The protocols above repeat the messages that matter.
  */
 #include <assert.h>
 #include <stdio.h>
@@ -24,10 +25,11 @@
 #define STABLE_MS 500u
 /* Unanswered attempts are logged after this many in a row. */
 #define SILENCES_MAX 3u
-/* A link assumes that a slow peer parses this many bytes in a millisecond. */
+/* When a link estimates how long a slow peer needs to parse a message, it assumes this many
+ * bytes per millisecond. */
 #define READ_BYTES_PER_MS 1024u
-/* An acknowledgement of TCP proves a peer only while this many bytes wait; see has_answers in
- * struct peer_wire. */
+/* Over http and grpc, TCP acknowledgements count as progress only while at least this many bytes
+ * wait in the socket. See has_answers in struct peer_wire. */
 #define BACKLOG_BYTES 4096u
 
 static void on_link_timer(uv_timer_t *timer);
@@ -109,8 +111,8 @@ static void link_take_url(struct peer_link *link, uint32_t index)
     link->endpoint.tls_host = link->host;
 }
 
-/* Moves to the next address after a failure. If the only address is a name, it is looked up
- * again. */
+/* Moves to the peer's next address after a failure. If the peer has only one, the link goes back
+ * to its host name, so that the name is looked up again. */
 static void link_move_on(struct peer_link *link)
 {
     if (link_has_more_urls(link))
@@ -181,8 +183,8 @@ void peer_link_hurry(struct peer_link *link)
         set_link_timer(link, 0);
 }
 
-/* Remembers the connection's numeric address for the next one. That needs no lookup, and a refusal
- * there means that the peer is gone, whatever other addresses its name has. */
+/* Remembers the peer's numeric address, so that the next connection goes there without a lookup.
+ * If that address then refuses, the peer is gone, even if its name has other addresses too. */
 static void remember_address(struct peer_link *link)
 {
     struct sockaddr_storage address;
@@ -209,8 +211,8 @@ void peer_link_ready(struct peer_link *link)
     set_link_timer(link, next_check_ms(links->config.delivery_timeout_ms));
     remember_address(link);
     if (!links->wire->has_answers && !link->has_receipts)
-        /* This peer sends neither answers nor receipts (peer_links.h), so its hello has to do as
-         * proof that the connection works. */
+        /* This peer sends neither answers nor receipts (peer_links.h). So its hello is accepted
+         * as proof that the connection works. */
         link->is_doubted = false;
     if (link->is_doubted)
         links->wire->probe(link);
@@ -229,8 +231,9 @@ void peer_link_fail(struct peer_link *link, const char *reason)
     link->links->wire->disconnect(link, reason);
 }
 
-/* Logs the end of a connection. Only the urgent link reports link_down, on behalf of both. A
- * connection that is merely being renewed is reported only if that fails. */
+/* Logs the end of a connection. Only the urgent link reports link_down, on behalf of both links.
+ * When a connection is merely being renewed, link_down is reported only if the new connection
+ * cannot be made. */
 static void log_end(const struct peer_link *link, bool was_up, const char *reason)
 {
     const struct logger *logger = link->links->config.logger;
@@ -313,8 +316,8 @@ static bool is_arriving(struct peer_link *link)
     return !wire->has_answers || socket_waiting(socket) >= BACKLOG_BYTES;
 }
 
-/* Returns the time that the peer may need for parsing. It answers only when it has parsed a
- * message, which takes seconds for 60 MB of JSON. */
+/* Returns the extra time that the peer gets for parsing what was sent. The peer answers only
+ * after it has parsed a message, which takes seconds for 60 MB of JSON. */
 static uint64_t reading_ms(struct peer_link *link)
 {
     const struct peer_wire *wire = link->links->wire;
@@ -324,8 +327,8 @@ static uint64_t reading_ms(struct peer_link *link)
                : 0;
 }
 
-/* Returns how long the link may go without progress. A connection on which the peer has never
- * answered gets no extra time for a slow line, because it may lead nowhere. */
+/* Returns how long the link may go without progress. Extra time for a slow network is added only
+ * after the peer has answered on this connection. Until then, the connection may lead nowhere. */
 static uint64_t patience_ms(struct peer_link *link)
 {
     const struct peer_links *links = link->links;
@@ -357,9 +360,9 @@ static void check_connecting(struct peer_link *link)
         peer_link_fail(link, "no connection in time");
 }
 
-/* Returns true if the bytes or calls that are under way have made no progress within the timeout.
- * If this check itself comes late, that delay does not count, because the answer may wait unread
- * after a stall of this process. */
+/* Returns true if the bytes or calls that are under way have made no progress within the
+ * timeout. If the timer has fired late, its delay does not count toward the timeout. This
+ * process has stalled then, and the peer's answer may be waiting unread. */
 static bool is_stuck(struct peer_link *link)
 {
     const struct peer_links *links = link->links;
@@ -437,7 +440,8 @@ static void check_connection(struct peer_link *link)
 }
 
 /* Returns true if the link should reconnect, because its calls are refused and the peer may have
- * another address by now. The refusing server would not close the connection by itself. */
+ * another address by now. The link must close the connection itself, because the server that
+ * refuses the calls keeps it open. */
 static bool is_due_for_lookup(const struct peer_link *link)
 {
     const struct peer_links *links = link->links;

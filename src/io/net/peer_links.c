@@ -13,8 +13,8 @@
 #define CONNECT_TIMEOUT_DEFAULT_MS 1500u
 #define DELIVERY_TIMEOUT_DEFAULT_MS 3000u
 #define STRANGERS_DEFAULT 64u
-/* With TLS, more connections without a hello are allowed, because a member counts as one of them
- * during its handshake. */
+/* The default limit for accepted connections that have sent no hello yet is higher with TLS. A
+ * member's connection counts toward this limit during its whole handshake. */
 #define STRANGERS_WITH_TLS_DEFAULT 512u
 #define HELLO_TIMEOUT_DEFAULT_MS 3000u
 
@@ -79,8 +79,8 @@ void peer_links_deliver(struct peer_links *links, const struct peer_message *mes
 
     if (peer_links_is_probe(message))
         return;
-    /* Try to connect to a peer that greets at once. It may have just started, and be waiting for
-     * the answer. */
+    /* When a peer sends a greeting, connect to it without waiting for the back-off. The peer may
+     * have just started, and be waiting for the answer. */
     if (greeter != NULL) {
         peer_link_hurry(greeter->ordinary);
         peer_link_hurry(greeter->urgent);

@@ -15,30 +15,34 @@
  * first message must be able to receive the values that follow.
  *
  * Messages wait in the queue of their link. The queue is bounded by bytes, and its oldest messages are dropped
- * first. A message that was sent before (peer_message_is_again()) is dropped while much is unacknowledged.
+ * first. A retransmission (peer_message_is_again()) is dropped while many bytes are still unacknowledged.
  *
  * A link connects again at once when its connection ends. When connecting fails, it waits 10 ms, then longer each
- * time, up to 500 ms, less a random part. If the peer's port refuses the connection, the peer's process is gone, and
- * the link calls sink.unreachable. A peer that gives no answer may only be slow, so it is not reported. A greeting
- * from the peer ends the wait.
+ * time, up to 500 ms, less a random part. A greeting from the peer ends the wait. If the peer's port refuses the
+ * connection, the peer's process is gone, and the link calls sink.unreachable. A peer that gives no answer may only
+ * be slow, so it is not reported.
  *
  * If a peer has several addresses, a link stays with the one that works, and takes the next after each failure. Only a
  * refusal at the address that has answered last shows that the peer is gone.
  *
- * A connection is closed when nothing that is sent over it arrives for some seconds. So a network that works again
- * is used at once; the kernel would wait for minutes. A peer that acknowledges a little at a time is slow, and its
- * connection stays. A peer that has all bytes of its calls gets another second for each MiB to answer them.
+ * A connection is closed when nothing that is sent over it arrives for some seconds. When the network works again, a new
+ * connection can use it at once, whereas the kernel would wait for minutes to retransmit on the old one. A peer that
+ * acknowledges a little at a time is only slow, and its connection stays. Once a peer has received all bytes of the open
+ * calls, it gets an extra second for each MiB to answer them.
  *
- * The acknowledgements of TCP may come from a proxy, so each connection must also prove that the peer itself answers. A link with
- * nothing under way sends a probe four times within the timeout. Over http and grpc the probe is a call like any other. Over tcp
- * the peer sends a receipt back for each probe, and from time to time while it reads; link_silence.h judges the silence. After an
- * ordinary link has timed out, urgent messages take that link until it is proved, so heartbeats pass only where commands do.
+ * TCP acknowledgements may come from a proxy, so each connection must also prove that the peer itself answers. A link with
+ * nothing under way sends a probe four times within the timeout. Over http and grpc the probe is a call like any other.
+ * Over tcp the peer sends a receipt back for each probe, and from time to time while it reads. link_silence.h decides
+ * when the receipts have been missing for too long.
+ *
+ * After an ordinary link has timed out, urgent messages take that link too, until the peer has answered on it again.
+ * This keeps heartbeats from reaching a peer that commands cannot reach.
  *
  * With a TLS context, all connections have TLS, and the peer's certificate must be for its host. With allows_plain,
  * a failed handshake is followed at once by one connection without TLS, unless the peer's address is https.
  *
- * All calls and callbacks are on the loop's thread. send() and flush() never call the sink. SIGPIPE must be ignored
- * or blocked on that thread, which is the owner's task.
+ * All calls and callbacks are on the loop's thread. send() and flush() never call the sink. The owner must ignore or
+ * block SIGPIPE on that thread.
  */
 #ifndef DECREE_NET_PEER_LINKS_H
 #define DECREE_NET_PEER_LINKS_H
@@ -76,8 +80,9 @@ struct peer_links_config {
     uint64_t cluster_id;     /* messages of another cluster are refused */
     const char *listen_host; /* a name, or an address of IPv4 or IPv6 without brackets; NULL: all */
     uint16_t listen_port;    /* 0 picks a free port; see peer_links_port() */
-    /* Further addresses to listen on, which are borrowed while the transport opens. One that cannot
-     * be used causes a warning. One with is_https admits no connection without TLS. */
+    /* Further addresses to listen on, which are borrowed while the transport opens. An address
+     * that cannot be used only causes a warning. An address with is_https accepts only TLS
+     * connections. */
     const struct peer_address *more_listen;
     uint32_t more_listen_count; /* must be below PEER_LISTENERS_MAX */
     /* The limit for an encoded message in either direction. The default is 64 MiB, or 96 MiB
@@ -95,9 +100,9 @@ struct peer_links_config {
     const struct logger *logger; /* may be NULL; borrowed */
     /* Supplies the answer to GET /value. It is borrowed, and may be NULL. */
     const struct value_source *value;
-    /* Supplies the answer to GET /roster. It is borrowed, and may be NULL. With a roster the
-     * members can change, so the sink also gets the greetings of guests: nodes of this cluster that
-     * are not connected peers. */
+    /* Supplies the answer to GET /roster. It is borrowed, and may be NULL. Setting it also means
+     * that the members can change. The sink then also gets greetings from guests, which are
+     * nodes of this cluster that are not among the peers. */
     const struct value_source *roster;
     struct tls_policy tls;
     struct link_watch watch;
@@ -140,8 +145,9 @@ int peer_links_connect(struct transport *transport, decree_node_id peer, const c
  * peer_links_connect(). Connections that the peer has made to this node are not closed. */
 void peer_links_disconnect(struct transport *transport, decree_node_id peer);
 
-/* Connects and disconnects until these are the peers. Links whose address is the same stay. The
- * sink may call this. Errors: as peer_links_connect(); calling it again completes the work. */
+/* Makes `peers` the set of peers, by connecting and disconnecting as needed. A peer whose
+ * address is unchanged keeps its links. The sink may call this function. Errors: as
+ * peer_links_connect(); a second call then completes the work. */
 int peer_links_set(struct transport *transport, const struct peer_address *peers, uint32_t count);
 
 /* Returns the port that the transport listens on. */

@@ -48,9 +48,9 @@ struct peer_wire {
     /* The size of the wire's own struct for a link, which begins with struct peer_link. */
     size_t link_bytes;
     uint32_t message_bytes_max; /* the default of peer_links_config.message_bytes_max */
-    /* True if the peer answers each message. TCP's acknowledgements are then a sign of life only if
-     * at least 4 KiB still wait in the socket. They prove little, because the operating system of a
-     * stopped peer acknowledges too, until its buffer is full. */
+    /* True if the peer answers each message. The link then relies on the answers, because the
+     * kernel of a stopped peer still sends TCP acknowledgements until its buffer is full.
+     * Acknowledgements count as progress only while at least 4 KiB still wait in the socket. */
     bool has_answers;
 
     /* Encodes a message as a frame. Errors: NOMEM, TOO_LARGE. */
@@ -94,8 +94,8 @@ enum peer_link_state {
 struct peer_link {
     struct peer_links *links;
     decree_node_id peer;
-    /* The link carries urgent messages only. Such a link is rarely idle, so it also reports whether
-     * the peer is reachable. */
+    /* The link carries urgent messages only. An urgent link is rarely idle, so it is the one of
+     * the two that reports whether the peer is reachable. */
     bool is_urgent;
     /* The address as it was given. Its strings point to first_host and more_urls. */
     struct peer_address address;
@@ -111,8 +111,8 @@ struct peer_link {
     /* These are checksums of the reasons for TLS failures that were logged since the peer last
      * answered. They keep a reason from being logged twice. */
     uint64_t tls_reasons[PEER_LINK_TLS_REASONS_MAX];
-    /* The target of the next connection. Its host is the numeric address of the last one, if there
-     * was one. */
+    /* The target of the next connection. After a connection has succeeded, endpoint.host is the
+     * numeric address that it reached. */
     struct endpoint endpoint;
     enum peer_link_state state;
     uv_timer_t timer; /* the next time to connect, or to check the connection */
@@ -169,8 +169,8 @@ struct peer_links {
 
 /* ---- peer_links.c ---- */
 
-/* Initializes a transport. `calls` are for its loop_part, and get `links` as their context. Errors:
- * NOMEM, and then the caller frees the transport. */
+/* Initializes a transport. `calls` are the callbacks of its loop_part, and get `links` as their
+ * context. Errors: NOMEM. After an error, the caller frees the transport. */
 int peer_links_init(struct peer_links *links, const struct peer_wire *wire, uv_loop_t *loop,
                     const struct loop_part_calls *calls, const struct peer_links_config *config,
                     const struct transport_sink *sink);
@@ -180,7 +180,8 @@ int peer_links_init(struct peer_links *links, const struct peer_wire *wire, uv_l
 int peer_links_listen_failed(const struct peer_links *links, int error, char *error_text);
 
 /* peer_links_more_policy() returns the TLS policy for one address of config.more_listen.
- * peer_links_more_failed() warns that libuv's error keeps that address from being used. */
+ * peer_links_more_failed() logs a warning that listening on that address has failed with an
+ * error of libuv. */
 struct tls_policy peer_links_more_policy(const struct peer_links *links,
                                          const struct peer_address *address);
 void peer_links_more_failed(const struct peer_links *links, const struct peer_address *address,
@@ -213,8 +214,9 @@ bool peer_links_may_log(struct peer_links *links, uint32_t *ret_suppressed);
 
 /* ---- peer_link.c ---- */
 
-/* Gets one of a peer's addresses, counted from 0, and writes its host to ret_host. The address has
- * https if the first one has. Returns false if it does not exist or is malformed. */
+/* Gets the peer's address with this index, counted from 0, and writes its host to ret_host. If
+ * address 0 uses https, all others do too. Returns false if the address does not exist or is
+ * malformed. */
 bool peer_address_at(const struct peer_address *address, uint32_t index,
                      char ret_host[static ENDPOINT_HOST_BYTES], struct peer_address *ret_address);
 
@@ -264,10 +266,13 @@ void peer_link_note_dropped(struct peer_link *link, uint64_t messages);
  * connection, and for only one of the two links. */
 bool peer_link_note_answer(struct peer_link *link);
 
-/* Reports that a connection or a call was accepted, but got no valid answer. Returns true if that
- * should be logged. That is the third time in a row, because a single failure may come from a peer
- * that was just killed. It is logged once for both links, until the peer answers or its port
- * refuses. */
+/* Reports that a connection or a call was accepted, but got no valid answer. Returns true if the
+ * caller should log that.
+ *
+ * Only the third failure in a row is logged, because a single failure may come from a peer that
+ * was just killed. After that, neither link logs again until the peer has answered or its port
+ * has refused a connection.
+ */
 bool peer_link_note_silence(struct peer_link *link);
 
 /* Returns the other link to the same peer, or NULL if this one is closed. */

@@ -19,9 +19,10 @@
 Decree__V1__Message *peer_proto_wrap(struct arena *arena, uint64_t cluster_id,
                                      const struct peer_message *message);
 
-/* Converts from the protobuf form. Its pvalues are in the arena, and it borrows the key of message.
- * Each value has its own memory and one reference, which peer_proto_drop() drops. Returns NULL, or
- * a static error text; then there is nothing to drop. */
+/* Converts a message from the protobuf form into *ret_decoded. The result has its pvalues in the
+ * arena, and borrows the key of `message`. Each value has its own memory and one reference,
+ * which peer_proto_drop() drops. Returns NULL on success. On failure it returns a static error
+ * text, and there is nothing to drop. */
 const char *peer_proto_unwrap(struct arena *arena, const Decree__V1__Message *message,
                               struct peer_letter *ret_decoded);
 void peer_proto_drop(const struct peer_letter *decoded);

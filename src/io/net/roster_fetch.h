@@ -19,8 +19,9 @@ struct roster_fetch_options {
     void (*refused)(void *context, decree_node_id peer, const uint8_t *text, size_t size);
 };
 
-/* Blocks until each of at most DECREE_MEMBERS_MAX nodes has answered or failed, or the time is up. A peer with https
- * needs a context. Uses a loop of its own. SIGPIPE must be ignored or blocked. Errors: IO, NOMEM. */
+/* Asks the peers, at most DECREE_MEMBERS_MAX, and blocks until each has answered or failed, or
+ * the time is up. It runs a loop of its own. A peer with https needs a TLS context. SIGPIPE must
+ * be ignored or blocked. Errors: IO, NOMEM. */
 int roster_fetch(const struct peer_address *peers, uint32_t count,
                  const struct roster_fetch_options *options);
 

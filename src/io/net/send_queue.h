@@ -23,8 +23,8 @@ static inline bool send_queue_is_empty(const struct send_queue *queue)
 /* Appends the frame, and takes ownership of it. */
 void send_queue_push(struct send_queue *queue, struct frame *frame);
 
-/* Frees the oldest frames until no more than bytes_max are left, but neither one that is written in part nor the
- * newest. Returns how many. */
+/* Frees the oldest frames until at most bytes_max bytes are left. The newest frame and a partly
+ * written frame are always kept. Returns the number of freed frames. */
 uint32_t send_queue_trim(struct send_queue *queue, uint64_t bytes_max);
 
 /* Removes and returns the oldest frame, which must not be partly written. Returns NULL if the queue
@@ -47,7 +47,8 @@ uint32_t send_queue_gather(const struct send_queue *queue, struct iovec *ret_pie
  * returns how many. */
 uint32_t send_queue_written(struct send_queue *queue, size_t bytes);
 
-/* Moves the oldest frames to an empty queue: at least one, and more while they have no more than bytes_max in all. */
+/* Moves the oldest frames to the empty queue `to`: as many as fit into bytes_max, but at least
+ * one. */
 void send_queue_split(struct send_queue *queue, struct send_queue *to, size_t bytes_max);
 
 #endif

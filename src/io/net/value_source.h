@@ -15,7 +15,8 @@ struct value_source {
     /* Returns the value, which the caller borrows for the request; NULL: this node has none now. Called
      * on the loop's thread. */
     struct decree_value *(*value)(void *context);
-    /* Gets the untrusted query of a GET /roster that has one, before value(). May be NULL. */
+    /* Is called before value() if a GET /roster has a query string. The query is untrusted. May
+     * be NULL. */
     void (*on_query)(void *context, const char *query, size_t size);
 };
 

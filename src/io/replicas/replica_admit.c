@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* replica_admit.c -- see replica_admit.h. A replica asks again and again, so this file needs no retries and stores
- * nothing.
- */
+/* replica_admit.c -- see replica_admit.h. A replica repeats its request until it is admitted, so
+ * the leader needs no retries and stores nothing. */
 #include "replica_admit.h"
 
 #include <inttypes.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* replica_admit.h -- lets the leader admit a replica (replica_plan.h). It calls back a replica that
- * has asked to join, and proposes the change. */
+/* replica_admit.h -- lets the leader admit a replica (replica_plan.h). When a replica asks to
+ * join, the leader sends GET /roster back to it, and then proposes the change of members. */
 #ifndef DECREE_IO_REPLICA_ADMIT_H
 #define DECREE_IO_REPLICA_ADMIT_H
 

@@ -17,10 +17,11 @@
  * last. */
 #define PAUSE_STEP_MS 50u
 #define PAUSE_MS_MAX 1000u
-/* A process that only requests the founding pauses this briefly between two rounds, so that it ends
- * soon after the founding. */
+/* The pause between two rounds for a process that only asks replica 0 to found the cluster. It
+ * is short, so that the process ends soon after the founding. */
 #define REQUESTER_PAUSE_MS 200u
-/* A reason for waiting that lasts is logged again, as a warning, at this interval. */
+/* While a replica keeps waiting for the same reason, it logs that reason again as a warning at
+ * this interval. */
 #define REMINDER_MS 30000u
 
 struct waiting {
@@ -78,8 +79,8 @@ static void waiting_on_signal(uv_signal_t *handle, int number)
 
 static void waiting_on_timer(uv_timer_t *timer);
 
-/* Pauses before the next round. The reason is logged when it is new, and as a warning when it
- * lasts. */
+/* Pauses before the next round. Logs the reason if it is new, and repeats it as a warning every
+ * REMINDER_MS. */
 static void waiting_pause(struct waiting *waiting, const char *reason)
 {
     bool is_new = strcmp(reason, waiting->logged) != 0;
@@ -172,8 +173,8 @@ static void waiting_on_unreachable(void *context, decree_node_id peer)
     (void)context, (void)peer;
 }
 
-/* Opens the peer port, and begins to ask the others. The cluster id stays 0, which no cluster has,
- * so the port refuses the messages of all members. */
+/* Opens the peer port, and begins to ask the other replicas. The port is opened with cluster id
+ * 0, which no cluster has. So it refuses the messages of all members. */
 static void waiting_listen(struct waiting *waiting, const char *host)
 {
     const struct replica_wait_options *options = waiting->options;
@@ -193,8 +194,9 @@ static void waiting_listen(struct waiting *waiting, const char *host)
         waiting_ask(waiting);
 }
 
-/* Listens on an address of the name that this machine has. If it has none, the first one is tried,
- * so that the error of listening reports the problem. */
+/* Is called when the name to listen on has been resolved. Listens on one of its addresses that
+ * belongs to this machine. If none does, the first address is tried anyway, so that the
+ * resulting error reports the problem. */
 static void waiting_on_looked_up(void *context, int error, const struct address_list *found)
 {
     struct waiting *waiting = context;
@@ -251,8 +253,8 @@ static int waiting_run(struct waiting *waiting)
     (void)uv_timer_init(&waiting->loop, &waiting->timer);
     waiting->timer.data = waiting;
     (void)uv_timer_start(&waiting->timer, waiting_on_timer, 0, 0);
-    /* If the watch on the certificates' files gets no memory, the replica keeps the certificates
-     * that it has. */
+    /* Watch the certificate files for changes. If memory for that runs out, the replica just
+     * keeps its present certificates. */
     if (waiting->caller.tls != NULL)
         waiting->watch = tls_watch_start(&waiting->loop, waiting->caller.tls);
     (void)uv_run(&waiting->loop, UV_RUN_DEFAULT);

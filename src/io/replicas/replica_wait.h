@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* replica_wait.h -- runs a replica until it can become a member. It answers on its peer port which
- * data it has, and asks the others until replica_plan.h lets it start. It stores nothing, so a kill
- * leaves nothing behind. A requester (replica_plan.h) only asks the others. */
+/* replica_wait.h -- runs a replica until it can become a member. Meanwhile the replica reports
+ * on its peer port which data it has, and asks the other replicas about theirs, until
+ * replica_plan.h lets it start. It stores nothing, so a kill leaves nothing behind. A process
+ * that only requests the founding of the cluster just asks, and answers nothing. */
 #ifndef DECREE_IO_REPLICA_WAIT_H
 #define DECREE_IO_REPLICA_WAIT_H
 
@@ -18,8 +19,9 @@ struct replica_wait_options {    /* all borrowed */
 };
 
 /* Runs the replica until it can become a member. This blocks without a timeout, on a loop of its
- * own. *ret_step is WAIT after SIGTERM or SIGINT. options->round keeps the last answers. Errors,
- * with a text of SENTENCE_BYTES: INVALID, IO, NOMEM. */
+ * own. If SIGTERM or SIGINT ends the wait, *ret_step is REPLICA_WAIT. Afterwards options->round
+ * has the last answers of the other replicas. Errors: INVALID, IO, NOMEM. They come with a text
+ * in error_text, which has SENTENCE_BYTES. */
 int replica_wait(const struct replica_wait_options *options, enum replica_step *ret_step,
                  char *error_text);
 

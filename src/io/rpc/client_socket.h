@@ -52,8 +52,8 @@ struct client_socket { /* the owner keeps this memory until closed() is called *
      * and written(). */
     struct byte_buffer out;
     bool has_received, has_ended;
-    /* A failed handshake has ended the connection. This is also set if only the server wants
-     * TLS. */
+    /* The connection has ended because its TLS handshake failed, or because the server requires
+     * TLS and this client has none. */
     bool handshake_failed;
     char reason[CLIENT_SOCKET_REASON_BYTES]; /* why the connection has ended */
     char input[CLIENT_SOCKET_READ_BYTES];

@@ -73,8 +73,8 @@ static bool is_socket(const char *item, size_t size)
            !is_port(item + scheme_size, size - scheme_size);
 }
 
-/* Parses the address of a unix socket. As in etcd, the file's name up to a colon is the host that a
- * certificate must name. */
+/* Parses the address of a unix socket. For TLS, the host name that the certificate must have is
+ * the socket's file name, up to its first colon. etcd does the same. */
 static int parse_socket(const char *item, size_t size, struct endpoint *endpoint,
                         const char **ret_reason)
 {

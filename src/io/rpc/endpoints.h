@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* endpoints.h -- parses a list of servers, "host:port,...".
+/* endpoints.h -- parses a list of servers, "host:port,...". A list has 1 to ENDPOINTS_MAX items, in these forms:
  *
- * Each item may begin with http:// or https:// and end with a slash, as etcdctl's users write it; an IPv6
- * address stands in brackets. Blanks around items, and empty items, are skipped. A list has 1 to ENDPOINTS_MAX items.
- * An item may stand in double quotes. ":port" is on this machine. unix://PATH and unix:PATH name a socket, and unixs
- * one with TLS.
+ *     host:port                 may begin with http:// or https:// and end with a slash, as for etcdctl
+ *     [address]:port            an IPv6 address
+ *     :port                     this machine
+ *     unix://PATH, unix:PATH    a unix socket; with unixs instead of unix, it has TLS
+ *
+ * An item may stand in double quotes. Blanks around items, and empty items, are skipped.
  */
 #ifndef DECREE_RPC_ENDPOINTS_H
 #define DECREE_RPC_ENDPOINTS_H

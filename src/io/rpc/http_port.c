@@ -29,8 +29,8 @@ struct newcomer {
     struct http_port *port;
     struct list_link link;
     uint64_t accepted_ms;
-    /* The number of bytes received so far. They are the first bytes of HTTP/2's preface, unless
-     * `waiting` is set. */
+    /* The number of bytes received so far. Unless `waiting` is set, those bytes are not stored,
+     * because they equal the beginning of HTTP/2's preface. */
     size_t size;
     /* If not NULL, this holds the `size` received bytes until a later turn hands the connection
      * on. */
@@ -113,8 +113,9 @@ static void newcomer_on_allocate(uv_handle_t *handle, size_t suggested, uv_buf_t
                               (unsigned)(sizeof(port->read_bytes) - newcomer->size));
 }
 
-/* Hands the connection to the sink. The port's buffer has all bytes received so far, since earlier
- * reads can only have brought the beginning of the preface. */
+/* Hands the connection to the sink, with its first `size` bytes, which must be in the port's
+ * shared read buffer. The bytes of earlier reads did not need to be saved, because they can only
+ * be the beginning of HTTP/2's preface. */
 static void newcomer_hand_on(struct newcomer *newcomer, size_t size, bool is_http2)
 {
     struct http_port *port = newcomer->port;
@@ -207,8 +208,9 @@ static void note_refused(struct http_port *port)
                  port->sink.connections(port->sink.context) + port->newcomer_count, refused);
 }
 
-/* Makes room for the port's newest connection, which is counted already, by closing an older one if
- * that is allowed. Returns false if the port stays full. */
+/* Makes room for the newest connection, which is already included in the port's count. If the
+ * port is over its limit, this closes the oldest connection whose protocol is not known yet, but
+ * only if that one has TLS. Returns false if no room could be made. */
 static bool http_port_make_room(struct http_port *port, const struct newcomer *newest)
 {
     struct newcomer *oldest = list_owner(port->newcomers.next, struct newcomer, link);
@@ -354,7 +356,8 @@ static int listener_listen_path(struct http_port_listener *listener, const char 
     return error;
 }
 
-/* A listener that failed keeps its place until the port is closed. */
+/* A listener that fails to listen still occupies its entry in port->listeners until the port is
+ * closed. */
 int http_port_listen(struct http_port *port, const char *host, uint16_t number,
                      const struct tls_policy *tls, uint16_t *ret_number)
 {

@@ -5,9 +5,10 @@
  *     accept -> newcomer -> "PRI " ?  HTTP/2 : HTTP/1.1 -> sink.take()
  *
  * HTTP/2 with prior knowledge begins with "PRI * HTTP/2.0", and no method of HTTP/1.1 begins so. A
- * connection is a newcomer until it has sent these bytes, and is closed if they take too long. With TLS
- * they come after the handshake, and a full port closes its oldest newcomer for a new one, so connections
- * that never finish a handshake lock no client out.
+ * connection is called a newcomer until it has sent its first bytes, and is closed if they take too long.
+ *
+ * With TLS, those bytes come after the handshake. A TLS port that is full closes its oldest newcomer to
+ * admit a new connection. So connections that never finish their handshake cannot lock other clients out.
  */
 #ifndef DECREE_RPC_HTTP_PORT_H
 #define DECREE_RPC_HTTP_PORT_H
@@ -38,7 +39,9 @@ struct http_port_listener {
     struct http_port *port;
     struct tls_policy tls;
     char path[LISTEN_PATH_BYTES]; /* the path of its unix socket, or empty */
-    bool owes_accept; /* libuv holds a connection that there was no memory or no time to accept */
+    /* libuv holds a connection that is not accepted yet, because memory ran out or this turn's
+     * limit was reached. */
+    bool owes_accept;
 };
 
 struct http_port_sink {
@@ -54,8 +57,8 @@ struct http_port_sink {
 
 struct http_port {
     uv_loop_t *loop;
-    /* Each listener, and each connection whose protocol is not known yet, has a hold on this part.
-     * Its timer closes such connections if they stay silent too long. */
+    /* Each listener holds this loop_part, and so does each connection whose protocol is not
+     * known yet. The part's timer closes such connections if they stay silent too long. */
     struct loop_part part;
     const struct logger *logger;
     struct http_port_sink sink;
@@ -80,16 +83,17 @@ struct http_grace {
     uint32_t ms;
 };
 
-/* How far the client of a closing server has received its answers. All zero at first. */
+/* Tracks whether a client is still receiving its answers while the server closes. It is all zero
+ * at first. */
 struct http_delivery {
     uint64_t acked_bytes;
     uint64_t moved_ms;
 };
 
-/* Returns true if a connection of a closing server has to close now. Call it several times during
- * the grace period, and after it. After the grace period, the connection stays open as long as its
- * answers keep arriving. has_unsent says that the server has bytes that the kernel has not
- * taken. */
+/* Returns true if a connection of a closing server has to close now. Call it repeatedly, both
+ * during and after the grace period. A connection whose client is still receiving answers stays
+ * open beyond that period, up to HTTP_PORT_GRACES_MAX times as long. has_unsent says that the
+ * server has bytes that the kernel has not taken. */
 bool http_grace_is_over(const struct http_grace *grace, struct http_delivery *delivery,
                         const struct channel *channel, bool has_unsent);
 

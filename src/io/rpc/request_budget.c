@@ -3,7 +3,8 @@
 #include "request_budget.h"
 
 #define BURSTS_IN_POOL 8u
-/* An announced size is trusted if at most this many times the bytes so far are still to come. */
+/* Memory for a body's announced size is allocated only once the missing bytes are at most this
+ * many times the bytes that have arrived. */
 #define EXPECTED_TIMES 4u
 #define INFLATERS_PER_TURN 64u
 /* A client counts as stalled after this many checks, which come once a second. */
@@ -89,8 +90,9 @@ static void account_park(struct budget_account *account, bool is_parked)
         account->budget->parked_bytes -= account->bytes[BUDGET_LOOSE];
 }
 
-/* Keeps the account in the budget's queue while it has waiting claims. An account that has used up
- * its share leaves the queue in request_budget_turn(), and joins it again here. */
+/* Keeps the account in the queue for grants as long as it has waiting claims.
+ * request_budget_turn() removes an account from that queue when it has used up its share of the
+ * pool GRANTED. This function puts it back. */
 static void account_update_turn(struct budget_account *account)
 {
     if (list_alone(&account->claims))
@@ -159,7 +161,8 @@ void budget_claim_release(struct budget_claim *claim)
     claim->pool = BUDGET_LOOSE;
 }
 
-/* A claim gives up an earlier grant before it waits, so that no grant waits for another. */
+/* Before the claim waits, the bytes of any earlier grant move to the pool LOOSE. Otherwise
+ * claims that hold grants could wait for each other for ever. */
 void budget_claim_await_grant(struct budget_claim *claim, size_t bytes, budget_ready *ready)
 {
     budget_claim_set(claim, BUDGET_LOOSE, claim->bytes);
@@ -221,9 +224,9 @@ static bool body_resize(struct byte_buffer *body, size_t capacity)
     return true;
 }
 
-/* Returns the capacity for a growing body. Spare room saves moving it again and again. But the
- * client may lie about the expected size, so without a grant the room is in proportion to the bytes
- * that have come. */
+/* Returns the capacity to allocate for a growing body. Spare room avoids repeated copying. But
+ * the client may lie about the expected size. So unless the claim has a grant, the spare room is
+ * in proportion to the bytes that have arrived. */
 static size_t body_capacity(const struct budget_claim *claim, size_t size, size_t expected_bytes)
 {
     const struct budget_account *account = claim->account;

@@ -11,14 +11,15 @@
  *     INFLATED   2       compressed bodies after their inflation
  *     HEADS      1       large headers of web requests over HTTP/2
  *
- * Usually all bodies are loose. When that pool is full, or one account has half of it, the account is *over*, and
- * its protocol holds the client back. From then on a body arrives only after a grant of its whole size. So half
- * bodies never wait for each other: a granted body needs no more memory to arrive, and its answer frees the grant.
- * Accounts get their grants in turns, and one account has at most half of the pool. An empty pool grants any size.
+ * Usually all bodies are in LOOSE. An account is *over* when that pool is full, or when the account uses half of it.
+ * HTTP/1.1 or HTTP/2 then holds the client back, and each further body may arrive only after the budget has granted
+ * room for its whole size. This prevents a deadlock among half-received bodies: a granted body needs no more memory to
+ * arrive, and its answer frees the grant. Accounts get their grants round-robin, and one account has at most half of
+ * GRANTED. An empty pool grants any size.
  *
- * An HTTP/2 client may send a whole window before it hears that it must wait. Its connection is not read until
- * BURST has room for that window; the account is *parked* meanwhile. Parked accounts have at most the pool LOOSE,
- * and all others at most the pool BURST, so the loose bytes of parked accounts block nobody.
+ * An HTTP/2 client may send a whole window before it hears that it must wait. So its connection is not read until BURST
+ * has room for that window, and its account is *parked* meanwhile. The LOOSE bytes of the accounts that are not parked
+ * count against the size of BURST too. Those of parked accounts do not, so a parked account blocks no other.
  *
  * Two small amounts are outside of the budget: BUDGET_FREE_BYTES of each request, and twice BUDGET_SMALL_BYTES of
  * each connection. So small requests never wait.
@@ -34,8 +35,8 @@
 #include "linked_list.h"
 
 #define BUDGET_FREE_BYTES BYTE_BUFFER_FIRST_BYTES
-/* An account with at most this many bytes never counts as over its limit. While the pool LOOSE is
- * full, reads have this size too. */
+/* An account with at most this many bytes never counts as over its limit. While the pool LOOSE
+ * is full, each read from a socket is limited to this size too. */
 #define BUDGET_SMALL_BYTES 4096u
 #define BUDGET_STALLED_TEXT "the client has stalled in a request, and others need its memory"
 
@@ -107,9 +108,9 @@ bool budget_account_is_over(const struct budget_account *account);
 /* Returns true if the account has no body and waits for none. */
 bool budget_account_is_idle(const struct budget_account *account);
 
-/* Returns true if the client has sent next to nothing for some seconds, while claims were waiting
- * for room. Call it once a second. is_awaited says that the account holds memory for bytes that
- * only its client delays. */
+/* Returns true if the client has stalled: it has sent next to nothing for some seconds, while
+ * claims were waiting for room. Call this once a second. is_awaited says that the account holds
+ * memory that cannot be freed until the client continues. */
 bool budget_account_check_stall(struct budget_account *account, bool is_awaited);
 
 void budget_claim_init(struct budget_claim *claim, struct budget_account *account);
@@ -136,7 +137,8 @@ void budget_claim_end_body(struct budget_claim *claim, struct byte_buffer *body)
 void budget_claim_await_grant(struct budget_claim *claim, size_t bytes, budget_ready *ready);
 void budget_claim_await_burst(struct budget_claim *claim, size_t bytes, budget_ready *ready);
 
-/* Returns true if a body may be inflated now. Otherwise the claim waits, and has to ask again when it is ready. */
+/* Returns true if a body may be decompressed now. Otherwise the claim waits, and the caller must
+ * ask again after ready() was called. */
 bool budget_claim_may_inflate(struct budget_claim *claim, budget_ready *ready);
 
 /* Counts the memory of a request's headers. Returns false if they have no room. They cannot wait,

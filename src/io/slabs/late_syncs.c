@@ -9,7 +9,8 @@
 
 #include "thread_util.h"
 
-/* The waiting files take at most one in this many of the descriptors that the process may have. */
+/* The files that wait for their sync may use at most 1/DESCRIPTOR_SHARE of the process's limit
+ * on file descriptors. */
 #define DESCRIPTOR_SHARE 4u
 
 void late_syncs_init(struct late_syncs *late, struct fs *fs, const char *directory)
@@ -33,7 +34,8 @@ bool late_syncs_are_open(struct late_syncs *late)
     return is_open;
 }
 
-/* After an error the file is only closed, because the command has failed anyway. */
+/* Syncs and closes the oldest waiting file. Once any sync has failed, files are only closed,
+ * because the command will fail anyway. */
 static void sync_oldest(struct late_syncs *late)
 {
     int file = late->files[late->synced++ % LATE_SYNCS_MAX];
@@ -43,8 +45,9 @@ static void sync_oldest(struct late_syncs *late)
     late->fs->ops->close(late->fs, file);
 }
 
-/* Returns a second descriptor of the file, or -1. A network file system may report a failed write
- * only to the first close(). So that close() is made here, where its error is kept. */
+/* Returns a duplicate of the descriptor, or -1. Before that, it closes another duplicate and
+ * records any error. A network file system may report a failed write only to the first close()
+ * of a file, so that close() must happen here. */
 static int keep_open(struct late_syncs *late, int file)
 {
     int trial = fcntl(file, F_DUPFD_CLOEXEC, 0);

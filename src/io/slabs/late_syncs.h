@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* late_syncs.h -- postpones the syncs of a folder's new files, for a command that needs none of them to be durable before its end.
+/* late_syncs.h -- postpones the syncs of a folder's new files. This suits a command, such as a restore, whose files need
+ * not be durable until it ends.
  *
  *     late_syncs_init() -> late_syncs_add() ... -> late_syncs_begin() -> late_syncs_finish() -> late_syncs_release()
  *
- * A restore is first limited by the disk, and then by the processor. With late syncs, a part of its writing moves to that second phase.
+ * The first phase of a restore is limited by the disk, and the second by the processor. Postponing the syncs moves a part
+ * of the writing into the second phase, where the disk has time for it.
+ *
  * Each file stays open until its sync, because a descriptor that is opened later may miss the error of a failed write.
  *
  * Any thread may call late_syncs_add() and late_syncs_are_open(). Only the owner calls the other functions.
@@ -15,8 +18,8 @@
 
 #include "fs_util.h"
 
-/* At most this many files wait. Slab files of the largest size then hold 16 GiB, which is more than
- * Linux usually leaves unwritten. */
+/* At most this many files wait for their sync. That many slab files of the largest size hold 16
+ * GiB, which is more than Linux usually leaves unwritten. */
 #define LATE_SYNCS_MAX 256u
 
 struct late_syncs {
@@ -27,8 +30,10 @@ struct late_syncs {
     size_t capacity;
     pthread_mutex_t mutex; /* It protects the fields below until late_syncs_begin(). */
     bool is_open;
-    int error;            /* the errno of the first sync that has failed */
-    size_t added, synced; /* These count files. The ring `files` holds those between them. */
+    int error; /* the errno of the first sync that has failed */
+    /* The numbers of files added and synced so far. The files that still wait are in the ring
+     * buffer `files`, between these two positions. */
+    size_t added, synced;
     int files[LATE_SYNCS_MAX];
 };
 

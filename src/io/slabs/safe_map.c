@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* safe_map.c -- see safe_map.h. The handler finds the mapping in a table that it reads without a lock, and puts a page of zeros
- * in the place of the bad one. The read is then repeated. */
+/* safe_map.c -- see safe_map.h. The handler of SIGBUS finds the faulting mapping in a table,
+ * which it reads without a lock. It replaces the bad page with a page of zeros. When the handler
+ * returns, the interrupted read is repeated and sees the zeros. */
 #include "safe_map.h"
 
 #include <errno.h>
@@ -17,8 +18,8 @@
 
 #define MAPPINGS_MAX 65536u /* The most mappings; about what Linux allows by default. */
 
-/* After a fault in a writable mapping, this many bytes move to memory together, because the kernel
- * counts each piece as a mapping. */
+/* After a fault in a writable mapping, a piece of this size is copied to memory. Single pages
+ * would be too many, because each piece counts toward the kernel's limit on mappings. */
 #define RESCUED_BYTES ((size_t)64 << 10)
 
 #define READ_BYTES 16384u
@@ -28,8 +29,8 @@ static struct mapping {
     _Atomic size_t size;
     _Atomic bool is_writable;
     uint64_t *_Atomic owners_faults;
-    /* This count rises before and after a page turns into zeros. So a reader that sees the zeros
-     * finds it above `healed`. */
+    /* Is incremented both before and after a page is replaced with zeros. So whenever a reader
+     * sees such zeros, `faults` is greater than `healed`. */
     _Atomic uint32_t faults;
     _Atomic uint32_t healed; /* the value of `faults` when the file was last mapped */
 } mappings[MAPPINGS_MAX];
@@ -77,9 +78,9 @@ static _Noreturn void end_without_pages(void)
                "check the disk, and start again");
 }
 
-/* Replaces the pages around a fault with a copy in memory. Other threads may read meanwhile, so the
- * copy is swapped in with one step. If the fault was a read error, copying meets it again, and the
- * process ends. */
+/* Replaces the pages around a fault in a writable mapping with a copy in memory. Other threads
+ * may read meanwhile, so the copy is swapped in atomically. If the fault was a read error of the
+ * disk, the copying faults too, and the process ends. */
 static void rescue_pages(const struct mapping *mapping, uintptr_t at)
 {
     static _Thread_local volatile sig_atomic_t is_copying;
@@ -135,8 +136,8 @@ static void *map_pages(int file, size_t size)
     return mmap(NULL, size, PROT_READ, MAP_PRIVATE, file, 0);
 }
 
-/* Maps a file. If it is shorter than `size`, the rest is mapped as zeros at once, which takes only
- * one more mapping and raises no signals. */
+/* Maps `size` bytes of a file. If the file is shorter, the missing part is mapped as zeros right
+ * away. That takes just one more mapping, and reading there raises no SIGBUS. */
 static void *map_file(int file, size_t size)
 {
     struct stat status;
@@ -214,7 +215,8 @@ bool safe_map_has_faults(const uint8_t *byte)
     return mapping != NULL && mapping->faults != mapping->healed;
 }
 
-/* Reads the bytes with pread(), which reports the cause of a fault. SIGBUS does not. */
+/* Tries to read the bytes with pread(), in order to learn the cause of a fault, which SIGBUS
+ * does not tell. Returns 0, SAFE_MAP_SHORT or an errno. */
 static int try_reading(int file, size_t offset, size_t size)
 {
     uint8_t ignored[READ_BYTES];
@@ -232,8 +234,9 @@ static int try_reading(int file, size_t offset, size_t size)
     return 0;
 }
 
-/* Maps the file elsewhere, and then moves the mapping. An mmap() that failed at the old address
- * might leave a hole there, in which other threads would crash. */
+/* Maps the file afresh over its old mapping. The new mapping is made elsewhere and then moved. A
+ * direct mmap() at the old address could leave that range unmapped if it failed, and other
+ * threads would then crash. */
 static int map_again(const struct mapping *mapping, int file)
 {
     size_t size = mapping->size;

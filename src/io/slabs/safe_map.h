@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* safe_map.h -- read-only mappings of files that show zeros where a usual one would end the process with SIGBUS: beyond the end
- * of the file, and where the disk cannot read it. Readers must check what they read. Any thread may call these functions.
+/* safe_map.h -- read-only mappings of files that survive read errors. An ordinary mapping ends
+ * the process with SIGBUS if a read is beyond the end of the file, or if the disk fails. These
+ * mappings show zeros instead, so readers must check what they read. Any thread may call these
+ * functions.
  *
- * The process has one handler of SIGBUS, so the writable mappings of spill_heap.h are here too.
+ * A process can have only one handler of SIGBUS, so this file also makes the writable mappings
+ * of spill_heap.h.
  */
 #ifndef DECREE_IO_SAFE_MAP_H
 #define DECREE_IO_SAFE_MAP_H
@@ -13,15 +16,17 @@
 
 #define SAFE_MAP_SHORT (-1)
 
-/* Maps `size` bytes of a file, or only zeros if `file` is -1. *faults rises atomically before a
- * page turns into zeros; faults may be NULL. The first call installs the handler of SIGBUS. Returns
- * 0 or an errno. */
+/* Maps `size` bytes of a file, or only zeros if `file` is -1. Unless `faults` is NULL, *faults
+ * is incremented atomically each time before a page is replaced with zeros. The first call
+ * installs the handler of SIGBUS. Returns 0 or an errno. */
 int safe_map(int file, size_t size, uint64_t *faults, const uint8_t **ret_mapped);
 
-/* Makes a shared mapping for one writer. A file system that never overwrites a block, such as
- * btrfs, needs new space whenever a clean page is written, whatever was reserved. If it has none,
- * the pages around that one continue in memory. If the disk cannot read them, the process exits
- * with status 74. Returns NULL at an error. */
+/* Makes a shared, writable mapping for one writer. Returns NULL on an error.
+ *
+ * A copy-on-write file system, such as btrfs, needs new space whenever a clean page is modified,
+ * even if space was reserved. If the disk is full then, the pages around that page are replaced
+ * with a copy in memory. If the disk cannot read them, the process exits with status 74.
+ */
 uint8_t *safe_map_writable(int file, size_t size);
 
 void safe_unmap(const uint8_t *mapped, size_t size);
@@ -34,8 +39,8 @@ bool safe_map_has_faults(const uint8_t *byte);
  * the errno of the read. */
 int safe_map_reread(int file, const uint8_t *bytes, size_t size);
 
-/* Releases the pages of one in `one_in` read-only mappings from the process's memory. The next call
- * continues with other mappings. */
+/* Removes the pages of some read-only mappings from the process's resident memory. Each call
+ * treats 1/one_in of the mappings, and the next call continues with others. */
 void safe_map_trim(size_t one_in);
 
 /* Unblocks SIGBUS. A thread that has blocked all signals calls this before it reads mappings. */

@@ -31,7 +31,8 @@
 
 #define WORKERS (2u + SLAB_CHORES_MAX)
 #define TRIM_INTERVAL_NS UINT64_C(1000000000)
-/* Each check of the resident memory releases the pages of one in this many mappings. */
+/* When too much of the files is resident, each check releases the pages of 1/TRIMS_PER_ROUND of
+ * the mappings. */
 #define TRIMS_PER_ROUND 8u
 /* An urgent write may have this many bytes on their way to the disk. */
 #define HURRIED_BYTES (UINT64_C(4) << 20)
@@ -41,11 +42,12 @@
 #define COLD_NS UINT64_C(10000000000)
 /* After this time without a client's write, jobs do not pause. */
 #define QUIET_NS UINT64_C(100000000)
-/* A job's shorter pauses are added up until they reach the minimum. No pause exceeds the
- * maximum. */
+/* A job's short pauses are saved up until together they reach REST_NS_MIN. No pause exceeds
+ * REST_NS_MAX. */
 #define REST_NS_MIN UINT64_C(1000000)
 #define REST_NS_MAX UINT64_C(50000000)
-/* One madvise() asks for this much, because Linux reads no more for it than its read-ahead. */
+/* Prefetching is split into madvise() calls of this size, because Linux limits each call to the
+ * size of its read-ahead. */
 #define PREFETCH_BYTES ((size_t)128 << 10)
 #ifndef MADV_POPULATE_WRITE
 #define MADV_POPULATE_WRITE 23
@@ -120,8 +122,8 @@ static int files_create(void *context, uint64_t number, uint64_t size, bool free
     const char *directory = files->options.directory;
     int file, error;
 
-    /* Check the free space before reserving it. A reservation that fails briefly takes all space,
-     * perhaps just when the journal needs some. */
+    /* Check the free space before reserving any. A reservation that is too large fills the disk
+     * for a moment before it fails, and the journal might need space just then. */
     if (unnamed_file_room(directory) < size + (frees_space ? 0 : 2 * UNNAMED_FILE_JOURNAL_BYTES))
         return ENOSPC;
     file = files->options.are_unnamed ? unnamed_file_open(directory, (size_t)size)
@@ -138,8 +140,9 @@ static int files_create(void *context, uint64_t number, uint64_t size, bool free
     return 0;
 }
 
-/* A file with a second hard link is not opened for writing. That link belongs to somebody's copy of
- * the folder, whose checkpoint still needs the values. */
+/* Refuses to open a file for writing if it has a second hard link. Such a link belongs to
+ * somebody's copy of the data directory, and that copy's checkpoint still needs the values in
+ * the file. */
 static int files_open(void *context, uint64_t number, bool writes, int *ret_file)
 {
     int file = open_numbered(context, number, writes ? O_RDWR : O_RDONLY);
@@ -165,12 +168,15 @@ static bool syncs_late(const struct slab_files *files)
     return files->late != NULL && late_syncs_are_open(files->late);
 }
 
-/* Writes the bytes, and starts their write-back at once, unless the syncs are postponed. If all pages went out with the
- * sync, they would delay the journal's syncs. Waiting for the write-back consumes the error of a failed
- * write, which the sync would then miss, so the error is returned here.
+/* Writes the bytes, and starts their write-back at once, unless the syncs are postponed.
+ * Otherwise all pages would go to the disk with the file's final sync, and delay the journal's
+ * syncs.
  *
- * The values of a state that is being loaded are dropped from the cache, so that the next values
- * reuse their pages. Taking new pages may halve the speed.
+ * This function also waits for the write-back, and returns its error. Linux reports such an
+ * error only once, so the final sync would miss it.
+ *
+ * While a whole store is being loaded, the written values are dropped from the page cache, so
+ * that the next values reuse their pages. Allocating new pages instead may halve the speed.
  */
 static int files_write(void *context, int file, const uint8_t *data, size_t size, uint64_t offset,
                        uint64_t values_at, bool hurries)
@@ -303,9 +309,9 @@ static void files_unmap(void *context, const uint8_t *mapped, uint64_t size)
     safe_unmap(mapped, (size_t)size);
 }
 
-/* If mapped bytes have turned into zeros, this tries to read them from the file again. A file
- * without a name cannot be read again. For a file that is too short it returns 0, so the missing
- * bytes count as damage. */
+/* If mapped bytes have turned into zeros, this tries to read them from the file again. That
+ * fails for an unnamed file. If the file is too short, this returns 0 and the zeros stay, so
+ * that the missing bytes count as damage. */
 static int files_reread(void *context, uint64_t number, const uint8_t *bytes, size_t size)
 {
     const struct slab_files *files = context;
@@ -347,8 +353,9 @@ static uint64_t files_count_reads(void *context)
     return getrusage(RUSAGE_THREAD, &usage) == 0 ? (uint64_t)usage.ru_inblock : 0;
 }
 
-/* Returns true if the process has read from the disk recently. While everything is in the cache, a
- * prefetch for each value would only cost time. */
+/* Returns true if the process has read from the disk recently, which suggests that the files are
+ * not all in the page cache. Values are prefetched only then. While everything is cached,
+ * prefetching would only cost time. */
 static bool files_is_cold(void *context)
 {
     struct slab_files *files = context;
@@ -375,8 +382,9 @@ static void advise_inner_pages(uint8_t *bytes, size_t size, int advice)
         (void)madvise(bytes + before, (size - before) / page * page, advice);
 }
 
-/* Faults in a new slab's pages, but only during a burst of commands, because otherwise the slab may
- * stay partly empty for long. Linux before 5.14 refuses this advice. */
+/* Faults in all pages of a new slab in advance, but only during a burst of commands. At other
+ * times that would waste memory, because the slab may stay partly empty for long. Linux before
+ * 5.14 refuses this madvise(). */
 static void files_prepare(void *context, uint8_t *bytes, size_t size)
 {
     const struct slab_files *files = context;
@@ -417,8 +425,8 @@ static bool is_missing(const char *path)
     return access(path, F_OK) != 0 && errno == ENOENT;
 }
 
-/* Returns the cause of damage, for the log. The store itself only sees a wrong checksum, because
- * missing bytes read as zeros. */
+/* Returns the cause of damage, for the log, by looking at the file. The store cannot tell the
+ * cause. It only sees a wrong checksum, because missing bytes read as zeros. */
 static const char *cause_of_damage(const struct slab_event *event, const char *path)
 {
     struct stat status;
@@ -577,8 +585,9 @@ static void *worker_run(void *argument)
     return NULL;
 }
 
-/* Chooses the worker for a job. Punching and removing get an idle extra thread if there is one, and
- * otherwise wait behind the other jobs. The caller holds the mutex. */
+/* Chooses the worker for a job. A job that punches holes or removes a file goes to one of the
+ * extra threads, if one is idle. Otherwise it waits behind the other jobs. The caller holds the
+ * mutex. */
 static struct worker *choose_worker(struct slab_files *files, const struct slab_job *job)
 {
     bool is_chore = job->kind == SLAB_JOB_PUNCH || job->kind == SLAB_JOB_REMOVE;
@@ -652,7 +661,8 @@ int slab_files_lock(const struct slab_files *files, int *ret_file)
     return -fs_system()->ops->lock(fs_system(), path, ret_file);
 }
 
-/* This returns 0 if no file can be made at all, because the journal will report that. */
+/* If the test file cannot be created, this returns 0, and leaves it to the journal to report
+ * that problem. */
 int slab_files_try_mapping(const char *directory)
 {
     int file = unnamed_file_open_empty(directory), error;
@@ -667,9 +677,12 @@ int slab_files_try_mapping(const char *directory)
     return error;
 }
 
-/* Only a file system that copies on write accepts the flag that turns this off, and overlayfs
- * passes the flag on. Punching a test hole would show nothing, because other programs change the
- * free space too, and btrfs reports freed space only after its next commit. */
+/* The test is to set FS_NOCOW_FL on a file. Only a copy-on-write file system accepts that flag,
+ * and overlayfs passes it on to the file system below.
+ *
+ * Punching a test hole and watching the free space would not work. Other programs change the
+ * free space too, and btrfs reports freed space only after its next commit.
+ */
 bool slab_files_are_copied_on_write(const char *directory)
 {
     int file = unnamed_file_open_empty(directory), flags = 0;

@@ -1,13 +1,19 @@
 /* SPDX-License-Identifier: MIT */
-/* slab_files.h -- implements slab_disk.h on the files of a data directory, with threads as its workers.
+/* slab_files.h -- implements slab_disk.h on the files of a data directory, with threads as its
+ * workers.
  *
- * One thread runs the urgent jobs, so that no rewrite delays a checkpoint, and some only punch holes. A file is open only during a job, and has one
- * mapping. The kernel keeps what is read of it in the page cache, and frees that when it needs memory elsewhere. Once a second
- * a thread checks how many bytes of files are in the process' memory: above a limit it releases the pages of one
- * mapping in eight, in turn. The next reader of such a page pays about a microsecond.
+ * Urgent jobs have a thread of their own, so that rewriting a file never delays a checkpoint.
+ * Some other threads only punch holes and remove files.
  *
- * The journal has the first claim to the disk. Writes go out in small steps, with pauses unless they are urgent, and a file
- * leaves the last 128 MiB free unless it frees other space.
+ * A file is open only during a job, and has one mapping. The kernel keeps the pages that were
+ * read in the page cache, and frees them when it needs memory elsewhere. Once a second, a thread
+ * checks how many bytes of files are resident in the process. Above a limit, it releases the
+ * pages of an eighth of the mappings, a different eighth each time. The next read of such a page
+ * takes about a microsecond longer.
+ *
+ * The journal has priority on the disk. So writes go out in small steps, with pauses unless they
+ * are urgent. And a new file must leave the last 128 MiB of the disk free, unless writing it
+ * frees other space.
  */
 #ifndef DECREE_IO_SLAB_FILES_H
 #define DECREE_IO_SLAB_FILES_H
@@ -42,22 +48,23 @@ struct slab_files_options {
 int slab_files_open(struct slab_files **ret_files, const struct slab_files_options *options,
                     struct slab_disk *ret_disk);
 
-/* Reports whether the member is calm, which means that no burst of commands is running. While it is
- * calm, the memory of a slab that has moved to a file returns to the kernel; free() would do that
- * only at the end of the heap. During a burst, and before the first call, the memory is reused for
- * a new slab. */
+/* Reports whether the member is calm, which means that no burst of commands is running. This
+ * decides what happens to the memory of a slab that has moved to a file. While the member is
+ * calm, that memory is returned to the kernel explicitly, because free() returns only memory at
+ * the end of the heap. During a burst, and before the first call, the memory is reused for a new
+ * slab. */
 void slab_files_set_calm(struct slab_files *files, bool is_calm);
 
 /* Reports that a client has written, so that jobs pause for a while. */
 void slab_files_note_write(struct slab_files *files);
 
-/* Reports that a part of a whole store has arrived for loading. Values that are written soon after
- * that do not stay in the page cache. */
+/* Reports that a whole store is being loaded, and that another part of it has arrived. Values
+ * that are written soon after this call do not stay in the page cache. */
 void slab_files_note_load(struct slab_files *files);
 
-/* Postpones the syncs of new files with `late`, until late_syncs_begin(). Meanwhile the kernel decides when it
- * writes them. The store then reads files that may not be durable. Call this before the first job.
- * `late` is borrowed until slab_files_close(). */
+/* Hands the syncs of new files to `late`, which postpones them until late_syncs_begin(). Until
+ * then the kernel writes the files whenever it likes, so the store reads files that may not be
+ * durable. Call this before the first job. `late` is borrowed until slab_files_close(). */
 void slab_files_sync_late(struct slab_files *files, struct late_syncs *late);
 
 /* Takes the journal's lock on the directory, until the file is closed. Returns 0 or an errno. */
@@ -67,7 +74,8 @@ int slab_files_lock(const struct slab_files *files, int *ret_file);
  * its file system refuses that. */
 int slab_files_try_mapping(const char *directory);
 
-/* Returns true if a trial shows that the directory is on a file system like btrfs, even below overlayfs. */
+/* Returns true if the directory is on a copy-on-write file system such as btrfs, even if
+ * overlayfs lies on top of that. */
 bool slab_files_are_copied_on_write(const char *directory);
 
 /* Makes all jobs that write fail at once, from now on. */

@@ -25,8 +25,8 @@ struct disk_space {
     uint64_t bytes, free_bytes;
 };
 
-/* Measures the directory's disk. Its reserve for root does not count as free, because even root
- * gets only a part of that. */
+/* Returns the size and the free space of the directory's disk. The blocks that the file system
+ * reserves for root do not count as free, because even root gets only a part of them. */
 struct disk_space data_files_space(const char *directory);
 
 /* If root has made this file in the folder of another user, gives it to that user. */

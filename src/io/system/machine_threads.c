@@ -19,8 +19,9 @@ struct machine_threads {
     pthread_t all[];
 };
 
-/* wake() is called under the lock, which a closing engine also takes for its last check. So wake()
- * never comes after the close. */
+/* The main function of each thread. It calls wake() under the lock. A closing engine takes the
+ * same lock when it checks for the last time whether its job is done, so wake() is never called
+ * after the close. */
 static void *machine_thread_run(void *argument)
 {
     struct machine_threads *threads = argument;

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* machine_threads.h -- threads that run the jobs of machines on disk (machine_runner.h).
+/* machine_threads.h -- threads that run the jobs of state machines that keep their state on disk (machine_runner.h).
  *
  *     engine -- lane --+
  *     engine -- lane --+--> one queue --> threads --> the lane's wake()
  *
- * Any number of engines may share the threads. Each has one job at a time, and jobs run in the order of their starts, so
- * a slow machine takes one thread at most.
+ * Any number of engines may share the threads. Jobs run in the order in which they were started. Each engine has only one
+ * job at a time, so a slow state machine occupies at most one thread.
  */
 #ifndef DECREE_SYSTEM_MACHINE_THREADS_H
 #define DECREE_SYSTEM_MACHINE_THREADS_H

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* spill_heap.c -- see spill_heap.h.
  *
- * A file has blocks of one size class, or one large block. Files are kept in the order of their addresses,
- * so a search shows whether a block is in a file, and blocks need no headers. A free block holds the address
- * of the next free block of its file.
+ * Each file holds either blocks of one size class, or one large block. The files are sorted by
+ * the addresses of their mappings. A search by address thus finds a block's file, if it has one,
+ * so blocks need no headers. A free block holds the address of the next free block of its file.
  */
 #include "spill_heap.h"
 
@@ -22,7 +22,8 @@
 #define SHARED_FILE_BYTES ((size_t)1 << 20)
 #define BLOCK_BYTES_MIN ((size_t)16)
 #define CLASSES 48u /* the number of size classes, for blocks up to 128 KiB */
-/* After making a file has failed, this many allocations do not try again. */
+/* After a file could not be made, this many allocations pass before the next attempt to make
+ * one. */
 #define TRIES_AFTER_FAILURE 1024u
 
 struct spill_file {
@@ -182,8 +183,8 @@ void *spill_heap_in_file(struct spill_heap *heap, size_t size)
     return block;
 }
 
-/* Frees a block, and removes its file if that is now empty. The last file with room in a class
- * stays, for the next block. */
+/* Frees a block, and removes its file if that is now empty. An empty file is kept for the next
+ * block if no other file of its size class has room. */
 static void spill_free_in_file(struct spill_heap *heap, struct spill_file *file, void *block)
 {
     assert(file->used_blocks > 0);

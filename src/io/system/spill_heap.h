@@ -30,8 +30,13 @@ void spill_heap_free(struct spill_heap *heap); /* all blocks must be freed; NULL
 /* The new bound holds for later allocations. No block moves. */
 void spill_heap_set_bound(struct spill_heap *heap, uint64_t memory_bytes_max);
 
-/* For a program that handles SIGBUS, which a library must not: on some file systems a full disk raises it in spite of the reserved
- * space. map returns a shared, writable mapping, or NULL. Call this before the first block; heap may be NULL. */
+/* Makes the heap map its files with map() and unmap(). map() returns a shared, writable mapping,
+ * or NULL. Call this before the first allocation. `heap` may be NULL.
+ *
+ * On some file systems, a write to a mapping raises SIGBUS when the disk is full, even though
+ * space was reserved. A library must not handle that signal, but a program can, by supplying its
+ * own mappings here.
+ */
 void spill_heap_set_mapper(struct spill_heap *heap, uint8_t *(*map)(int file, size_t size),
                            void (*unmap)(const uint8_t *mapped, size_t size));
 
@@ -45,9 +50,9 @@ void *spill_heap_in_file(struct spill_heap *heap, size_t size);
 uint64_t spill_heap_memory_bytes(const struct spill_heap *heap);
 uint64_t spill_heap_file_bytes(const struct spill_heap *heap);
 
-/* Moves a value that is kept for long and seldom read out of memory. Returns a reference to a copy
- * in a file, or to the value itself if there is no heap or no file can be made. `value` may be
- * NULL. The heap must outlive the copy. */
+/* Copies a value into a file, to save memory. This suits values that are kept for long and
+ * seldom read. Returns a reference to the copy. If there is no heap, or no file can be made, it
+ * returns a reference to `value` itself. `value` may be NULL. The heap must outlive the copy. */
 struct decree_value *spilled_value(struct spill_heap *heap, struct decree_value *value);
 
 #endif

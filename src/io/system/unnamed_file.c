@@ -19,7 +19,8 @@ uint64_t unnamed_file_room(const char *directory)
     return (uint64_t)(geteuid() == 0 ? status.f_bfree : status.f_bavail) * status.f_frsize;
 }
 
-/* On NFS, older overlayfs and other systems than Linux, the file has a name for a moment. */
+/* NFS, older overlayfs and systems other than Linux cannot create a file without a name. There,
+ * a temporary file is made and unlinked at once. */
 int unnamed_file_open_empty(const char *directory)
 {
     char path[PATH_MAX];

@@ -4,9 +4,9 @@
  *     channel_init() -> uv_accept()   -> channel_accept()  -> read, write ... -> channel_close()
  *                    -> uv_tcp_open() -> channel_connect() -/
  *
- * The functions are libuv's for streams, with the same callbacks, which get &channel->tcp as their handle.
- * Without TLS they only pass the call on. With it, the owner sees no byte before the other side has
- * passed the handshake; a failure arrives as an error of reading.
+ * The functions mirror libuv's functions for streams. They take the same callbacks, which get &channel->tcp as
+ * their handle. Without TLS, they only pass the call on to libuv. With TLS, the owner sees no byte before the
+ * other side has passed the handshake, and a failed handshake is reported as a read error.
  *
  * All calls and callbacks are on the loop's thread. The open channels of one context share one loop.
  */
@@ -66,15 +66,16 @@ const char *channel_error_text(const struct channel *channel, int error);
  * that the server refuses its certificate; that counts too. */
 bool channel_handshake_failed(const struct channel *channel);
 
-/* After UV_EOF: returns true if TLS has ended without close_notify. Many programs close that way, but a
- * third party can too, so a message must not count as whole because of this end. */
+/* Call this after UV_EOF. Returns true if TLS has ended without close_notify. Many programs
+ * close that way, but an attacker can also cut a connection so. Such an end therefore does not
+ * prove that a message is complete. */
 bool channel_may_be_truncated(const struct channel *channel);
 
 /* Returns true if a connection that begins with this byte speaks TLS. */
 bool channel_begins_tls(uint8_t first_byte);
 
-/* Gets the other side's address and name. Only the address is known until the handshake has ended,
- * which is certain once the first bytes are read. */
+/* Gets the other side's address and name. The name is known only after the handshake. The
+ * handshake is surely complete once the owner has read the first bytes. */
 void channel_peer(const struct channel *channel, struct channel_peer *ret_peer);
 
 #endif

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /* channel_group.c -- schedules and limits the handshakes of all channels that share a context.
  *
- * An accepted connection gets a session only when its first record is whole and a job has room for it.
- * Handshakes that have begun go first, so a burst of clients needs few sessions at a time. When all sessions
- * are taken, the oldest one is dropped, but only after its grace period. So a burst of clients waits, and
- * none of them is dropped.
+ * An accepted connection gets a TLS session only when its first record is complete, and a
+ * handshake thread can take it. Handshakes that have begun have priority over new ones, so a
+ * burst of clients needs few sessions at a time.
+ *
+ * When all sessions are in use, the oldest unfinished handshake is dropped, but only if its
+ * grace period is over. So the clients of a burst wait for a session, and do not push each other
+ * out.
  */
 #include "channel_inside.h"
 
@@ -37,7 +40,8 @@ static bool group_is_handshake(enum channel_phase phase)
     return phase != CHANNEL_OPEN && phase != CHANNEL_ENDED;
 }
 
-/* Returns the counter that includes the channel, or NULL. */
+/* Returns the counter in struct tls_status in which the channel is counted now, or NULL if there
+ * is none. */
 static uint32_t *group_counter_of(const struct channel_tls *tls)
 {
     struct tls_status *status = &tls->group->shared->status;
@@ -112,8 +116,8 @@ void channel_group_make_room(struct channel_group *group)
 }
 
 /* Returns true if there is room for another TLS session. If necessary, it drops the oldest
- * unfinished handshake whose grace period is over. That period counts from the first step, so a
- * client gains nothing by sending byte after byte. */
+ * unfinished handshake, provided that its grace period is over. That period counts from the
+ * handshake's first step, so a client cannot extend it by sending one byte at a time. */
 static bool group_make_session_room(struct channel_group *group)
 {
     struct channel_tls *oldest;
@@ -160,8 +164,8 @@ static struct channel_tls *group_next(struct channel_group *group)
     return group_give_session(group, tls) ? tls : NULL;
 }
 
-/* Runs a job's handshake steps on its thread. The thread frees its state of OpenSSL before the loop
- * learns that the job has ended, because a program may then clean OpenSSL up. */
+/* Runs a job's handshake steps on its thread. It frees OpenSSL's thread-local state before the
+ * loop learns that the job has ended. From that moment on, the program may clean up OpenSSL. */
 static void job_on_work(struct side_work *work)
 {
     struct channel_job *job = (struct channel_job *)work;

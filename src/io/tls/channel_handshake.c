@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* channel_handshake.c -- the handshake of one channel: its first bytes, its steps, its time limit.
+/* channel_handshake.c -- the handshake of one channel: its first bytes, its steps, its time
+ * limit.
  *
- * A step gives the session all received bytes. It runs beside the loop because the other side chooses its
- * cost, through the sizes of keys and chains. The socket is not read meanwhile.
+ * In each step of a handshake, the TLS session processes all bytes received so far. A step runs
+ * on another thread, because the other side can make it expensive with large keys and long
+ * chains. The socket is not read meanwhile.
  */
 #include "channel_inside.h"
 
@@ -54,8 +56,9 @@ static void handshake_open(struct channel_tls *tls)
 
 /* ---- time ---- */
 
-/* Enforces the handshake's time limit. A queued channel also tries again to get a session, because
- * the grace period of another may have ended. */
+/* Enforces the handshake's time limit. If the channel is waiting for a session, it also tries
+ * again to get one. Another handshake's grace period may have ended, so that its session can be
+ * taken. */
 static void handshake_on_tick(uv_timer_t *timer)
 {
     struct channel_tls *tls = timer->data;

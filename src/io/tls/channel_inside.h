@@ -30,8 +30,8 @@
 #define CHANNEL_HANDSHAKE_READ_BYTES 8192u
 #define CHANNEL_RECORD_BYTES 16384u
 #define CHANNEL_JOBS 2u /* at most this many threads run handshakes at a time */
-/* A job for a thread has up to this many handshake steps, so that a loop with long turns still
- * keeps the threads busy. */
+/* One job for a thread takes up to this many handshake steps. The loop can start jobs only
+ * between its other work, so larger jobs keep the threads busy when the loop's turns are long. */
 #define CHANNEL_JOB_STEPS_MAX 16u
 
 #define CHANNEL_REVOKED "the certificate of the other side is revoked"
@@ -81,7 +81,8 @@ struct channel_tls {
 
     uv_write_t send;
     uint8_t *sending; /* the buffer of `send`; NULL if the socket has taken all */
-    /* The next byte that the owner offers is encrypted already; see channel_try_piece(). */
+    /* The next byte that the owner writes must be skipped. It is encrypted already, but was
+     * reported as not taken; see channel_try_piece(). */
     bool is_byte_ahead;
     uv_write_t *write; /* the owner's pending write, or NULL */
     uv_write_cb written;

@@ -7,8 +7,8 @@
 #include "channel_inside.h"
 #include "os.h"
 
-/* In one turn of the loop, a channel calls its owner, and OpenSSL reads from its buffer, at most
- * this many times. The rest waits for the next turn. */
+/* Two limits for one channel in one turn of the loop: how often it calls its owner with input,
+ * and how often OpenSSL reads from its buffer. The remaining input waits for the next turn. */
 #define DELIVERIES_PER_TURN 32u
 #define WIRE_READS_PER_TURN 512u
 #define SUGGESTED_BYTES 65536u
@@ -22,8 +22,9 @@ static bool channel_has_input(const struct channel_tls *tls)
            (tls->wire.input_size > 0 || (tls->session != NULL && SSL_pending(tls->session) > 0));
 }
 
-/* Handles a read that has brought no plaintext. SSL_want_read() is asked first, because it does not
- * depend on the thread's queue of errors, which the hot path therefore need not clear. */
+/* Handles a read that has brought no plaintext. The usual case is detected with SSL_want_read(),
+ * and not with SSL_get_error(). The latter depends on the thread's error queue, which would then
+ * have to be cleared before every read. */
 static void channel_note_empty_read(struct channel_tls *tls)
 {
     if (SSL_want_read(tls->session))
@@ -32,7 +33,9 @@ static void channel_note_empty_read(struct channel_tls *tls)
         tls->saw_end = true;
         return;
     }
-    /* Only an alert of the other side proves a refusal; damaged records may hide an answer. */
+    /* The handshake counts as failed only if the other side has sent an alert. After other
+     * errors, such as a damaged record, the other side may have accepted the handshake and even
+     * answered. */
     tls->handshake_failed = !tls->is_confirmed &&
                             (SSL_get_shutdown(tls->session) & SSL_RECEIVED_SHUTDOWN) != 0;
     channel_fail_session(tls);

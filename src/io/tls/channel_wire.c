@@ -98,7 +98,8 @@ bool channel_wire_attach(struct channel_wire *wire, const BIO_METHOD *method, SS
     BIO_set_data(bio, wire);
     BIO_set_init(bio, 1);
     SSL_set_bio(session, bio, bio);
-    /* Without read-ahead a session hides no whole record, so input_size shows whether one is left. */
+    /* Turn read-ahead off, so that OpenSSL buffers no complete record internally. input_size
+     * then shows whether a record is left to read. */
     SSL_set_read_ahead(session, 0);
     SSL_set_mode(session, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_AUTO_RETRY);
     SSL_clear_mode(session, SSL_MODE_ENABLE_PARTIAL_WRITE);

@@ -36,8 +36,9 @@ bool channel_wire_add(struct channel_wire *wire, const uint8_t *bytes, size_t si
 /* Copies the rest of the input out of a shared buffer, or frees a copy that is used up. */
 bool channel_wire_keep(struct channel_wire *wire);
 
-/* Counts a record, and lets a busy session keep its two buffers of 17 KiB. Otherwise it frees them
- * after each record, which takes a tenth of a small record's time. */
+/* Counts a record. After enough records the session counts as busy, and keeps its two buffers of
+ * 17 KiB. Until then OpenSSL frees them after each record, which costs a tenth of the time for a
+ * small record. */
 void channel_wire_count_record(struct channel_wire *wire, SSL *session);
 
 /* Moves up to room bytes of input to target, and returns their number. */

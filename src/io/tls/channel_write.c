@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* channel_write.c -- encrypts the owner's bytes, and writes them to the socket.
  *
- * A piece of the owner's bytes is encrypted into the group's buffer and offered to the kernel in one call.
- * The rest that the kernel does not take is copied, and no further piece is encrypted until it is sent.
+ * The owner's bytes are sent in pieces. Each piece is encrypted into the group's shared buffer,
+ * and offered to the kernel in one call. Any bytes that the kernel does not take are copied, and
+ * no further piece is encrypted until that copy is sent.
  */
 #include "channel_inside.h"
 
@@ -96,7 +97,9 @@ void channel_send_last(struct channel_tls *tls)
 
 struct write_cursor {
     const uv_buf_t *buffer;
-    size_t at; /* counted from the start of buffer; may lie in a later one */
+    /* The offset from the start of `buffer`. It may exceed that buffer, and then points into a
+     * later one. */
+    size_t at;
 };
 
 /* Returns the number of adjacent bytes at the cursor, which must not be at the end. */
@@ -263,9 +266,10 @@ static int channel_write_error(const struct channel_tls *tls)
     return tls->error == 0 && tls->is_shut ? UV_EPIPE : tls->error;
 }
 
-/* Encrypts and sends one piece. If the kernel does not take all of its records, the piece's last
- * byte is reported as not taken. So the owner follows with channel_write(), and learns when the
- * kernel has everything. Its time limits and its closing then work as they do without TLS. */
+/* Encrypts and sends one piece. If the kernel does not take all of the encrypted bytes, the
+ * piece's last byte is reported as not taken, although it is encrypted too. That makes the owner
+ * continue with channel_write(), whose callback tells it when the kernel has everything. The
+ * owner's time limits and its closing then work as they do without TLS. */
 static int channel_try_piece(struct channel_tls *tls, const uv_buf_t *buffers, size_t total)
 {
     size_t taken = 0;

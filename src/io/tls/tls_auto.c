@@ -27,8 +27,8 @@ static struct auto_verdict auto_judge_certificate(X509 *certificate, const char 
     tls_expiry_add_certificate(&expiry, certificate, NULL);
     if (now >= expiry.due || now < tls_certificate_start(certificate))
         return (struct auto_verdict){"validity", now < expiry.end};
-    /* A certificate that etcd has made is kept although it lists fewer hosts, because clients may
-     * use it as their CA file. */
+    /* A certificate that etcd has made is kept even if it lacks some of the hosts. Clients may
+     * use it as their CA file, and would not trust a new one. */
     if (strcmp(tls_words_subject(certificate).text, "/O=etcd") == 0)
         return (struct auto_verdict){NULL, true};
     while (tls_list_next(&hosts, host))

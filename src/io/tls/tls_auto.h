@@ -7,9 +7,10 @@
 
 #include "tls_rules.h"
 
-/* Writes a new self-signed certificate and key if the present pair is missing, damaged or due for
- * renewal, or if it lacks a host and was not made by etcd. *ret_cause then names the reason in a
- * word. A failure to replace a pair that still works is no error. Errors: IO, NOMEM. */
+/* Writes a new self-signed certificate and key if needed, and sets *ret_cause to one word that
+ * says why. A new pair is needed if the present one is missing, damaged or due for renewal. It
+ * is also needed if the certificate lacks a host, unless etcd has made that certificate. If
+ * writing fails but the old pair still works, this returns 0. Errors: IO, NOMEM. */
 int tls_auto_renew(const struct tls_rules *rules, int64_t now, char *error_text,
                    const char **ret_cause);
 

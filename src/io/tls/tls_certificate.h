@@ -33,20 +33,26 @@ bool tls_certificate_has_usage(X509 *certificate, uint32_t usage);
 
 bool tls_certificate_is_signed_by(X509 *certificate, const X509 *issuer);
 
-/* Adds the key usage digitalSignature to a certificate, in memory only, and returns true if that
- * has changed it. Go ignores the key usage of a leaf, but in TLS 1.2 OpenSSL refuses a server's EC
- * key without this one. OpenSSL keeps the bytes that it has read, and sends and verifies those.
- * This has no effect once OpenSSL has looked at the extensions. */
+/* Adds the key usage digitalSignature to a certificate with an EC key, in memory only. Returns
+ * true if that has changed the certificate. Call it before OpenSSL has looked at the extensions;
+ * afterwards it has no effect.
+ *
+ * Go ignores the key usage of a leaf, but in TLS 1.2 OpenSSL refuses a server's EC key without
+ * digitalSignature. The change does not break the CA's signature, because OpenSSL still sends
+ * and verifies the bytes that it has originally read.
+ */
 bool tls_certificate_allow_signing(X509 *certificate);
 
 /* Returns a copy of this side's certificate that allows digitalSignature, which the caller frees
  * with X509_free(). Returns NULL if the certificate is to be used as it is. */
 X509 *tls_certificate_for_signing(X509 *certificate);
 
-/* Returns true if one of the revocation lists has the certificate. `crls` may be NULL. It compares
- * the serial number, and the issuer if that number has less than 64 bits. etcd ignores the issuer,
- * so lists in use may name another one, or spell it otherwise; but short numbers repeat among
- * CAs. */
+/* Returns true if one of the revocation lists has the certificate. `crls` may be NULL.
+ *
+ * A serial number of 64 bits or more matches in any list, whatever its issuer. etcd ignores the
+ * issuer, so lists that work with etcd may name another issuer, or spell it differently. For a
+ * shorter number the issuer must match too, because different CAs use the same short numbers.
+ */
 bool tls_certificate_is_listed(X509 *certificate, const STACK_OF(X509_CRL) *crls);
 
 /* These return the start and the end of a certificate's validity, and any ASN.1 time, in seconds

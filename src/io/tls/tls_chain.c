@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* tls_chain.c -- see tls_chain.h. All certificates but the trusted ones may come from a stranger.
+/* tls_chain.c -- see tls_chain.h. Any certificate other than those of the trusted CAs may come
+ * from an attacker.
  *
- * The search first follows names alone. A path that reaches a trusted certificate is then judged from there downwards, so no
- * work is spent on the keys and constraints of a stranger.
+ * The search first builds a path by the names of issuers alone. Only a path that reaches a
+ * trusted certificate is verified, from that certificate down to the leaf. So no work is spent
+ * on the keys and constraints of a certificate that no trusted CA has signed.
  */
 #include "tls_chain.h"
 
@@ -15,7 +17,8 @@
 #include "tls_form.h"
 #include "tls_names.h"
 
-/* This limits the issuers that one search tries, plus the signatures that it checks. */
+/* The limit for the steps of one search. Trying an issuer is one step, and so is checking a
+ * signature. */
 #define STEPS_MAX 200
 
 struct search {
@@ -85,8 +88,9 @@ static bool constraints_refuse(struct search *search, int depth)
     return false;
 }
 
-/* Returns true if the chain's certificate policies forbid it. Go and OpenSSL both follow RFC 5280
- * here. Any policy will do, but a CA may demand that one holds for the whole chain. */
+/* Returns true if the chain fails the check of certificate policies, for which Go and OpenSSL
+ * both follow RFC 5280. No particular policy is required. But a CA may demand that some policy
+ * holds for the whole chain. */
 static bool policies_refuse(struct search *search)
 {
     STACK_OF(ASN1_OBJECT) *wanted = sk_ASN1_OBJECT_new_null();
@@ -136,8 +140,8 @@ static bool is_same_holder(const X509 *certificate, const X509 *other)
                                                  : ASN1_OCTET_STRING_cmp(names, other_names) == 0);
 }
 
-/* Checks how the certificate at this depth has issued the one below it. Returns true if that is
- * refused. */
+/* Checks the link between the certificate at this depth and the one below it, which it has
+ * issued. Returns true if the link is refused. */
 static bool link_refuses(struct search *search, int depth)
 {
     const X509 *issuer = sk_X509_value(search->chain, depth);

@@ -1,18 +1,22 @@
 /* SPDX-License-Identifier: MIT */
 /* tls_chain.h -- finds a chain from a certificate to a trusted one by the rules of Go's crypto/x509, which etcd uses.
  *
- * OpenSSL follows one issuer for each certificate, has rules that Go lacks, and lacks rules that Go has. So its verdict does not
- * count. This search tries every issuer of the right name, and demands of a chain that
+ * OpenSSL's own verification is not used. It follows only one issuer for each certificate, has rules that Go lacks, and
+ * lacks rules that Go has. This search tries every issuer of the right name, and demands of a chain that
  *
- *     each certificate   has a form that Go accepts (tls_form.h), is within its time, has a key of 112 bits of security or more,
- *                        and has no extended key usage, or the needed one, or "any"
- *     each signature     is right, is of a kind that Go verifies, and has 112 bits of security or more
- *     each issuer        is named byte for byte, is a CA, has keyCertSign if it has a key usage, allows as many CAs below it, and
- *                        allows their alternative names and those of the leaf (tls_names.h)
+ *     each certificate   has a form that Go accepts (tls_form.h)
+ *                        is within its period of validity
+ *                        has a key with at least 112 bits of security
+ *                        has no extended key usage, or the needed one, or "any"
+ *     each signature     is right, is of a kind that Go verifies, and has at least 112 bits of security
+ *     each issuer        has a subject that equals, byte for byte, the issuer's name in the certificate below it
+ *                        is a CA, and has keyCertSign if it has a key usage
+ *                        has no limit on the path length that the chain exceeds
+ *                        allows the alternative names of all certificates below it (tls_names.h)
  *     a policy           holds for the whole chain, if a CA demands that
  *
- * An entry of the CA file that rejects the usage is refused. Key ids, Netscape's extensions, the key usage of the leaf, and
- * constraints on subjects do not count.
+ * A CA is refused if the trust settings of its entry in the CA file reject the needed usage. The search ignores key ids,
+ * Netscape's extensions, the key usage of the leaf, and name constraints on subjects.
  */
 #ifndef DECREE_TLS_TLS_CHAIN_H
 #define DECREE_TLS_TLS_CHAIN_H
@@ -23,7 +27,7 @@
 
 struct tls_chain_verdict {
     int error; /* X509_V_OK or an X509_V_ERR_* */
-    /* After an error, this is the certificate that has it, as a reference for the caller, or NULL. */
+    /* After an error, this is the certificate at fault, or NULL. The caller owns this reference. */
     X509 *refused;
     /* If `error` does not name the cause, this text completes the sentence "the certificate ...".
      * Otherwise it is NULL. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* tls_check.c -- reads a context's files, and builds a new struct tls_set if they have changed. It
- * compares contents, since times say little when links are swapped or files are copied with their
- * times. */
+/* tls_check.c -- reads a context's files, and builds a new struct tls_set if they have changed.
+ * It compares the contents of the files. Their modification times are unreliable, because
+ * symbolic links may be swapped, and a copy may keep its original's time. */
 #include "tls_check.h"
 
 #include <decree/error.h>
@@ -93,8 +93,9 @@ static void check_build(struct tls_check *check, const struct tls_files *files)
                                check->error_text, &set);
     if (check->error != 0)
         return;
-    /* A certificate that is not valid yet is refused, except at the start. At the start there is no
-     * older one, and the clock may not be set yet. */
+    /* A certificate that is not valid yet is refused on a reload. It is accepted when the
+     * context opens, because there is no older certificate to keep then, and the clock may not
+     * be set yet. */
     if (check->number > 0 && set->start > check->now) {
         check->error = sentence_fail(
             check->error_text, DECREE_INVALID,

@@ -12,8 +12,8 @@
 #include "tls_session_inside.h"
 #include "tls_system.h"
 
-/* Refused files are tried again after this time, because their validity may begin, or a shortage
- * may end. */
+/* Files that were refused are tried again after this time, even if they are unchanged. A
+ * certificate may have become valid by then, or a shortage of resources may have ended. */
 #define RETRY_SECONDS 10
 
 struct tls_context {
@@ -39,8 +39,9 @@ void tls_context_begin_check(struct tls_context *context, int64_t now, bool is_r
         .now = now,
         .is_requested = is_requested,
         .must_build = is_requested || now >= context->next_build,
-        /* A damaged PEM block is tolerated only at the start, or if the files in use had one.
-         * Otherwise the file may be half written. */
+        /* A damaged PEM block is tolerated only when the context opens, or if the files in use
+         * have one too. A block that is newly damaged may mean that the file is only half
+         * written. */
         .takes_flaws = context->set == NULL || context->set->flaw[0] != '\0',
         .seen = context->seen,
     };
@@ -61,8 +62,9 @@ static void context_refuse(struct tls_context *context, struct tls_check *check)
              context->shared.label, check->error_text);
 }
 
-/* Puts the certificates that the check has loaded into use. They are loaded anew each day, which
- * replaces the keys of session tickets, and when a self-signed pair is due for renewal. */
+/* Puts the certificates that the check has loaded into use, and schedules the next reload. Even
+ * unchanged files are reloaded once a day, because that replaces the keys of session tickets.
+ * The reload comes earlier if a self-signed pair is due for renewal. */
 static void context_install(struct tls_context *context, struct tls_check *check)
 {
     int64_t due = check->set->certificate_expiry.due;

@@ -4,9 +4,9 @@
  *     files --> tls_context_open() --> the present set --> each new handshake (channel.h)
  *           \-> tls_context_reload() -- whole and valid? --/
  *
- * A set is the contents of all files at one time. It is taken or refused as a whole, so a key that
- * is replaced before its certificate does no harm. Open connections keep the set that they began
- * with.
+ * A set is the contents of all files at one time. It is taken or refused as a whole. So if a key file
+ * is replaced before its certificate, the old set simply stays in use until the two match. Open
+ * connections keep the set that they began with.
  *
  * One thread at a time may use a context and its channels.
  */
@@ -56,17 +56,18 @@ struct tls_policy {
     bool allows_plain;           /* connections without TLS are fine too */
 };
 
-/* The certificate or revocation list that expires first among those of one role. The texts are
- * borrowed until the files are read again. */
+/* Describes the certificate or revocation list that expires first in one group: the leaves,
+ * their chains, the CAs or the CRLs. The texts are borrowed until the files are read again. */
 struct tls_ending {
-    /* When it expires, and from when on the log warns of that. Both are 0 if the role has none. */
+    /* `end` is the time of expiry, and `due` the time from which the log warns of it. Both are 0
+     * if the group is empty. */
     int64_t end, due;
     const char *name, *path;
 };
 
 struct tls_status {
-    /* The expiry of the first certificate or list of each kind, in seconds since 1970. It is 0 if
-     * there is none. */
+    /* The earliest expiry among this side's certificates, among the CAs, and among the CRLs, in
+     * seconds since 1970. A field is 0 if there is nothing of its kind. */
     int64_t certificate_expiry, ca_expiry, crl_expiry;
     struct tls_ending leaf, chain, ca, crl;
     bool is_refusing; /* the present files are unusable */
@@ -90,8 +91,8 @@ bool tls_context_reload(struct tls_context *context);
 
 void tls_context_status(const struct tls_context *context, struct tls_status *ret_status);
 
-/* Returns true if the CA files of both contexts have a CA in common, or if one holds the issuer of a CA in
- * the other. */
+/* Returns true if the CA files of the two contexts have a CA in common, or if a CA in one file
+ * has signed a CA in the other. */
 bool tls_context_shares_ca(const struct tls_context *context, const struct tls_context *other);
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* tls_expiry.c -- see tls_expiry.h. Tools renew short-lived certificates when a third of the lifetime is
- * left, so a warning at a quarter means that the renewal has failed. */
+/* tls_expiry.c -- see tls_expiry.h. Warnings begin when at most a quarter of a certificate's
+ * lifetime is left. Tools renew short-lived certificates earlier, when a third is left. So a
+ * warning means that the renewal has failed. */
 #include "tls_expiry.h"
 
 #include <inttypes.h>

@@ -165,8 +165,9 @@ static const char *explain_pair_flags(const struct explanation *why)
                           : "--cert and --key, or --certs";
 }
 
-/* Explains why the other side has refused this side's certificate. Go sends bad_certificate for
- * most causes, so the text then lists the facts that it may have objected to. */
+/* Explains why the other side has refused this side's certificate. Go sends the same alert,
+ * bad_certificate, for most causes. The text then names what the other side may have objected
+ * to. */
 static void explain_own_certificate(struct explanation *why, X509 *own, int alert)
 {
     explain_add(why, "%s refused our certificate '%s': it ", why->other,

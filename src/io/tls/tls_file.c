@@ -72,7 +72,8 @@ int tls_file_read(struct tls_file *file, bool allows_pipe, char *error_text)
     int descriptor, error;
 
     assert(file->contents == NULL);
-    /* PEM text in place of a path may be a key, which no message may show. */
+    /* Somebody may have given the PEM text itself instead of a path. That text may be a private
+     * key, so the error must not show it. */
     if (strstr(file->path, "-----BEGIN") != NULL)
         return sentence_fail(
             error_text, DECREE_INVALID,

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* tls_fitness.c -- see tls_fitness.h. A file may be a pipe, so an unused session supplies the certificates. */
+/* tls_fitness.c -- see tls_fitness.h. The certificates are taken from a TLS session that is made
+ * only for this purpose. They cannot be read from their files again, because a file may be a
+ * pipe. */
 #include "tls_fitness.h"
 
 #include <string.h>

@@ -10,7 +10,8 @@
  * also connects to other members, so it acts as a client too. */
 void tls_fitness_check(struct tls_context *context, bool is_peer);
 
-/* Warns if the context's certificate has a SAN that lacks this host. A wildcard address passes. */
+/* Warns if the context's certificate has subject alternative names, but none for this host.
+ * Nothing is checked if `host` is a wildcard address, such as 0.0.0.0. */
 void tls_fitness_check_host(struct tls_context *context, const char *host);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* tls_folder.c -- see tls_folder.h. It recognises a folder of the wrong kind; the context reports other
- * faults when it reads the files. */
+/* tls_folder.c -- see tls_folder.h. This file only checks that a folder is of the expected kind,
+ * a member's or a client's. Other faults are reported when the context reads the files. */
 #include "tls_folder.h"
 
 #include <errno.h>

@@ -11,8 +11,8 @@
 
 #include "tls_names.h"
 
-/* Real certificates have about ten extensions and ten levels of nesting. These bounds limit the search for repeats, and the
- * recursion. */
+/* Real certificates have about ten extensions and ten levels of nesting. The first limit bounds
+ * the search for duplicate extensions, and the second bounds the recursion. */
 #define EXTENSIONS_MAX 100
 #define NESTING_MAX 32
 
@@ -208,8 +208,8 @@ static bool maps_any_policy(const X509 *certificate)
 
 static const char *extensions_unusable(const X509 *certificate)
 {
-    /* Go ignores the extensions of older versions, and with them the names, usages and constraints
-     * that the issuer has meant. */
+    /* Only version 3 may have extensions. In an older version Go ignores them, so the names,
+     * usages and constraints that the issuer has put there would have no effect. */
     if (X509_get_version(certificate) != X509_VERSION_3 && X509_get_ext_count(certificate) > 0)
         return "has extensions, but is not of version 3";
     for (int i = 0; i < X509_get_ext_count(certificate); i++) {

@@ -9,13 +9,16 @@
 
 #include <openssl/x509.h>
 
-/* Finds what keeps Go from reading the certificate. Go ends a handshake for it even if no chain needs that certificate. */
+/* Returns the reason why Go cannot parse the certificate, if any. Go fails a handshake that
+ * contains such a certificate, even if no chain needs it. */
 const char *tls_form_unreadable(const X509 *certificate);
 
-/* Finds what keeps Go from using the certificate in a chain, which includes all that keeps Go from reading it. */
+/* Returns the reason why Go cannot use the certificate in a chain, if any. This includes the
+ * checks of tls_form_unreadable(). */
 const char *tls_form_unusable(const X509 *certificate);
 
-/* Finds a kind of signature that Go does not verify. Nobody verifies the signature on a trusted certificate. */
+/* Returns a text if the certificate's signature is of a kind that Go does not verify. That does
+ * not matter for a trusted certificate, whose own signature is never verified. */
 const char *tls_form_foreign_signature(X509 *certificate);
 
 #endif

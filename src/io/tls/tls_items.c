@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /* tls_items.c -- see tls_items.h.
  *
- * OpenSSL's reader skips a PEM block whose first line is indented or follows a byte order mark, so a
- * bundle can lose a CA unnoticed. This reader removes all but visible ASCII, which also covers UTF-16
- * and no-break spaces, and lines that begin with #. It then finds the blocks by their markers alone. */
+ * This file has its own PEM reader. OpenSSL's reader silently skips a block whose first line is
+ * indented or follows a byte order mark, so a bundle could lose a CA unnoticed.
+ *
+ * This reader first removes the lines that begin with #, and all bytes other than visible ASCII
+ * and line ends. That also copes with UTF-16 and no-break spaces. It then finds the blocks by
+ * their BEGIN and END markers alone.
+ */
 #include "tls_items.h"
 
 #include <stdio.h>
@@ -162,8 +166,9 @@ static char *pem_cut(char *text, const char *marker)
     return found + strlen(marker);
 }
 
-/* Reads the text between two BEGIN markers, and writes its flaw if it has one. Returns false if a
- * flawed block must not be skipped. */
+/* Reads one PEM block, which is the text from one BEGIN marker to the next. If the block is
+ * faulty, `flaw` gets a description. Returns false if the block must not be skipped, because it
+ * holds a damaged item of the wanted kind. */
 static bool items_read_block(struct tls_items *items, enum tls_item_kind wanted, char *block,
                              unsigned number, uint8_t *der, char flaw[static sizeof(items->flaw)])
 {

@@ -24,10 +24,14 @@ struct tls_items {
     char flaw[80];
 };
 
-/* Decodes the file's items. Fails if any item is damaged, or if none is of the wanted kind. Go
- * skips blocks that are not proper PEM, and those that it does not need. This function does the
- * same if the file may have flaws, unless revocations would be lost. Never asks for a password. The
- * caller releases the items even after a failure. Errors: INVALID, NOMEM. */
+/* Decodes the file's items. Fails if any item is damaged, or if none is of the wanted kind.
+ * Never asks for a password. The caller releases the items even after a failure. Errors:
+ * INVALID, NOMEM.
+ *
+ * If file->may_have_flaws is set, this function is as lenient as Go. It then skips blocks that
+ * are not proper PEM, and damaged items of kinds that are not wanted. But it never skips a block
+ * if revocations would be lost.
+ */
 int tls_items_decode(struct tls_items *items, const struct tls_file *file,
                      enum tls_item_kind wanted, char *error_text);
 

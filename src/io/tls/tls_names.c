@@ -82,7 +82,7 @@ static bool mailbox_is_valid(struct span mailbox)
            domain_is_valid(span_after_user(mailbox));
 }
 
-/* Returns the host of a URI with its port, which is empty if the URI has none. */
+/* Returns the host and port of a URI. The result is empty if the URI has no host. */
 static struct span uri_authority(struct span uri)
 {
     size_t start = span_find(uri, ":/?#");
@@ -95,7 +95,8 @@ static struct span uri_authority(struct span uri)
     return span_after_user(uri);
 }
 
-/* Checks the percent escapes of a URI up to its query, which Go does not decode. */
+/* Returns true if the percent escapes of a URI are valid. The query is not checked, because Go
+ * does not decode it. */
 static bool uri_has_valid_escapes(struct span uri)
 {
     uri.size = span_find(uri, "?");
@@ -279,8 +280,9 @@ static bool address_is_covered(struct span address, struct span network)
     return true;
 }
 
-/* Returns true if an IPv4 address in IPv6's form lies in the network. A certificate for this form
- * is good for the IPv4 address, so an exclusion must cover it too. */
+/* Returns true if `address` is an IPv4-mapped IPv6 address that lies in the IPv4 network. A
+ * certificate for the mapped form is also valid for the plain IPv4 address, so a CA's exclusion
+ * of the network must cover both forms. */
 static bool mapped_address_is_covered(struct span address, struct span network)
 {
     return address.size == 16 && memcmp(address.at, "\0\0\0\0\0\0\0\0\0\0\xff\xff", 12) == 0 &&

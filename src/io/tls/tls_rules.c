@@ -15,8 +15,9 @@
 #define AUTO_YEARS_MAX 1000u
 #define DEFAULT_CIPHERS "ECDHE+AESGCM+AES128:ECDHE+AESGCM:ECDHE+CHACHA20"
 
-/* All suites that Go knows, the best first. Those without a name in OpenSSL are accepted and have
- * no effect: TLS 1.3 always has its three, and RC4 and 3DES are broken. */
+/* All cipher suites that Go knows, the best first. Some have no OpenSSL name here. Those are
+ * accepted in the settings but have no effect, because TLS 1.3 always uses its three suites, and
+ * RC4 and 3DES are broken. */
 static const struct {
     const char *go, *openssl;
 } cipher_names[] = {

@@ -9,8 +9,9 @@
 #define TLS_CIPHERS_BYTES 1024u
 
 struct tls_rules {
-    /* Defaults are filled in, and unset strings are NULL. The pair of auto_folder is in cert_file and
-     * key_file; auto_folder is NULL if files were named. */
+    /* The settings, with defaults filled in and unset strings as NULL. With auto_folder,
+     * cert_file and key_file hold the paths of the self-signed pair. If the user has named these
+     * files, auto_folder is NULL. */
     struct tls_settings settings;
     bool verifies_clients, verifies_servers;
     char ciphers[TLS_CIPHERS_BYTES]; /* for TLS 1.2, in OpenSSL's notation */

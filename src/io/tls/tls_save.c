@@ -78,8 +78,8 @@ static int save_replace(const char *path, mode_t mode, BIO *text)
     if (file < 0)
         return -file;
     error = fchmod(file, mode) == 0 ? save_contents(file, text) : errno;
-    /* The file keeps its owner, so that a service can still read its key after root has renewed
-     * it. */
+    /* Give the new file the owner of the old one, so that a service can still read its key after
+     * root has renewed it. */
     if (error == 0 && geteuid() == 0 && lstat(path, &old) == 0 && old.st_uid != 0 &&
         fchown(file, old.st_uid, old.st_gid) != 0)
         error = errno;

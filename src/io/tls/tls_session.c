@@ -55,7 +55,8 @@ static int session_verify(X509_STORE_CTX *store, void *argument)
     if (!SSL_is_server(session) && SSL_version(session) == TLS1_2_VERSION)
         (void)tls_certificate_allow_signing(X509_STORE_CTX_get0_cert(store));
     if (SSL_get_verify_mode(session) == SSL_VERIFY_NONE) {
-        /* The certificate is marked as untrusted, so that its name never counts as a user's. */
+        /* Accept the certificate without verifying it. Mark it as untrusted, so that its common
+         * name is never taken for a user's name. */
         X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_UNTRUSTED);
         return 1;
     }
@@ -99,7 +100,8 @@ static int session_ticket_arrived(SSL *session, SSL_SESSION *ticket)
     struct tls_session *state = session_state(session);
 
     tls_tickets_store(state->set->tickets, state->host, ticket);
-    return 0; /* 0 leaves the ticket to OpenSSL, since only a copy is stored */
+    /* Returning 0 leaves the ownership of the ticket with OpenSSL. Only a copy was stored. */
+    return 0;
 }
 
 void tls_session_prepare(struct tls_set *set)

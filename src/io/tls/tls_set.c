@@ -95,8 +95,9 @@ static int set_refuse_weak(const SSL_CTX *side, const struct tls_file *file, X50
         tls_system_key_advice(side));
 }
 
-/* Gives an SSL_CTX its certificate, key and chain. Bundles often end with old roots that nobody
- * needs, so a weak one is left out, unless it has signed the leaf. */
+/* Gives an SSL_CTX its certificate, key and chain. A chain certificate that OpenSSL finds too
+ * weak is left out, because bundles often end with old roots that nobody needs. But if the weak
+ * certificate has signed the leaf, that is an error. */
 static int set_use_pair(SSL_CTX *side, const struct tls_file *file, X509 *leaf, EVP_PKEY *key,
                         const STACK_OF(X509) *chain, char *error_text)
 {
@@ -199,7 +200,8 @@ static int set_load_system_roots(struct tls_set *set, char *error_text)
 }
 
 /* Loads the revocation lists. As in etcd, their signatures are not checked, and an outdated list
- * stays in force. The operator vouches for the file, and a list can only refuse. */
+ * stays in force. That is safe, because the operator vouches for the file, and a list can only
+ * refuse certificates, never admit one. */
 static int set_load_crls(struct tls_set *set, const struct tls_file *file, char *error_text)
 {
     int error = tls_items_decode(&set->revoked, file, TLS_ITEM_CRL, error_text);

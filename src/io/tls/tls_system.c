@@ -63,7 +63,8 @@ static int system_protocol(enum tls_version version)
     return version == TLS_VERSION_1_3 ? TLS1_3_VERSION : TLS1_2_VERSION;
 }
 
-/* Writes the ciphers of one version that the context has now, and that were allowed before. */
+/* Lists the ciphers that `side` has now and that are also in `allowed`. of_1_3 selects those of
+ * TLS 1.3, or else those of older versions. */
 static void system_list_ciphers(const SSL_CTX *side, const STACK_OF(SSL_CIPHER) *allowed,
                                 bool of_1_3, char ret_list[static TLS_CIPHERS_BYTES])
 {
@@ -198,8 +199,9 @@ static void roots_add_file(X509_STORE *store, const char *path)
     tls_items_release(&items);
 }
 
-/* Adds the roots in the colon-separated folders to the store. If `store` is NULL, it only notes the
- * files that OpenSSL finds there by itself. */
+/* Adds the root certificates in the colon-separated folders to `store`, skipping the files in
+ * `known`. If `store` is NULL, it only adds to `known` the files that OpenSSL finds in those
+ * folders by itself. */
 static void roots_scan(const char *folders, struct known_files *known, X509_STORE *store)
 {
     while (*folders != '\0') {

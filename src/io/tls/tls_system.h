@@ -8,8 +8,9 @@
 #include "sentence.h"
 #include "tls_rules.h"
 
-/* Checks that OpenSSL offers SHA-256. Without that it can do nothing else either, and its failures
- * look like a lack of memory. Errors, with a sentence that names the configuration: INVALID. */
+/* Checks that OpenSSL offers SHA-256. If it does not, its configuration is broken, and all later
+ * calls would fail as if memory had run out. Errors: INVALID, with a sentence that names the
+ * configuration. */
 int tls_system_check(char *error_text);
 
 /* Gives a new context the versions and ciphers that both the rules and the system's policy allow, and demands 112

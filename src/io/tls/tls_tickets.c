@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* tls_tickets.c -- see tls_tickets.h. The store keeps and returns copies, because OpenSSL voids the
- * session of a connection that breaks, which is when a client needs it. */
+/* tls_tickets.c -- see tls_tickets.h. The store of tickets keeps and returns copies. When a
+ * connection breaks, OpenSSL marks its session as not resumable, but that is just when a client
+ * needs the ticket. */
 #include "tls_tickets.h"
 
 #include <string.h>

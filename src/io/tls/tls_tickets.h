@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* tls_tickets.h -- resumption of sessions. Any thread may call these functions.
+/* tls_tickets.h -- resumption of TLS sessions. Any thread may call these functions.
  *
- * A resumed session is not verified again. So the keys of tickets and a client's stored tickets belong to
- * one set, and each session carries the time at which its verification ends. */
+ * The certificates of a resumed session are not verified again, so resumption is limited in two
+ * ways. The keys of tickets and a client's stored tickets belong to one struct tls_set, so no
+ * session is resumed after a reload. And each session carries the time until which its
+ * verification holds.
+ */
 #ifndef DECREE_TLS_TLS_TICKETS_H
 #define DECREE_TLS_TLS_TICKETS_H
 

@@ -39,9 +39,13 @@ static bool verify_is_allowed(const struct tls_settings *settings, X509 *leaf)
     return settings->allowed_hostnames == NULL;
 }
 
-/* Returns until when a session with this chain may be resumed. A resumed session knows only its
- * leaf, so its connection would survive a later CRL that lists an intermediate CA. Where that can
- * happen, the session is not resumed. */
+/* Returns the time until which a session with this chain may be resumed, which is the earliest
+ * expiry in the chain.
+ *
+ * Returns 0, for never, if CRLs are in use and the chain has an intermediate CA. A resumed
+ * session knows only its leaf certificate, so its connection would not be closed if a later CRL
+ * revoked that CA.
+ */
 static int64_t verify_resumable_until(const struct tls_set *set, const STACK_OF(X509) *chain)
 {
     int64_t end = INT64_MAX;

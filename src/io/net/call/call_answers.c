@@ -43,8 +43,8 @@ uint64_t call_pending_bytes(const struct peer_link *link)
     return call_link_of(link)->pending_bytes;
 }
 
-/* Logs why the peer refuses messages. The same reason is logged once, though many calls fail with it on both links
- * to the peer, until a call succeeds. */
+/* Logs why the peer refuses messages. Many calls may fail for the same reason, on both links to
+ * the peer. That reason is logged only once, until a call has succeeded again. */
 static void log_refusal(struct call_link *link, const char *reason)
 {
     struct peer_links *links = link->base.links;
@@ -110,8 +110,9 @@ void call_note_ended(struct call_link *link, uint64_t bytes, uint32_t messages, 
     peer_link_send(&link->base);
 }
 
-/* A failure to connect counts as an unanswered attempt, which may mean that another program has the
- * port. The end of an established connection does not, because servers close idle ones. */
+/* Handles the end of a connection. A failure to connect, other than a refusal, counts as an
+ * unanswered attempt. Such attempts suggest that another program has the port. The end of an
+ * established connection does not count, because servers close idle connections. */
 void call_note_closed(struct call_link *link, bool handshake_failed, const char *reason)
 {
     bool is_refused = strcmp(reason, uv_strerror(UV_ECONNREFUSED)) == 0;

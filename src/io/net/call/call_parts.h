@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /* call_parts.h -- the inside of the transports http and grpc.
  *
- *     http_transport.c    the way out as JSON over HTTP/1.1: a struct peer_wire
- *     grpc_transport.c    the way out as protobuf over HTTP/2: another
- *     call_answers.c      calls under way, and their answers
- *     call_transport.c    opening; checks and delivers the messages that come in
- *     call_server.c       the way in: one port for both
+ *     http_transport.c    sends messages as JSON over HTTP/1.1; it implements struct peer_wire
+ *     grpc_transport.c    sends messages as protobuf over HTTP/2; it implements struct peer_wire too
+ *     call_answers.c      tracks the calls that are under way, and handles their answers
+ *     call_transport.c    opens a transport, and checks and delivers incoming messages
+ *     call_server.c       receives both kinds of calls on one port
  */
 #ifndef DECREE_NET_CALL_PARTS_H
 #define DECREE_NET_CALL_PARTS_H
@@ -90,9 +90,9 @@ void call_note_begun(struct call_link *link, uint64_t bytes, uint32_t messages);
  * it counts no messages. */
 struct frame *call_new_probe(struct call_link *link);
 
-/* Reports that a call with this many messages has ended. `fault` says why they were not accepted,
- * or is NULL. is_answer says that the peer itself has answered: it was not another program, and the
- * connection did not just end. */
+/* Reports that a call with this many messages has ended. `fault` says why they were not
+ * accepted, or is NULL. is_answer is true if the peer itself has answered. It is false if
+ * another program has answered, or if the connection has ended without an answer. */
 void call_note_ended(struct call_link *link, uint64_t bytes, uint32_t messages, const char *fault,
                      bool is_answer);
 

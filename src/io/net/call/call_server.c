@@ -211,9 +211,10 @@ static const struct grpc_route grpc_inbound_routes[] = {
 #define CONNECTIONS_MAX 512u
 /* A request may take this long to arrive, because a large message on a slow link takes minutes. */
 #define REQUEST_MS 600000u
-/* An HTTP/1.1 connection is closed after this idle time. A slow member is silent for a minute and a
- * half while it parses the largest message. If its connection ended meanwhile, its vote would be
- * lost, and the message would come again for ever. */
+/* An HTTP/1.1 connection is closed after this idle time. It must be long, because a slow member
+ * can be silent for a minute and a half while it parses the largest message. If its connection
+ * were closed meanwhile, its vote would be lost. It would then get the same message again, and
+ * so on for ever. */
 #define IDLE_MS 180000u
 #define HOST_TEXT_BYTES 64u
 

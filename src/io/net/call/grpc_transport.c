@@ -110,8 +110,9 @@ static void on_grpc_answer(struct grpc_client_call *call)
     reply_release(&reply);
 }
 
-/* Returns true while a large message is being sent. HTTP/2 would mix its bytes with those of later
- * calls, which could then arrive first. Small messages arrive in the order of their calls. */
+/* Returns true while a large message is being sent. No other call may start meanwhile. HTTP/2
+ * would interleave the two, and the later message could arrive first. Small messages need no
+ * such wait, because they arrive in the order of their calls. */
 static bool is_sending_large(const struct call_link *link)
 {
     const struct grpc_post *post = link->sending;

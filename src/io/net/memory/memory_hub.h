@@ -6,14 +6,16 @@
  *                                              |
  *                                              +-- wake(context) ---->
  *
- * The hub connects the transports that are open on it; each may have its own thread. Reference counts of values are not
- * atomic, so nodes share no memory: a message is copied once, as a frame of codec.h, and its values stay in that copy.
- * flush() moves the messages that send() has queued into the inboxes and calls the receivers' wake. The owner of the
- * receiver then calls memory_transport_poll() on its own thread. In a program with one thread wake may be NULL, and
- * the owner calls poll when it wants the messages.
+ * The hub connects the transports that are open on it, and each of them may have its own thread. Nodes must not share
+ * values, because reference counts are not atomic. So a message is copied once, into a frame of codec.h, and the values
+ * that the receiver gets point into that copy.
+ *
+ * flush() moves the messages that send() has queued into the inboxes, and calls each receiver's wake(). The receiver's
+ * owner then calls memory_transport_poll() on its own thread. In a program with one thread wake() may be NULL, and the
+ * owner polls when it wants the messages.
  *
  * An inbox is bounded by bytes, and drops the oldest messages. A message to a node that has no transport on the hub is
- * dropped, and the sender's next poll calls unreachable, once until that node is back.
+ * dropped. The sender's next poll then reports that node as unreachable. It is not reported again until it has been back.
  */
 #ifndef DECREE_NET_MEMORY_HUB_H
 #define DECREE_NET_MEMORY_HUB_H

@@ -55,8 +55,9 @@ void inbound_reject(struct inbound *inbound, const char *reason)
     inbound_close(inbound);
 }
 
-/* Rejects a TLS handshake on a port without TLS. The plain answer shows the sender what is wrong. A
- * member with certificates keeps trying, so its attempts are rarely logged. */
+/* Rejects a TLS handshake on a port without TLS. The answer is plain text, which shows the
+ * sender what is wrong. A member with certificates keeps trying, so such attempts are logged at
+ * most once in TLS_LINE_INTERVAL_MS. */
 static void inbound_reject_tls(struct inbound *inbound)
 {
     struct tcp *tcp = inbound->tcp;
@@ -183,8 +184,10 @@ static bool take_frame(struct inbound *inbound)
         return false;
     }
     error = frame_header_read(&header, data, inbound_frame_bytes_max(inbound));
-    /* A frame that is too large is not logged if its sender is not a peer, because that node cannot
-     * know that only its greetings are accepted. A member that has ended has no peers. */
+    /* If a node that is not a peer sends too large a frame, the connection is closed without a
+     * log line. The sender is not at fault: it cannot know that only its greetings are accepted
+     * here. This also covers all senders once this member has ended, because it then has no
+     * peers. */
     if (error == DECREE_TOO_LARGE && !is_stranger &&
         peer_links_find(&inbound->tcp->links, inbound->peer) == NULL) {
         inbound->tcp->links.counters.rejected++;

@@ -1,12 +1,16 @@
 /* SPDX-License-Identifier: MIT */
-/* tcp_listener.c -- accepts connections, and keeps few of them.
+/* tcp_listener.c -- accepts connections, and limits their number.
  *
- * Each member has two connections here, one of them for urgent messages. A newer one replaces the older, because a
- * peer connects again only after it has lost the older. Strangers, that is connections without a hello, are
- * bounded: when there are too many, the oldest is closed. A member says hello at once, so a crowd of silent
- * connections cannot keep it out. Connections of guests (peer_links.h) are bounded in the same way.
+ * Each peer has two connections here, one of them for urgent messages. A new connection replaces
+ * the peer's old one of the same kind, because a peer connects again only after it has lost the
+ * old one.
  *
- * When file descriptors run out, libuv accepts and closes the connections that wait, so the loop does not spin.
+ * The number of connections without a hello ("strangers") is limited: when there are too many,
+ * the oldest is closed. A member sends its hello at once, so a crowd of silent connections
+ * cannot keep it out. Connections of guests (peer_links.h) are limited in the same way.
+ *
+ * When file descriptors run out, libuv accepts and closes the connections that wait, so the loop
+ * does not spin.
  */
 #include <assert.h>
 #include <stdio.h>
@@ -17,8 +21,8 @@
 #define BACKLOG 511
 /* A connection that could not be accepted for lack of memory is tried again after this time. */
 #define ACCEPT_AGAIN_MS 100u
-/* The limit for connections from nodes that are not peers. It is enough for all members, which may
- * all be new to a node that was away. */
+/* The limit for connections from nodes that are not peers. It leaves room for a whole cluster,
+ * because a node that was down for long may know none of the current members. */
 #define GUEST_CONNECTIONS_MAX 64u
 
 static void list_append_inbound(struct inbounds *list, struct inbound *inbound)

@@ -47,8 +47,8 @@ struct inbounds {
 struct tcp_listener {
     uv_tcp_t socket; /* socket.data points to the transport */
     struct tls_policy tls;
-    /* There was no memory for a connection, and libuv reports no other until that one is
-     * accepted. */
+    /* Accepting a connection has failed for lack of memory, and must be tried again. libuv
+     * reports no further connections until that one is accepted. */
     bool is_accept_due;
 };
 
@@ -85,7 +85,8 @@ void tcp_listener_forget(struct inbound *inbound);
 
 /* ---- tcp_inbound.c ---- */
 
-/* Accepts a connection. After NOMEM it still waits to be accepted, and after IO it is gone. */
+/* Accepts a connection. Errors: NOMEM: the connection still waits to be accepted; IO: the
+ * connection is gone. */
 int inbound_accept(struct inbound **ret_inbound, struct tcp *tcp, struct tcp_listener *listener);
 void inbound_close(
     struct inbound *inbound); /* the struct stays until libuv has closed the socket */
@@ -106,8 +107,8 @@ void votes_keep_alive(struct tcp *tcp, decree_node_id peer);
  * closing. */
 void votes_drop(struct inbound *inbound);
 
-/* Handles `count` new bytes on a link that is UP. Delivers the complete votes, and returns false if
- * anything else has come. The sink may close the link. */
+/* Handles `count` new bytes on a link that is UP, and delivers the votes that are complete.
+ * Returns false if the bytes are not valid votes. The sink may close the link. */
 bool votes_take(struct peer_link *link, struct votes_buffer *buffer, size_t count);
 
 /* ---- tcp_question.c ---- */

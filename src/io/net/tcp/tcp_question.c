@@ -5,8 +5,8 @@
  *     GET /value HTTP/1.1             200 and the value's bytes, or 503 while none is chosen
  *     GET /roster HTTP/1.1            likewise
  *
- * The connection ends after one answer. It remains a stranger until then, with the same time limit as connections
- * without a hello, and counts as one of them. A frame begins with the byte 0xc4, so it cannot be taken for a request.
+ * The connection ends after one answer. Until then it counts as a connection without a hello, so the limits on their
+ * number and their time apply to it. A frame begins with the byte 0xc4, so it cannot be mistaken for a request.
  */
 #include <assert.h>
 #include <stdio.h>

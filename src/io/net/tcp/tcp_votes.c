@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* tcp_votes.c -- votes travel back on the connection that has brought their p2a.
+/* tcp_votes.c -- sends votes back on the connection that has brought their p2a.
  *
- * On a connection that carries messages one way, the kernel answers each with a packet of its own. With the votes on
- * the same connection, each p2a and each vote carries the acknowledgement of the other, so a command takes half as
- * many packets.
+ * On a connection that carries messages one way, the kernel acknowledges each message in a
+ * packet of its own. When the votes use the same connection, each p2a and each vote carries the
+ * TCP acknowledgement of the other. So a command takes half as many packets.
  *
- * A vote goes back only if the peer's hello has asked for that, and while both own links to the peer are up. Otherwise,
- * and while the kernel has not taken the votes before it, it takes the urgent link. Votes need no order.
+ * A vote goes back this way only if the peer's hello has asked for that, and while both of this
+ * node's links to the peer are up. The kernel must also have taken all earlier votes. In every
+ * other case the vote takes the urgent link. It does not matter in which order votes arrive.
  *
  * Receipts (peer_links.h) have the form of votes, and take the same way back.
  */
@@ -35,7 +36,8 @@ static bool votes_write_some(struct inbound *inbound)
 
     if (written == UV_EAGAIN)
         return false;
-    /* Keep the connection despite the error, because it may have messages that are not read yet. */
+    /* After a write error, no more votes are sent on this connection. It stays open, because it
+     * may still hold incoming messages that are not read yet. */
     if (written < 0) {
         inbound->takes_votes = false;
         links->counters.messages_dropped += send_queue_clear(&inbound->votes);

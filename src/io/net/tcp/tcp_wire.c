@@ -20,8 +20,8 @@
 #include "tcp_parts.h"
 
 #define PIECES_MAX 256u /* the limit for buffers in one system call */
-/* libuv gets frames of this total size at a time, but at least one. The others stay in the queue,
- * where they can still be dropped. */
+/* The limit for the frames that are passed to libuv at a time; a single frame may be larger. The
+ * other frames stay in the queue, where they can still be dropped. */
 #define FLIGHT_BYTES_MAX (256u << 10)
 
 struct tcp_link {
@@ -92,8 +92,8 @@ static void tcp_link_fail(struct tcp_link *link, int error)
 
 /* ---- the hello ---- */
 
-/* Logs that the peer has closed the connection after this node's hello. It then does not know this
- * node, or has other settings. */
+/* Logs that the peer has closed the connection after this node's hello. That usually means that
+ * the peer does not know this node, or has other settings. */
 static void note_hang_up(struct tcp_link *link)
 {
     const struct peer_link *base = &link->base;

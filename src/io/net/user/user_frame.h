@@ -51,8 +51,10 @@ struct user_batch {
     struct encoded_queue pieces; /* the frames, including their heads */
 };
 
-/* Adds a frame whose checksum is right, and takes ownership of it. Returns how many frames were
- * dropped: a copy, a piece after a missing one, or the pieces of an incomplete batch. */
+/* Adds a frame whose checksum is right to the batch, and takes ownership of the frame. Returns
+ * how many frames were dropped. The new frame is dropped if it is a duplicate, or if the piece
+ * before it is missing. The pieces of an incomplete batch are dropped when the next batch
+ * begins. */
 uint32_t user_batch_add(struct user_batch *batch, const struct user_frame_head *head,
                         struct encoded_message *frame);
 

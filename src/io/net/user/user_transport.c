@@ -17,11 +17,12 @@
 #include "drop_log.h"
 #include "user_frame.h"
 
-/* By default the inbox has room for the longest message, even if it comes in the smallest
- * frames. */
+/* The default size of the inbox. It has room for the longest message, even if that is split into
+ * the smallest frames. */
 #define INBOX_BYTES_DEFAULT (80u << 20)
 #define FRAME_BYTES_DEFAULT (1u << 20)
-/* Every peer accepts a batch or a message of this size. */
+/* A larger frame_bytes_max is reduced to this size, which every peer accepts for a batch or a
+ * message. */
 #define FRAME_BYTES_MOST (32u << 20)
 #define HEAD_BYTES USER_FRAME_HEAD_BYTES
 /* This many peers can be tracked at a time, which covers all members and some strangers. */
@@ -185,8 +186,9 @@ static uint32_t batch_size_of(const struct outgoing *outgoing, uint32_t size_max
     return size;
 }
 
-/* Sends a batch in as many frames as it needs, and returns their number. `bytes` has room for a
- * head, and then the batch. The head of each later piece overwrites bytes that were sent before. */
+/* Sends a batch in as many frames as it needs, and returns their number. `bytes` begins with
+ * room for one frame head, and the batch follows. Each later head is written in place before its
+ * piece, over bytes that were already sent. */
 static uint32_t user_send_pieces(struct decree_transport *user, decree_node_id to, uint8_t *bytes,
                                  uint32_t batch_size)
 {
@@ -252,8 +254,8 @@ static bool is_for_us(const struct decree_transport *user, const struct user_fra
            head->cluster_id == config->cluster_id;
 }
 
-/* Counts a frame that is not for this node, or not from its peers. A medium may carry all frames to
- * all nodes, so frames for other nodes are not logged. The caller holds the lock. */
+/* Counts a frame that is not for this node, or not from its peers. Frames for other nodes are
+ * not logged, because the user's transport may broadcast every frame. The caller holds the lock. */
 static void user_note_foreign(struct decree_transport *user, const struct user_frame_head *head)
 {
     user->counters.foreign++;
@@ -391,8 +393,8 @@ static uint64_t incoming_worth(const struct incoming *incoming)
     return incoming->batch.got == 0 ? 0 : incoming->used_at;
 }
 
-/* Returns the entry for a sender's batch. A new sender gets a free entry, or that of the batch that
- * has waited longest for its next piece. */
+/* Returns the entry for a sender's batch. A new sender gets a free entry. If none is free, it
+ * takes over the entry that has waited longest for its next piece. */
 static struct incoming *user_incoming_from(struct decree_transport *user, decree_node_id from)
 {
     struct incoming *least = &user->incoming[0];

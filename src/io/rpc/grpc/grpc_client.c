@@ -245,8 +245,8 @@ static nghttp2_nv header_field(const char *name, const char *value)
                         .valuelen = strlen(value)};
 }
 
-/* Makes a header field that stays out of HPACK's compression table, because the sizes of frames
- * could otherwise betray its value. */
+/* Makes a header field for a secret. The field stays out of HPACK's compression table, because
+ * the sizes of compressed frames could otherwise betray its value. */
 static nghttp2_nv secret_field(const char *name, const char *value)
 {
     nghttp2_nv field = header_field(name, value);

@@ -5,11 +5,13 @@
  *     grpc_client_open() --> sink.ready --> grpc_client_start() ... call.done
  *                      \--> sink.closed    (always the last; the client has then freed itself)
  *
- * Ready means that the server has sent its SETTINGS: a process that is stopped, and whose machine still
- * accepts connections, never gets a request, so the request can safely go to another server. Many calls
- * may be under way at once; their frames are written together, once in a turn of the loop.
+ * The client is ready once the server has sent its SETTINGS. A stopped server process sends none, although
+ * its kernel still accepts connections. So such a server never gets a request, and the request can safely
+ * go to another server.
  *
- * A call whose message is set is a stream:
+ * Many calls may be under way at once. Their frames are written together, once in a turn of the loop.
+ *
+ * A call is a stream if its callback message() is set:
  *
  *     grpc_client_start() --> grpc_client_send() x N --> grpc_client_half_close()
  *                    call.message x N --> call.done
@@ -53,8 +55,8 @@ struct grpc_client_call {
     /* The token of a login, which grpc_client_start() copies. It may be NULL or empty. */
     const char *token;
     const char *api_version; /* the metadata client-api-version; NULL: none */
-    /* Marks the call as a gateway's, so that etcd ignores the user's name in the connection's
-     * certificate. */
+    /* Marks the call as coming from a JSON gateway. etcd then does not take the user name from
+     * the connection's client certificate. */
     bool is_of_gateway;
     void (*done)(struct grpc_client_call *call);
     void *context;
@@ -63,8 +65,8 @@ struct grpc_client_call {
      * NULL, and reports that there is room again after grpc_client_send() has returned FULL. */
     void (*message)(struct grpc_client_call *call, const uint8_t *message, size_t size);
     void (*writable)(struct grpc_client_call *call);
-    /* If set, this gets each message of at least GRPC_CLIENT_PIECES_BYTES instead of message(),
-     * piece by piece as it arrives. */
+    /* If piece() is set, messages of at least GRPC_CLIENT_PIECES_BYTES go to it and not to
+     * message(). It gets them piece by piece, as they arrive. */
     void (*piece)(struct grpc_client_call *call, const uint8_t *data, size_t size, bool is_last);
 
     struct reply reply;   /* the outcome; released by the caller */
@@ -86,8 +88,8 @@ struct grpc_client_call {
 struct grpc_client *grpc_client_open(uv_loop_t *loop, const struct endpoint *endpoint,
                                      const struct grpc_client_sink *sink);
 
-/* Begins to close. Calls without an outcome complete with UNAVAILABLE, with this reason, before
- * sink.closed. */
+/* Begins to close. Each call that is still open completes with UNAVAILABLE and this reason.
+ * sink.closed is called after that. */
 void grpc_client_close(struct grpc_client *client, const char *reason);
 
 /* Begins a call; the client must be ready. done may come before this returns. */
@@ -114,8 +116,8 @@ const uv_tcp_t *grpc_client_socket(const struct grpc_client *client);
 void grpc_client_flush(struct grpc_client *client);
 
 /* Sends a copy of the message on a stream. Do not call this after grpc_client_half_close() or
- * done(). Errors: NOMEM; FULL: a mebibyte is unsent, and the message was not taken. A single
- * message may be larger than that. */
+ * done(). Errors: NOMEM; FULL: 1 MiB is still unsent, so the message was not taken. That limit
+ * does not restrict the size of a single message. */
 int grpc_client_send(struct grpc_client *client, struct grpc_client_call *call,
                      const uint8_t *message, size_t size);
 

@@ -193,8 +193,8 @@ static int wire_piece(struct grpc_call *call, const struct grpc_piece *piece)
 
     if (error != 0)
         return error;
-    /* The request is freed early, so that a client that does not read holds none of the memory
-     * budget. */
+    /* Free the request when its answer begins. Otherwise a client that does not read the answer
+     * would keep holding a part of the memory budget. */
     if (!call->opened && piece->at == 0)
         http2_forget_request(stream_of(call));
     if (prefix_bytes > 0)
@@ -407,7 +407,8 @@ static void grpc_fail_inflating(struct grpc_call *call, int error)
     }
 }
 
-/* Inflates the message at this offset of the request into an empty buffer, with a prefix. */
+/* Decompresses the message at offset `at` of the request into `plain`, which must be empty. The
+ * result begins with a gRPC length prefix. On an error, fails the call and returns false. */
 static bool grpc_inflate(struct grpc_call *call, size_t at, struct byte_buffer *plain)
 {
     const struct grpc_options *options = &call->server->options;
@@ -430,8 +431,9 @@ static bool grpc_inflate(struct grpc_call *call, size_t at, struct byte_buffer *
     return true;
 }
 
-/* Replaces the request's only message by its inflated form. It also returns false if the call has
- * to wait for room, and is then offered again. */
+/* Replaces the request's only message by its decompressed form. Returns false if the call has
+ * failed, or if it must wait for room in the memory budget. A waiting call is offered again
+ * later. */
 static bool grpc_inflate_request(struct grpc_call *call)
 {
     struct byte_buffer plain = {0};
@@ -595,7 +597,8 @@ static void grpc_on_late(struct http2_stream *stream, uint32_t limit_ms)
     grpc_fail(call_of(stream), GRPC_DEADLINE_EXCEEDED, text);
 }
 
-/* Calls call->answer(), which may set that field again to get another turn. */
+/* Calls call->answer(). That function may set call->answer again, in order to be called once
+ * more later. */
 static void answer_now(struct grpc_call *call)
 {
     void (*answer)(struct grpc_call * call) = call->answer;

@@ -26,13 +26,14 @@ struct grpc_port_options {
      * are refused. */
     int (*inflate)(struct byte_buffer *out, const uint8_t *data, uint32_t size, uint32_t bytes_max);
     const struct http2_limits *limits; /* NULL: the defaults */
-    /* This server gets the port's HTTP/1 connections, and may be NULL. It is closed with the port,
+    /* The server that gets the port's HTTP/1 connections, or NULL. It is closed with the port,
      * and its owner frees it afterwards. */
     struct http1_server *http1;
     const struct logger *logger;
 };
 
-/* Opens a port for a server, which is borrowed, and whose owner runs its tasks. Errors: NOMEM. */
+/* Opens a port for an existing server, which is borrowed. The server's owner must run the
+ * server's tasks. Errors: NOMEM. */
 int grpc_open_for(struct grpc_port **ret_port, uv_loop_t *loop, struct grpc_server *server,
                   const struct grpc_port_options *options);
 

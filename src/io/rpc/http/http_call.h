@@ -73,15 +73,17 @@ void http_call_answer(struct http_call *call, unsigned status, const char *conte
 /* Answers the call with this status and a text, as text/plain. */
 void http_call_fail(struct http_call *call, unsigned status, const char *text);
 
-/* Frees the request's body, for a handler that keeps a copy of it. The port's memory budget counts
- * the copy instead, until the call is answered. */
+/* Frees the request's body. A handler calls this after it has made its own copy. The port's
+ * memory budget still counts the body's size until the call is answered, to account for that
+ * copy. */
 void http_call_drop_body(struct http_call *call);
 
 /* Keeps the call for a later answer. It lives until http_call_resume(). */
 void http_call_keep(struct http_call *call);
 
-/* Keeps the call for a later answer, and reports if its client leaves first by resetting the stream
- * or closing its side of the connection. gone() is the only event that is called. */
+/* Keeps the call for a later answer, and calls events->gone() if the client leaves first. A
+ * client leaves by resetting the stream or closing its side of the connection. No other event is
+ * called. */
 void http_call_wait(struct http_call *call, const struct http_stream_events *events, void *context);
 
 /* Ends an http_call_keep(). If it returns true, the client still waits, and the handler answers
@@ -100,13 +102,13 @@ struct http_stream_events {
 };
 
 /* Begins an answer in pieces. The call lives until http_stream_end() or gone(), and `events` is
- * borrowed as long. The request is no longer valid from here on. */
+ * borrowed until then. The call's struct http_request is no longer valid from here on. */
 void http_stream_begin(struct http_call *call, unsigned status, const char *content_type,
                        const struct http_stream_events *events, void *context);
 
-/* Sends one piece at once, and makes no callback. FULL means that the client does not read, and
- * nothing was taken. A piece is always taken if all earlier ones were sent. CLOSED means that
- * gone() is about to be called. */
+/* Sends one piece at once, and makes no callback. Errors: CLOSED: gone() is about to be called;
+ * FULL: the client does not read, and the piece was not taken. FULL never occurs if all earlier
+ * pieces were sent. */
 int http_stream_write(struct http_call *call, const void *data, size_t size);
 
 void http_stream_end(struct http_call *call);

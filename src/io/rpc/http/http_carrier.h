@@ -56,8 +56,9 @@ struct http_call {
 /* Sets method, path and query. url is split in place; both texts are borrowed. */
 void http_call_set_target(struct http_call *call, const char *method, char *url);
 
-/* Admits and routes a request by its headers. Returns 0, or the status of an answer that needs no handler;
- * its text may be empty. */
+/* Admits and routes a request by its headers. Returns 0 if the request goes to a handler.
+ * Otherwise returns the HTTP status to answer with, and ret_text has the answer's text, which
+ * may be empty. */
 unsigned http_call_judge(struct http_call *call, uint64_t body_size,
                          char ret_text[static HTTP_REFUSAL_BYTES]);
 

@@ -40,7 +40,8 @@ struct http1_limits {
     uint32_t header_bytes_max; /* for request line and headers; default 32 KiB */
     uint32_t header_count_max; /* per request; default 256 */
     uint32_t body_bytes_max;   /* per request; default 4 MiB */
-    /* The size of the memory budget for requests, unless that is shared. The default is 256 MiB. */
+    /* The size of the server's memory budget for requests. It does not apply after
+     * http1_share_budget(). The default is 256 MiB. */
     size_t request_bytes_max;
     /* The limit for the unsent bytes of a stream, or of pipelined answers. The default is 1 MiB. */
     size_t unsent_bytes_max;
@@ -54,8 +55,9 @@ struct http1_options { /* `limits` is copied. The other pointers are borrowed un
     const struct http_route *routes;   /* the first match is used; a NULL path ends the list */
     const struct http1_limits *limits; /* NULL: the defaults */
     const struct logger *logger;
-    /* If set, this sees every request when its headers are complete. A result other than 0 answers
-     * the request with that status, and with *ret_text if that is set. */
+    /* If set, this is called for every request once its headers are complete. It returns 0 to
+     * admit the request. Any other result is the HTTP status to answer with, and *ret_text, if
+     * set, is the answer's text. */
     unsigned (*admit)(struct http_call *call, const char **ret_text);
 };
 
@@ -69,9 +71,9 @@ int http1_open(struct http1_server **ret_server, uv_loop_t *loop,
 int http1_listen(struct http1_server *server, const char *host, uint16_t port,
                  const struct tls_policy *tls, uint16_t *ret_port);
 
-/* Stops accepting, closes idle connections, lets open calls end for at most grace_ms, then closes.
- * A client that is still receiving an answer gets longer, as in http2_close(). closed(context) is
- * called from the loop when no connection is left. */
+/* Begins to close the server. It stops accepting, and closes idle connections. Open calls get at
+ * most grace_ms to end. A client that is still receiving an answer gets longer, as in
+ * http2_close(). closed(context) is called from the loop when no connection is left. */
 void http1_close(struct http1_server *server, uint32_t grace_ms, void (*closed)(void *context),
                  void *context);
 

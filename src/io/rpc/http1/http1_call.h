@@ -41,7 +41,8 @@ struct http1_call *http1_call_begin(uv_loop_t *loop, const struct endpoint *endp
 /* Ends the call early. Its callback follows, with this reason. */
 void http1_call_give_up(struct http1_call *call, const char *reason);
 
-/* Ends the call without its callback. The endpoint's TLS context is needed until the loop has closed it. NULL is fine. */
+/* Ends the call without its callback. `call` may be NULL. The endpoint's TLS context must stay
+ * valid until the loop has closed the connection. */
 void http1_call_cancel(struct http1_call *call);
 
 #endif

@@ -221,7 +221,8 @@ static void http1_client_on_received(void *context, const uint8_t *bytes, size_t
     http1_client_send_waiting(client);
 }
 
-/* An answer without a length ends with the connection: the parser learns of that from a size of 0. */
+/* Tells the parser that the connection has ended, by feeding it 0 bytes. That completes an
+ * answer that has announced no length. */
 static void http1_client_on_received_all(void *context)
 {
     http1_client_on_received(context, NULL, 0);

@@ -56,9 +56,9 @@ struct http1_client *http1_client_open(uv_loop_t *loop, const struct endpoint *e
                                        const struct http1_client_options *options,
                                        const struct http1_client_sink *sink);
 
-/* Queues a request. FULL means that too much is unsent, and the request was not taken. If no
- * request is waiting, one of any size is taken. CLOSED means that the connection has ended, and
- * sink.closed follows soon. The other error is NOMEM. */
+/* Queues a request. Errors: NOMEM; CLOSED: the connection has ended, and sink.closed follows
+ * soon; FULL: too much is unsent, and the request was not taken. If no request is waiting, one
+ * of any size is taken. */
 int http1_client_send(struct http1_client *client, const struct http1_client_request *request);
 
 /* Returns true if the connection has ended because its TLS handshake failed, so the server has seen no

@@ -62,11 +62,12 @@ struct http1_connection {
     enum http1_part part;    /* the part of the head that came last */
     struct byte_buffer body;
     struct budget_account account;
-    /* Counts the memory of `body` in the port's budget. While it waits for room there, the socket
-     * is not read. */
+    /* Counts the memory of `body` in the port's budget. While the claim waits for room in the
+     * budget, the socket is not read. */
     struct budget_claim claim;
     struct http_delivery delivery;
-    /* These bytes came while a request was being served. They are parsed up to pending_at. */
+    /* The bytes that came while an earlier request was being served. Those before pending_at
+     * have been parsed. */
     struct byte_buffer pending;
     size_t pending_at;
     struct byte_buffer out; /* output that was not offered to the socket yet */

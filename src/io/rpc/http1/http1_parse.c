@@ -3,9 +3,9 @@
  *
  *     head:  url NUL  name NUL value NUL  name NUL value NUL ... NUL      names in lower case
  *
- * As soon as the headers are whole it is known whether the request can be served. If it cannot and
- * has a body, the body is not waited for. A fault is noted in the connection, and answered outside
- * of the parser.
+ * The headers alone decide whether a request can be served. If it cannot, the server refuses it without
+ * waiting for its body. A callback only notes a fault in the connection. The error is answered after the
+ * parser has returned.
  */
 #include "http1_connection.h"
 
@@ -45,8 +45,8 @@ static int add_to_head(struct http1_connection *connection, const void *bytes, s
     return connection->head.failed ? wrong(connection, 503, "out of memory") : 0;
 }
 
-/* Refuses zero bytes, which http-parser would accept although no client has a reason to send
- * them. */
+/* Appends text to the head like add_to_head(), but refuses NUL bytes. http-parser would accept
+ * them, although no client has a reason to send one. */
 static int add_text(struct http1_connection *connection, const char *bytes, size_t size)
 {
     if (memchr(bytes, '\0', size) != NULL)

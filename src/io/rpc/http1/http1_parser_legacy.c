@@ -111,6 +111,6 @@ size_t http1_parser_feed(struct http1_reader *reader, const char *bytes, size_t 
         reader->outcome = error == HPE_HEADER_OVERFLOW ? HTTP1_READ_TOO_LONG : HTTP1_READ_INVALID;
         reader->fault = http_errno_description(error);
     }
-    /* http-parser returns 1 for an early end of the connection, although it got no bytes. */
+    /* When the connection ends early, http-parser reports 1 byte as taken although it got none. */
     return size > 0 ? taken : 0;
 }

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* http1_parser_llhttp.c -- implements http1_parser.h with llhttp.
  *
- * Two of its checks are relaxed. Any version passes, so that the server can answer 505. The lines of a head may end
- * with LF alone, as people type them; those of chunks may not, because a proxy could read them differently.
+ * Two of llhttp's checks are relaxed. Any HTTP version passes, so that the server can answer
+ * 505. And the request line and the headers may end with LF alone, as they do when people type
+ * them. The lines of a chunked body still need CR LF, because a proxy could read them
+ * differently otherwise.
  */
 #include <llhttp.h>
 
@@ -29,8 +31,9 @@ static int parser_on_url(llhttp_t *parser, const char *bytes, size_t size)
     return http1_parser_note(reader, reader->calls->url(reader->context, bytes, size));
 }
 
-/* Pauses llhttp behind the version, so that a missing CR can be inserted. llhttp would accept LF
- * alone at the end of a request line only if it also accepted CR alone. */
+/* Pauses llhttp after the HTTP version, so that a CR can be inserted if the request line ends
+ * with LF alone. llhttp has an option to accept such a line, but that option would also accept
+ * CR alone. */
 static int parser_on_version(llhttp_t *parser)
 {
     (void)parser;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* http1_parser_roster.c -- implements http1_parser.h for builds without an HTTP library.
  *
- * Their only use of HTTP is GET /roster from a member with the transport tcp (tcp_question.c). So this file reads
- * only such an answer, and refuses all other framing:
+ * Such a build parses HTTP for one purpose: to read the answer to GET /roster from a member that has the transport tcp
+ * (tcp_question.c). So this file reads only answers of this form, and refuses all others:
  *
  *     HTTP/1.1 NNN ...  |  headers, one of them Content-Length  |  empty line  |  body
  */

@@ -15,8 +15,9 @@ void http1_reader_init(struct http1_reader *reader, enum http1_kind kind,
     http1_parser_init(reader);
 }
 
-/* Parses a slice of the input, and enforces HTTP1_FRAMING_BYTES_MAX. A slice with a piece of a body
- * is not counted, so up to twice the limit can pass behind a body. */
+/* Parses a slice of the input, and enforces HTTP1_FRAMING_BYTES_MAX. A slice that contains any
+ * part of a body resets the count, and its other bytes are not counted. So up to twice the limit
+ * can pass after a body. */
 static size_t http1_reader_feed_slice(struct http1_reader *reader, const uint8_t *bytes,
                                       size_t size)
 {

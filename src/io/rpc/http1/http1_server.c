@@ -228,7 +228,8 @@ void http1_close(struct http1_server *server, uint32_t grace_ms, void (*closed)(
         struct http1_connection *connection = list_owner(link, struct http1_connection, link);
 
         next = link->next;
-        /* A stream is not closed at once, because it may be a large answer that is about to end. */
+        /* A connection with a streamed answer is not closed at once, because the stream may be a
+         * large answer that is about to end. */
         if (connection->phase == HTTP1_STREAMING)
             connection->keep_alive = false;
         else if (connection->phase == HTTP1_READING && !connection->begun &&

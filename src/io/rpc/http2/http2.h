@@ -4,14 +4,14 @@
  *     socket -> frames -> stream.in -> ready list -> handler.request()
  *     socket <- frames <- stream.out <- http2_answer()
  *
- * It knows connections, streams and limits, but the meaning of requests is left to the handler. A request
- * that is whole waits in its connection's ready list. It is handed on after the read, and only while the
- * connection's answers are being read, so a client that asks much and reads little only delays itself.
+ * The server knows connections, streams and limits, and leaves the meaning of requests to the handler. A complete
+ * request waits in its connection's ready list. It goes to the handler after the read from the socket, but only if
+ * the client is reading its earlier answers. So a client that asks much and reads little only delays itself.
  *
  * Bodies stay within the port's budget (request_budget.h). Flow control holds back a client that is too fast.
  *
- * On a port that is shared with HTTP/1.1, a request that the handler does not claim by its headers goes to
- * that server's routes, see http2_web.h. The handler then gets closed() in place of head().
+ * A port may be shared with an HTTP/1.1 server. The handler then claims its own requests by their headers, and all
+ * others go to the HTTP/1.1 server's routes (http2_web.h). For those, the handler gets closed() in place of head().
  *
  * Nothing is written at once. Connections with output are noted. Once in each turn, just before the loop
  * sleeps, each of them gets one write for all its frames.
@@ -76,14 +76,15 @@ struct http2_stream {
     bool has_no_body; /* the answer consists only of headers */
     bool is_sent;     /* the whole answer has gone into frames */
     bool is_reset;    /* the server has reset it; it closes at the next flush */
-    /* The handler is called again when half of the stream's unsent bytes have been sent. */
+    /* The handler waits for room for its answer. It is called again when at least half of the
+     * bytes in `out` have been sent. */
     bool wants_room;
 };
 
 struct http2_handler {
     size_t stream_bytes; /* the size of the handler's struct for a stream */
-    /* Begins a new stream. The handler's fields after the struct http2_stream are zero at first,
-     * and later keep the values of their last use. */
+    /* Begins a new stream. Stream structs are reused: the handler's own fields are zero in a new
+     * struct, but keep their old values in a reused one. */
     void (*begin)(struct http2_stream *stream);
     /* Gets one header field, whose bytes are borrowed. Not called for trailers. */
     void (*header)(struct http2_stream *stream, const uint8_t *name, size_t name_size,
@@ -92,21 +93,23 @@ struct http2_handler {
     void (*head)(struct http2_stream *stream);
     /* Is called when stream->in has grown. It may grow further. */
     void (*body)(struct http2_stream *stream);
-    /* Is called when the request is complete. It then waits until request() is called for it. */
+    /* Is called when the request is complete. The request then waits in the ready list until
+     * request() is called for it. */
     void (*whole)(struct http2_stream *stream);
     /* Is called if the body has not come within the time limit. The handler must answer with an
      * error. */
     void (*late)(struct http2_stream *stream, uint32_t limit_ms);
     /* Serves a request. Returns 0, or FULL to have it offered again after a turn of the loop. */
     int (*request)(struct http2_stream *stream);
-    /* Is called when the server has ended the stream itself, so that it takes no answer. May be
-     * NULL. */
+    /* Is called when the server has refused the stream on its own. The handler must not answer
+     * it. May be NULL. */
     void (*refused)(struct http2_stream *stream);
-    /* Is called just before a stream ends without an answer. It still has its request and its peer.
-     * May be NULL. */
+    /* Is called just before a stream ends without an answer. The stream's request and peer are
+     * still valid during the call. May be NULL. */
     void (*abandoned)(struct http2_stream *stream);
-    /* Is called when the stream has ended, answered or not, or if the handler has not claimed it.
-     * The struct lives on while it is referenced. */
+    /* Is called when the stream has ended, answered or not. It is also called when the stream
+     * turns out to be for an HTTP route and not for this handler. The struct lives on while it
+     * is referenced. */
     void (*closed)(struct http2_stream *stream);
 };
 
@@ -128,8 +131,9 @@ struct http2_limits {
     /* The time in which the headers must arrive, and the body unless it is taken in pieces. The
      * default is 30,000. */
     uint32_t request_ms;
-    /* A client that is silent for the interval gets a ping, and must answer within the timeout. Both count in whole
-     * seconds. Without one of them, the server sends no pings. */
+    /* A client that is silent for ping_interval_ms gets a ping, and must answer within
+     * ping_timeout_ms. Both are measured in whole seconds. If either is 0, the server sends no
+     * pings. */
     uint32_t ping_interval_ms, ping_timeout_ms;
     /* The least time between a client's pings. By default it may ping at any rate. */
     uint32_t ping_gap_ms_min;
@@ -144,9 +148,11 @@ struct http2_counters {
 };
 
 /* Creates a server, which does not listen yet. `limits` may be NULL. `handler` and `logger` are
- * borrowed until http2_free(). `http1` gets the port's connections that speak HTTP/1, and is closed
- * together with this server, but not freed. If it is NULL, such clients get an error. Errors:
- * NOMEM. */
+ * borrowed until http2_free(). Errors: NOMEM.
+ *
+ * `http1` gets the port's connections that speak HTTP/1. It is closed together with this server,
+ * but not freed. If `http1` is NULL, such clients get an error.
+ */
 int http2_open(struct http2_server **ret_server, uv_loop_t *loop,
                const struct http2_handler *handler, struct http1_server *http1,
                const struct http2_limits *limits, const struct logger *logger);
@@ -160,9 +166,10 @@ int http2_listen(struct http2_server *server, const char *host, uint16_t port,
  * handler. */
 void http2_flush(struct http2_server *server);
 
-/* Stops accepting, sends GOAWAY to the clients, lets open streams end for at most grace_ms, then
- * closes. A client that is still receiving an answer gets up to HTTP_PORT_GRACES_MAX times as long.
- * closed(context) is called from the loop when no connection is left. */
+/* Begins to close the server. It stops accepting, and sends GOAWAY to the clients. Open streams
+ * get at most grace_ms to end. A client that is still receiving an answer gets up to
+ * HTTP_PORT_GRACES_MAX times as long. closed(context) is called from the loop when no connection
+ * is left. */
 void http2_close(struct http2_server *server, uint32_t grace_ms, void (*closed)(void *context),
                  void *context);
 
@@ -180,10 +187,10 @@ void http2_log_refused(struct http2_server *server, const struct channel_peer *p
  * are empty. */
 const struct channel_peer *http2_stream_peer(const struct http2_stream *stream);
 
-/* Gives the answer, once: headers, what is in stream->out, trailers if there are any. headers are
- * borrowed for the call. trailers live as long as
- * the stream. If the request is not whole yet, the rest of it is not wanted: the stream is reset
- * after the answer. */
+/* Gives the stream's whole answer: the headers, the body in stream->out, and any trailers. Call
+ * it only once. `headers` is borrowed for the call, but `trailers` must live as long as the
+ * stream. If the request is still arriving, the stream is reset after the answer, because the
+ * rest is not needed. */
 void http2_answer(struct http2_stream *stream, const struct http2_field *headers, size_t count,
                   const struct http2_field *trailers, size_t trailer_count);
 
@@ -198,24 +205,25 @@ void http2_offer(struct http2_stream *stream);
 /* Drops the request's body: it is not needed any more. */
 void http2_forget_request(struct http2_stream *stream);
 
-/* Returns true if the budget has room for an inflated body. If not, the stream is offered again
- * when it has. */
+/* Returns true if the memory budget has room for decompressing a body. If not, handler.request()
+ * is called again for the stream once there is room. */
 bool http2_may_inflate(struct http2_stream *stream);
 
 /* Replaces the request's body with its inflated form. Returns false if memory runs out. */
 bool http2_replace_request(struct http2_stream *stream, const uint8_t *data, size_t size);
 
-/* Counts work that the size of a request does not show. When the connection has spent its share of this
- * turn of the loop, its requests wait for the next one. */
+/* Charges the connection for work that the size of a request does not show, such as
+ * decompression. A connection may use only a certain amount of work in one turn of the loop.
+ * After that, its requests wait for the next turn. */
 void http2_charge(struct http2_stream *stream, size_t bytes);
 bool http2_turn_is_spent(const struct http2_stream *stream);
 
 /* ---- requests and answers in pieces ---- */
 
-/* Call this from handler.head() to get the request while it is still arriving. Whenever the stream
- * has a turn, handler.request() takes from stream->in what it can and drops it with
- * http2_drop_part(). While a turn is awaited, or the stream is paused, the client can send no more
- * than its window. */
+/* Call this from handler.head() to get the request piece by piece, while it is still arriving.
+ * In each call, handler.request() takes what it can from stream->in, and removes those bytes
+ * with http2_drop_part(). While the stream waits for that call, or is paused, the client can
+ * send no more than its window. */
 void http2_take_parts(struct http2_stream *stream);
 void http2_drop_part(struct http2_stream *stream, size_t size);
 void http2_pause(struct http2_stream *stream, bool paused);
@@ -225,8 +233,8 @@ void http2_answer_begin(struct http2_stream *stream, const struct http2_field *h
                         size_t count);
 
 /* Reserves room for a piece in stream->out. The caller fills it, and sends it with
- * http2_answer_more(). Errors: NOMEM; FULL: too much is unsent, and the stream is offered when
- * there is room. */
+ * http2_answer_more(). Errors: NOMEM; FULL: too much is unsent. After FULL, handler.request() is
+ * called again once there is room. */
 int http2_answer_room(struct http2_stream *stream, size_t size, size_t unsent_bytes_max,
                       uint8_t **ret_room);
 void http2_answer_more(struct http2_stream *stream, size_t size);

@@ -6,8 +6,8 @@
  *     http2_answer_more()    DATA x N
  *     http2_answer_end()     trailers
  *
- * A body stays in stream->out until http2_send.c takes it. The sent part of an answer in pieces is
- * dropped when nothing else is left, or when it is larger than the rest.
+ * A body stays in stream->out until http2_send.c takes it. For an answer in pieces, the bytes that were
+ * sent are removed from that buffer once they make up at least half of it.
  */
 #include "http2_connection.h"
 

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* http2_connection.c -- moves bytes between a socket and the frames, and hands whole requests to the handler.
+/* http2_connection.c -- moves bytes between a socket and the frames, and hands whole requests to
+ * the handler.
  *
- * Writing: frames are collected in one buffer that all connections share, and offered to the kernel at
- * once. Bytes that it does not take are copied and written later; until then no more frames are collected,
- * so a connection holds one such copy at most. While the socket is full and the writer's queue is long (answers
- * to pings, resets), the connection is not read either.
+ * For writing, frames are collected in one buffer that all connections share, and offered to the
+ * kernel at once. Bytes that the kernel does not take are copied, and written later. Until then
+ * the connection collects no more frames, so it holds at most one such copy.
+ *
+ * If the socket is full, and many answers to pings or resets have piled up in the writer's
+ * queue, the connection is not read either.
  */
 #include "http2_connection.h"
 
@@ -29,8 +32,9 @@ static struct http2_connection *http2_connection_of(void *handle)
 
 /* ---- passing requests to the handler ---- */
 
-/* Returns false while too many bytes of answers are unread, so that new requests wait. One answer
- * at a time is always allowed. */
+/* Returns true if the connection may serve another request. It may not while the client, or all
+ * clients together, have left too many bytes of answers unread. A connection without an unread
+ * answer may always serve one. */
 static bool may_answer(const struct http2_connection *connection)
 {
     const struct http2_server *server = connection->server;
@@ -152,8 +156,8 @@ static void http2_connection_pace_reading(struct http2_connection *connection);
 static void http2_connection_take_in(struct http2_connection *connection, const uint8_t *bytes,
                                      size_t size)
 {
-    /* Update the loop's time. The turn may have begun before these bytes were sent, and the
-     * deadlines of calls would then end too early. */
+    /* Update the loop's cached time. The turn may have begun before the client sent these bytes.
+     * With that old time, the deadlines of new calls would expire too early. */
     uv_update_time(connection->server->loop);
     connection->pings.silent_ticks = 0;
     http2_receive(connection, bytes, size);
@@ -161,8 +165,8 @@ static void http2_connection_take_in(struct http2_connection *connection, const 
         http2_send_unblock(connection);
     connection->has_wider_windows = false;
     http2_flow_renew_connection(connection);
-    /* Requests are handed on now and not at the flush, so that the node can order and store
-     * them in this turn. */
+    /* Pass the requests to the handler now, and not only at the flush. The node can then propose
+     * them and write them to its journal in this same turn. */
     hand_on(connection);
     http2_server_note_dirty(connection->server, connection);
     if (connection->writer.frame_count > HTTP2_QUEUED_FRAMES_MAX)
@@ -214,9 +218,10 @@ static void http2_connection_on_shut(uv_shutdown_t *shutdown, int status)
         http2_connection_close(connection);
 }
 
-/* Closes the connection, or only its sending side while the client may have unread answers. A
- * closed socket answers any frame of the client, such as a WINDOW_UPDATE, with a TCP reset, which
- * would discard those answers. */
+/* Closes a connection that has nothing more to do. If the server is closing and the client may
+ * still have unread answers, only the sending side is shut down. A fully closed socket would
+ * answer the client's next frame, such as a WINDOW_UPDATE, with a TCP reset, and that would
+ * discard the unread answers. */
 static void take_leave(struct http2_connection *connection)
 {
     bool was_bulk = connection->bulk_ms != 0 &&
@@ -245,8 +250,8 @@ void http2_connection_flush(struct http2_connection *connection)
         send_frames(connection);
     if (!connection->failed)
         http2_connection_pace_reading(connection);
-    /* A broken connection closes once its GOAWAY is written, or if the socket has no room for
-     * it. */
+    /* A connection whose client has broken the protocol is closed once its GOAWAY is written, or
+     * at once if the socket has no room for the GOAWAY. */
     if (connection->failed || (connection->broken && (connection->writing != NULL ||
                                                       !http2_send_has_frames(connection)))) {
         http2_connection_close(connection);

@@ -60,15 +60,17 @@ struct http2_server {
     uint64_t hash_factor;
     struct http1_server *http1; /* takes HTTP/1.1 on the same port; NULL: it is refused */
     struct http_port port;
-    /* This part keeps the loop from sleeping while the list `dirty` is not empty. The port and
-     * http1 each have a hold on it. */
+    /* Keeps the loop from sleeping while the list `dirty` is not empty. While the server closes,
+     * `port` and `http1` each hold this loop_part until they have closed. */
     struct loop_part part;
     struct list_link newcomers;   /* connections that have sent no preface yet, oldest first */
     struct list_link connections; /* connections that have sent their preface */
     struct list_link dirty;       /* connections with frames to write or requests to hand on */
     struct list_link stalled;     /* connections with requests that the handler has no room for */
     struct list_link gone;        /* connections that their clients have closed */
-    uint64_t releases;            /* answers and streams released so far */
+    /* Counts the answers given and the streams freed so far. Each may make room for a stalled
+     * request. */
+    uint64_t releases;
     /* the value of `releases` when the stalled requests were last offered */
     uint64_t releases_then;
     uint64_t asked_ms;            /* when the stalled requests were last offered */
@@ -89,8 +91,10 @@ struct http2_server {
 /* The state of a connection's pings. Silence is counted in checks of HTTP2_TICK_MS (ticks) and not
  * by the clock, so that a stall of the server does not count against its clients. */
 struct http2_pings {
-    uint32_t silent_ticks;   /* ticks since the client's last byte */
-    uint32_t strikes;        /* early pings of the client since it last got a part of an answer */
+    uint32_t silent_ticks; /* ticks since the client's last byte */
+    /* Counts the pings that the client has sent too early, since it last got a part of an
+     * answer. */
+    uint32_t strikes;
     uint64_t client_ping_ms; /* when the client last pinged; 0: never */
     bool has_sent_answer;    /* a part of an answer was sent since the client's last ping */
 };
@@ -107,7 +111,8 @@ struct http2_connection {
     uint32_t bucket_count;
     /* The highest stream id that the client has used, and the highest that was not refused. */
     int32_t last_id, last_taken_id;
-    /* The connection's window for sending, and the initial one of each new stream. */
+    /* The connection's flow-control window for sending, and the window with which each new
+     * stream starts. */
     int64_t send_window, first_send_window;
     struct list_link sending[HTTP2_SEND_LISTS];
     struct list_link link;
@@ -137,7 +142,8 @@ struct http2_connection {
     bool greeted;
     bool block_ends_stream; /* the arriving headers end their stream */
     bool has_wider_windows; /* SETTINGS in this read have enlarged the windows */
-    bool is_told_to_go;     /* a GOAWAY was sent, so it closes with its last stream */
+    /* The client has sent GOAWAY, so the connection closes with its last stream. */
+    bool is_told_to_go;
     bool reading;
     bool is_narrowed; /* the streams' windows are reduced; see http2_flow.c */
     bool is_leaving;  /* everything is sent, and the client should close first */

@@ -1,19 +1,20 @@
 /* SPDX-License-Identifier: MIT */
 /* http2_flow.c -- flow control: sets the windows so that the bodies of requests stay within the
- * port's memory budget.
+ * port's memory budget (request_budget.h). A connection goes through these states:
  *
- *     WIDE --its account is over--> NARROWING --the client's ACK--> NARROW --a calm second--> WIDE
+ *     WIDE --it uses too much memory--> NARROWING --the client's ACK--> NARROW --a calm second--> WIDE
  *
- * WIDE: each stream has a large window, and received bytes are returned to it. A request needs no round trip.
+ * WIDE: each stream has a large window, which is renewed as bytes arrive. A request needs no extra round trip.
  *
- * NARROWING: SETTINGS have reduced the windows of all streams to BUDGET_FREE_BYTES. The client may send the rest of
- * the connection's window before it learns of that. So this window is not renewed, and the connection is read only
- * when the budget has room for all of it.
+ * NARROWING: the server has sent SETTINGS that reduce the windows of all streams to BUDGET_FREE_BYTES. Until the client
+ * has seen them, it may still use up the connection's window. So the connection's window is not renewed, and the socket
+ * is read only when the budget has room for that whole window.
  *
- * NARROW: a stream with a larger message waits for a grant, and then gets a window for the whole message.
+ * NARROW: a stream whose message exceeds its small window waits until the budget grants room for the whole message.
+ * It then gets a window of that size.
  *
- * The connection's window alone cannot do this work. gRPC sends its streams in turns, so they would all stop half
- * way, and none would ever free its memory.
+ * Limiting only the connection's window would cause a deadlock. gRPC interleaves its streams, so they would all stop
+ * half way, and none would ever complete and free its memory.
  */
 #include "http2_connection.h"
 
@@ -64,9 +65,9 @@ static void flow_on_granted(struct budget_claim *claim)
     http2_flow_pace(stream);
 }
 
-/* Renews a stream's window in the state NARROW (see above), or makes it wait for room in the
- * budget. The window has one byte more than the message, because some clients send no END_STREAM
- * without a window. */
+/* Renews a stream's window while the connection is in the state NARROW, or makes the stream wait
+ * for room in the budget. The window has one byte more than the message, because some clients
+ * send no END_STREAM while their window is 0. */
 static void flow_pace_narrow(struct http2_stream *stream)
 {
     size_t granted = budget_claim_granted(&stream->claim);
@@ -87,8 +88,8 @@ static void flow_pace_narrow(struct http2_stream *stream)
     }
 }
 
-/* A wide window is renewed only after a quarter of it is used, so most requests need no
- * WINDOW_UPDATE. */
+/* In the state WIDE, a stream's window is renewed only after a quarter of it is used. So most
+ * requests need no WINDOW_UPDATE. */
 void http2_flow_pace(struct http2_stream *stream)
 {
     const struct http2_connection *connection = stream->connection;
@@ -197,8 +198,8 @@ bool http2_flow_keep(struct http2_stream *stream, const uint8_t *data, size_t si
     return true;
 }
 
-/* The memory is freed only at the next flush, because the handler that answers may still be reading
- * the body. */
+/* The buffer is freed only at the next flush, because the handler may still be reading the body
+ * while it answers. */
 void http2_forget_request(struct http2_stream *stream)
 {
     assert(stream->connection != NULL);
@@ -259,7 +260,8 @@ void http2_drop_part(struct http2_stream *stream, size_t size)
 
 /* ---- once a second ---- */
 
-/* Returns true if the stream has memory of the budget, and only its client can free it. */
+/* Returns true if the stream holds memory of the budget, and cannot free it until its client
+ * sends or reads more. */
 static bool flow_awaits_client(const struct http2_stream *stream)
 {
     if (stream->claim.bytes == 0 || budget_claim_waits(&stream->claim))
@@ -282,8 +284,9 @@ static bool flow_is_stalled(struct http2_connection *connection)
     return budget_account_check_stall(&connection->account, is_awaited);
 }
 
-/* Refuses the streams that a stalled client holds up. Its streams that wait for room in the budget
- * end too, because each would stall once it had that room. */
+/* Refuses the streams that hold memory while they wait for a stalled client. That client's
+ * incomplete requests that still wait for room in the budget are refused too, because each would
+ * stall once it had that room. */
 static void flow_refuse_stalled(struct http2_connection *connection)
 {
     for (struct list_link *link = connection->streams.next; link != &connection->streams;

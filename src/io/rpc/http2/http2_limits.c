@@ -8,12 +8,14 @@
 
 /* HTTP/2 adds this to the size of each header field. */
 #define HEADER_OVERHEAD_BYTES 32u
-/* A client may reset this many unanswered requests more than it may have open. RESETS_PER_MS of
- * them are forgiven in each millisecond. */
+/* Limits how many unanswered requests a client may reset. The limit is the number of streams
+ * that it may have open, plus RESETS_SPARE. The client's count of resets falls by RESETS_PER_MS
+ * in each millisecond. */
 #define RESETS_SPARE 10000u
 #define RESETS_PER_MS 2u
-/* Each new stream and each DATA frame of an answer allows the client this many control frames: two
- * WINDOW_UPDATEs, a PING that measures the link, and one that ends the stream. */
+/* A client may send this many extra control frames for each new stream, and for each DATA frame
+ * of an answer. That covers two WINDOW_UPDATEs, a PING that measures the link, and a frame that
+ * ends the stream. */
 #define EARNED_FRAMES 4u
 /* A client earns one more control frame for this many bytes of an answer, because it may renew its
  * windows after each small read. */
@@ -66,8 +68,9 @@ void http2_limit_control_frame(struct http2_connection *connection)
         limit_exceeded(connection, "frames without a request in one second", limit);
 }
 
-/* Counts a reset, and ends the connection after too many. A client may cancel all of its calls at
- * once, and any number of calls whose answers have begun. */
+/* Counts a client's reset of a stream, and ends the connection after too many. The limit is high
+ * enough for a client to cancel all of its open calls at once. A reset does not count if the
+ * stream's answer has begun. */
 void http2_limit_reset(struct http2_stream *stream)
 {
     struct http2_connection *connection = stream->connection;
@@ -87,9 +90,10 @@ void http2_limit_reset(struct http2_stream *stream)
                        RESETS_PER_MS * 1000);
 }
 
-/* Returns false if the connection has its maximum of streams. That also ends the connection, unless
- * the client has not acknowledged the limit yet, or may count a stream as closed whose end is
- * queued. */
+/* Returns false if the connection already has its maximum of streams. A client that exceeds the
+ * limit also loses its connection, except in two cases where it may not know better. It may not
+ * have acknowledged the SETTINGS with the limit yet. Or it may regard a stream as closed while
+ * that stream's end is still queued here. */
 bool http2_limit_streams(struct http2_connection *connection)
 {
     uint32_t limit = connection->server->limits.connection_streams_max;
@@ -113,8 +117,8 @@ void http2_limit_header(struct http2_stream *stream, size_t size)
         limit_exceeded(connection, "headers in one request", limits->header_count_max);
 }
 
-/* Restarts a request's time limit, because the time for which the server has held the client back
- * is not the client's fault. */
+/* Restarts a request's time limit after the server has made the client wait. That wait must not
+ * count against the client. */
 void http2_limit_restart_time(struct http2_stream *stream)
 {
     struct http2_server *server = stream->connection->server;
@@ -126,8 +130,8 @@ void http2_limit_restart_time(struct http2_stream *stream)
     list_append(&server->arriving, &stream->arriving_link);
 }
 
-/* Handles the requests that have not arrived in time. Unfinished headers end their whole
- * connection, which they block. An unfinished body fails only its request. */
+/* Handles the requests that have not arrived in time. A late body fails only its request. Late
+ * headers end the whole connection, because no other frame can come until they are complete. */
 void http2_limit_time(struct http2_server *server, uint64_t now_ms)
 {
     while (!list_alone(&server->arriving)) {

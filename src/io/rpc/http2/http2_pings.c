@@ -1,15 +1,17 @@
 /* SPDX-License-Identifier: MIT */
 /* http2_pings.c -- pings in both directions, by the rules of gRPC's servers.
  *
- * The probes of TCP end at a proxy, but a ping goes through to the client. So it keeps an idle connection open in the proxy, and
- * finds a client that has vanished behind it.
+ * TCP keep-alive probes end at a proxy, but an HTTP/2 ping goes through to the client. So pings
+ * keep the proxy from closing an idle connection, and they detect a client that has vanished
+ * behind the proxy.
  */
 #include "http2_connection.h"
 
 /* A client may ping too early this many times, before its connection is closed. */
 #define STRIKES_MAX 2u
 
-/* A client without a call may ping only at this interval, which is TCP's usual one for probes. */
+/* A client without a call may ping only at this interval, which is the usual one of TCP
+ * keep-alive. */
 #define IDLE_GAP_MS (2u * 3600 * 1000)
 
 static uint32_t pings_ticks(uint32_t ms)
@@ -27,7 +29,8 @@ void http2_pings_tick(struct http2_connection *connection)
     if (limits->ping_interval_ms == 0 || limits->ping_timeout_ms == 0 || connection->closing ||
         connection->failed)
         return;
-    if (!connection->reading) { /* the server holds the client back, and would not see an answer */
+    /* The server is not reading this socket, so it would not see the answer to a ping. */
+    if (!connection->reading) {
         connection->pings.silent_ticks = 0;
         return;
     }
@@ -44,8 +47,9 @@ void http2_pings_tick(struct http2_connection *connection)
     }
 }
 
-/* Counts the client's ping against it if it is too early. A ping after a part of an answer never
- * is, because gRPC's clients measure the link with a ping whenever data arrive. */
+/* Counts a strike against the client if its ping comes too early. A ping is never too early if a
+ * part of an answer was sent since the last one, because gRPC's clients measure the link with a
+ * ping whenever data arrive. */
 static void pings_count_strike(struct http2_connection *connection)
 {
     struct http2_pings *pings = &connection->pings;
@@ -68,7 +72,7 @@ void http2_pings_answer(struct http2_connection *connection, const uint8_t *payl
     if (connection->server->limits.ping_gap_ms_min == 0)
         return;
     pings_count_strike(connection);
-    /* gRPC's clients know the text below, and then ping less often. */
+    /* gRPC's clients recognize the text "too_many_pings", and then ping less often. */
     if (connection->pings.strikes > STRIKES_MAX)
         http2_connection_break(connection, NGHTTP2_ENHANCE_YOUR_CALM, "too_many_pings");
 }

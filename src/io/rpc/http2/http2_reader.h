@@ -55,8 +55,8 @@ struct http2_event {
 struct http2_reader {         /* all zero at first */
     struct http2_frame frame; /* the frame that the event belongs to */
     uint32_t left;            /* the payload that remains, without the padding */
-    uint32_t padding;         /* for DATA, this includes the byte that announces it */
-    int32_t block_id;         /* the stream whose CONTINUATION must come; 0: none */
+    uint32_t padding; /* The size of the padding. For DATA, this includes the Pad Length byte. */
+    int32_t block_id; /* the stream whose CONTINUATION must come; 0: none */
     uint8_t state, gathered;
     bool has_settings;
     uint8_t bytes[HTTP2_HEAD_BYTES];

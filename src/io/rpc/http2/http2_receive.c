@@ -3,18 +3,19 @@
  *
  * The life of a stream:
  *
- *     HEADERS         begin, header x N, head      in: empty
- *     DATA            body                         in grows
- *     END_STREAM      whole, to the ready list
- *     its turn        request                      the handler fills out, then http2_answer
- *     out is sent     trailers, END_STREAM
- *     closed          closed; the object goes back to the pool with its last reference
+ *     event           calls of the handler         effect
+ *     HEADERS         begin, header x N, head      `in` is empty
+ *     DATA            body                         `in` grows
+ *     END_STREAM      whole                        the stream joins the ready list
+ *     its turn        request                      the handler fills `out`, and calls http2_answer()
+ *     `out` is sent                                trailers and END_STREAM follow
+ *     the end         closed                       the object goes back to the pool with its last reference
  *
- * A peer may reset a stream at any of these points. The memory that it can occupy is bounded: streams
+ * A client may reset a stream at any of these points. The memory that a client can occupy is bounded: streams
  * and header bytes have limits, and bodies have a budget (http2_flow.c).
  *
- * nghttp2 decodes the header fields, and nobody checks them here: the handler checks those that it uses. The authority
- * that etcdctl sends is a whole URL.
+ * nghttp2 decodes the header fields. They are not validated here; the handler checks those that it uses. For
+ * example, etcdctl sends a whole URL as its :authority.
  */
 #include "http2_connection.h"
 

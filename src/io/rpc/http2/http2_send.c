@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: MIT */
 /* http2_send.c -- decides which frames of a connection are sent next.
  *
- * First comes the writer's queue, so a stream's HEADERS precede its DATA. A stream with work is in one of these lists:
+ * The frames in the writer's queue (http2_writer.h) go first, so a stream's HEADERS precede its DATA. A stream that has
+ * something to send is in one of these lists:
  *
- *     ENDING    it has no more of a body, and needs no window
- *     SMALL     it has a body; such streams take turns, frame by frame
- *     BULK      likewise, but only while no small one waits. Otherwise a page of a list, or a snapshot, would hold up the
- *               answers to all later writes on its connection.
- *     BLOCKED   its own window is shut
+ *     ENDING    its body is sent, and only its end remains, which needs no window
+ *     SMALL     it has body bytes to send; such streams take turns, frame by frame
+ *     BULK      like SMALL, for large answers. They are served only while SMALL is empty. Otherwise a page of keys, or a
+ *               snapshot, would hold up the answers to all later writes on its connection.
+ *     BLOCKED   its flow-control window is used up
  *
- * Streams close only here and when a frame arrives, so never within a call of their handler.
+ * A stream is closed only in this file, or when a frame arrives. So it never closes within a call of its handler.
  */
 #include "http2_connection.h"
 
@@ -71,9 +72,10 @@ bool http2_send_has_frames(const struct http2_connection *connection)
     return !http2_writer_is_empty(&connection->writer) || next_stream(connection) != NULL;
 }
 
-/* Writes the end of an answer, and closes the stream if possible. If the client is still sending,
- * an answer that ends with headers is followed by a reset. After DATA, the reset is left to the
- * time limits of http2_web_call.c. */
+/* Writes the end of an answer, and closes the stream if possible. A client that is still sending
+ * its request must also be stopped with an RST_STREAM. If the answer ends with a HEADERS frame,
+ * that reset follows at once. If it ends with DATA, http2_web_call.c sends the reset after a
+ * delay. */
 static void end_stream(struct http2_stream *stream)
 {
     struct http2_writer *writer = &stream->connection->writer;
@@ -100,7 +102,7 @@ static void note_drained(struct http2_stream *stream)
 {
     size_t left = unsent_bytes(stream);
 
-    /* Each idle stream may keep 1/1024 of the total limit as its buffer. */
+    /* When all is sent, the stream may keep a buffer of up to 1/1024 of answer_bytes_max. */
     if (left == 0) {
         byte_buffer_reset(&stream->out, stream->connection->server->limits.answer_bytes_max / 1024);
         stream->out_sent = 0;

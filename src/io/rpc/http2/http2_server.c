@@ -5,10 +5,12 @@
  *
  *     timers -> prepare: http2_flush() -> wait for events, read -> closing -> timers ...
  *
- * A connection that becomes dirty after the flush keeps the loop awake, so that the next flush comes at
- * once. Requests that found no room are offered again at the flush after an answer or a stream was
- * released, or some milliseconds later. They do not keep the loop awake: room comes from a completion,
- * which wakes the loop itself.
+ * If a connection gets new output or requests after the flush, it keeps the loop awake, so that the next
+ * flush comes at once.
+ *
+ * A request for which the handler had no room is stalled. It is offered again at the first flush after an
+ * answer was given or a stream was freed, or else some milliseconds later. Stalled requests do not keep
+ * the loop awake, because room appears only when another request completes, and that wakes the loop.
  */
 #include "http2_connection.h"
 
@@ -144,7 +146,8 @@ void http2_server_note_stalled(struct http2_server *server, struct http2_connect
     list_append(&server->stalled, &connection->turn_link);
 }
 
-/* The connection is closed in a later turn: ten thousand clients may go at once. */
+/* Queues a connection whose client has gone, to be closed in a later turn. Ten thousand clients
+ * may go at once, and closing them all in one turn would stall the loop. */
 void http2_server_note_gone(struct http2_server *server, struct http2_connection *connection)
 {
     if (connection->closing)
@@ -164,9 +167,10 @@ static void close_gone(struct http2_server *server)
         loop_part_stay_awake(&server->part, true);
 }
 
-/* Returns true if stalled requests may find room now, because something was released or some time
- * has passed since they were offered. Offering them may itself wake the loop, so an offer in each
- * turn would keep it spinning. */
+/* Returns true if the stalled requests should be offered to the handler again. That is the case
+ * if an answer was given or a stream freed since the last offer, or if HTTP2_STALLED_MS have
+ * passed. They are not offered in every turn, because an offer may itself wake the loop, which
+ * would then spin. */
 static bool may_find_room(struct http2_server *server)
 {
     uint64_t now_ms = uv_now(server->loop);
@@ -183,7 +187,8 @@ void http2_flush(struct http2_server *server)
     struct list_link turn;
 
     list_init(&turn);
-    /* Offer the stalled requests first, or the others would take all room. */
+    /* Offer the stalled requests first. Otherwise newer requests would take all the room that
+     * the handler has. */
     if (may_find_room(server))
         list_move_all(&turn, &server->stalled);
     list_move_all(&turn, &server->dirty);
@@ -195,8 +200,9 @@ void http2_flush(struct http2_server *server)
     request_budget_turn(&server->budget);
 }
 
-/* Starts requests and flushes. If a handler has run, another turn follows at once, because it may
- * have left work for parts of the loop whose turn is over. */
+/* Starts the plain HTTP requests that are ready, and then flushes. If a handler has run, the
+ * next turn follows at once. The handler may have left work for a part of the loop that has
+ * already run in this turn. */
 static void http2_server_on_turn(void *context)
 {
     struct http2_server *server = context;

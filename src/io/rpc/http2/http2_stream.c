@@ -99,8 +99,9 @@ void http2_stream_reset(struct http2_stream *stream, uint32_t code)
     http2_server_note_dirty(stream->connection->server, stream->connection);
 }
 
-/* Ends a request whose body is not kept. Clients repeat a call after REFUSED_STREAM, so a stream whose first parts
- * were handed on gets another code. */
+/* Refuses a request, drops its body, and resets its stream. The code is usually REFUSED_STREAM,
+ * which tells the client that it may safely repeat the call. A stream that is taken in parts
+ * gets another code, because the handler may already have acted on some parts. */
 void http2_stream_refuse(struct http2_stream *stream, const char *reason)
 {
     http2_log_refused(stream->connection->server, &stream->connection->peer, reason);
@@ -178,8 +179,8 @@ void http2_stream_ref(struct http2_stream *stream)
     stream->refs++;
 }
 
-/* The connection holds a reference of its own, so an operation never releases the last one of a live
- * stream. */
+/* The connection holds a reference to each open stream. So the last reference can only be
+ * dropped after the stream has closed. */
 void http2_stream_unref(struct http2_stream *stream, struct http2_server *server)
 {
     assert(stream->refs > 0);

@@ -2,13 +2,13 @@
 /* http2_web.h -- serves plain HTTP requests (http_call.h) over HTTP/2. It is private to the HTTP/2
  * server.
  *
- *     http2_web_head.c     collects and checks the headers of a request that is not claimed
+ *     http2_web_head.c     collects and checks the headers of a request that gRPC has not claimed
  *     http2_web_call.c     a call from its headers to its end; time limits
  *     http2_web_client.c   decides when a whole request gets to its handler
  *     http2_web_answer.c   answers and streams
  *
- * A call lives until its stream is closed and its handler does not keep it. So it may outlive the connection
- * and the server, and owns its headers.
+ * A call is freed once its stream is closed and its handler no longer keeps it. So a call may outlive the connection
+ * and the server, and therefore owns its headers.
  */
 #ifndef DECREE_RPC_HTTP2_WEB_H
 #define DECREE_RPC_HTTP2_WEB_H
@@ -28,8 +28,9 @@ struct http2_web {
 
 #define HTTP2_METHOD_BYTES_MAX 32u
 
-/* The headers that are arriving on a connection. The gRPC handler claims most requests by their
- * path, and only the method comes before that. So those requests need no allocation here. */
+/* The headers that are arriving on a connection. The gRPC handler claims most requests as soon
+ * as it sees their path. Only the method comes before the path, and it has a fixed buffer here.
+ * So those requests cause no allocation. */
 struct http2_web_head {
     uint8_t method[HTTP2_METHOD_BYTES_MAX];
     size_t method_size; /* 0: none, or too long */

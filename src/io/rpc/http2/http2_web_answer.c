@@ -41,7 +41,8 @@ static void answer_head_init(struct answer_head *head, const struct http_call *c
         head->fields[head->count++] = field_of(call->added[i].name, call->added[i].value);
 }
 
-/* Frees the request's body at once, because no limit counts its memory from here on. */
+/* Frees the request's body at once. The memory budget stops counting the body here, so its
+ * memory must not linger. */
 static void web_call_end_request(struct http2_web_call *call)
 {
     http2_forget_request(call->stream);

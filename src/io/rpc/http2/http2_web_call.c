@@ -7,8 +7,8 @@
 
 #include "wipe.h"
 
-/* A client that is refused while it sends gets this time before its stream is reset: some clients drop an
- * answer that comes together with a reset. */
+/* If a request is refused while the client is still sending it, the stream is reset only after
+ * this time. Some clients drop an answer that comes together with a reset. */
 #define LINGER_MS 1000u
 
 static struct http2_web_call *web_call_new(struct http2_stream *stream)
@@ -116,8 +116,8 @@ static void web_on_body(struct http2_stream *stream)
     http_call_fail(call, 413, text);
 }
 
-/* Moves a whole request to its client's own queue, so that it holds up no gRPC request in the ready
- * list. */
+/* Moves a complete request from the connection's ready list to a separate queue for plain HTTP,
+ * so that it holds up no gRPC request. */
 static void web_on_whole(struct http2_stream *stream)
 {
     struct http2_web_call *call = stream->web_call;

@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: MIT */
-/* http2_web_client.c -- decides when a whole request gets to its handler.
+/* http2_web_client.c -- decides when a complete plain HTTP request goes to its handler.
  *
- * One read can bring thousands of requests, and each may be costly. So the connections take turns, one
- * request each, for a bounded time in each turn of the loop. A connection is passed over while its answers
- * are unread, or while many of its calls are working: each may hold a large answer until its end. A reset
- * does not end the work, so such a call counts until its handler resumes it.
+ * One read can bring thousands of requests, and each may be costly. So the connections are
+ * served round-robin, one request each, for a bounded time in each turn of the loop.
  *
- * Watches and locks may last for ever. No request can wait for their end, so calls beyond their limit are
- * refused.
+ * A connection is skipped while its answers are unread. It is also skipped while handlers are
+ * working on many of its calls, because each such call may hold a large answer. A call that the
+ * client has reset still counts until its handler resumes it, because the reset does not stop
+ * the work.
+ *
+ * Watches and locks may last for ever, so a request cannot wait for one of them to end. If a
+ * connection has too many of those, further calls are refused instead.
  */
 #include "http2_connection.h"
 

@@ -3,8 +3,8 @@
  *
  *     call.head:  method NUL  path NUL  name NUL value NUL ... NUL
  *
- * The authority is the first header, "host", and so hides a header of that name. HTTP/2 may split the cookie
- * header; its parts are joined (RFC 9113, 8.2.3).
+ * The :authority field is stored as the first header, under the name "host". It thus takes precedence over a
+ * real Host header. HTTP/2 may split the cookie header; its parts are joined (RFC 9113, 8.2.3).
  */
 #include "http2_web.h"
 #include "wipe.h"

@@ -160,8 +160,10 @@ static uint8_t *put_field(struct http2_writer *writer, uint8_t *at, const struct
     return put_literal(at, FIELD_LITERAL, field);
 }
 
-/* Splits a header block into frames. The block starts after the room for one frame header. Its
- * later parts move towards the end, last first, to make room for their headers. */
+/* Splits a header block into a HEADERS frame and CONTINUATION frames, in place, and returns
+ * their total size. The block starts in `frames` after the room for one frame header. Its later
+ * parts are moved towards the end to make room for their own frame headers, beginning with the
+ * last part. */
 static size_t cut_block(uint8_t *frames, size_t size, int32_t id, uint8_t first_flags)
 {
     const size_t part_max = HTTP2_PAYLOAD_BYTES_MAX, whole = HTTP2_HEAD_BYTES + part_max;

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /* http2_writer.h -- the queue of all frames but DATA that a connection has to send. It is pure.
  *
- * Header fields are written as literals (RFC 7541, 6.2.2), except for the three that every successful gRPC answer
- * has. These take one byte each from the second answer on. So blocks must leave in the order in which they were
- * queued.
+ * Header fields are written as literals (RFC 7541, 6.2.2), except for the three that every
+ * successful gRPC answer has. The first answer enters those three into the client's HPACK table,
+ * and later answers refer to each with one byte. So header blocks must be sent in the order in
+ * which they were queued.
  *
- * Without memory, bytes.failed is set and the connection must end. All zero is an empty queue.
+ * If memory runs out, bytes.failed is set, and the connection must end. A struct that is all
+ * zero is an empty queue.
  */
 #ifndef DECREE_RPC_HTTP2_WRITER_H
 #define DECREE_RPC_HTTP2_WRITER_H
@@ -33,8 +35,8 @@ struct http2_writer {
     struct byte_buffer bytes;
     size_t taken;
     uint32_t frame_count; /* the frames added since the queue was last empty */
-    /* For each of the usual gRPC fields, the order in which it entered the client's HPACK table,
-     * from 1. It is 0 if the field is not in the table. */
+    /* For each of the three usual gRPC fields, this says whether it entered the client's HPACK
+     * table first (1), second or third. It is 0 if the field is not in the table. */
     uint8_t places[HTTP2_TABLE_FIELDS];
     uint8_t place_count;
     bool has_no_table, owes_table_size;

@@ -47,8 +47,9 @@ struct protobuf_json_style {
     bool keeps_wrapped_names; /* writes "name_of_the_field" in the wrapper instead */
 };
 
-/* Prints one value, which lies at `value` as it does in a message. Returns 0, or NOMEM when only a part was
- * printed; errors of the stream are in ferror(). */
+/* Prints one value. `value` points to it, in the form that it has as a field of a protobuf-c
+ * message. Returns 0, or NOMEM if only a part was printed. Errors of the stream show only in
+ * ferror(). */
 int protobuf_json_print(FILE *stream, ProtobufCType type, const void *value,
                         const struct protobuf_json_style *style);
 
@@ -60,8 +61,9 @@ struct protobuf_json_limits {
 
 struct protobuf_json_document;
 
-/* Parses a text that is one object, or an array of objects; limits may be NULL. On failure sentence
- * says what is wrong where. Errors: INVALID, TOO_LARGE (deeper or costlier than allowed). */
+/* Parses a text that is one object, or an array of objects. `limits` may be NULL. On failure,
+ * `sentence` says what is wrong, and where. Errors: INVALID; TOO_LARGE: the nesting or the
+ * memory exceeds `limits`. */
 int protobuf_json_open(struct protobuf_json_document **ret_document, const char *text, size_t size,
                        const struct protobuf_json_limits *limits, char *sentence);
 
