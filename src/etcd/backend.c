@@ -75,8 +75,8 @@ static void count_lease(struct backend *backend, enum command_op op)
     backend->leases_expired += op == COMMAND_LEASE_EXPIRE;
 }
 
-/* Checks the op byte before decoding the command, because most commands are about keys and need no
- * decoding here. */
+/* Most commands are about keys, and need not be decoded here. The op byte, data[1], identifies
+ * them without decoding. */
 void backend_report_leases(struct backend *backend, const uint8_t *data, size_t size,
                            const struct kv_result *result)
 {

@@ -5,10 +5,10 @@
  *     register_service, paxoskv_service -- ask_register, call_acceptor -------->
  *                                       <-- done -------------------------------
  *
- * An adapter embeds struct backend as its first member. All calls and completions are on one
- * thread. propose and read may be called at any time, except in a completion; the adapter makes
- * sure that a turn follows. A completion is called exactly once, and always later, never by propose
- * or read.
+ * An implementation embeds struct backend as its first member. All calls and completions are on one
+ * thread. propose() and read() may be called at any time, except from inside a completion. After
+ * such a call, the implementation makes sure that a turn of the event loop follows. A completion is
+ * called exactly once, and never from inside propose() or read().
  */
 #ifndef DECREE_ETCD_BACKEND_H
 #define DECREE_ETCD_BACKEND_H
@@ -58,8 +58,9 @@ struct backend {
     /* Called for each command that was applied without an error, with its size. May be NULL. */
     void (*on_command)(void *context, size_t size, const struct kv_result *result);
     void *command_context;
-    /* Called for each command that was applied without an error, except writes of keys and
-     * compactions. The streams of backups need the commands about leases and users. May be NULL. */
+    /* Called for each command that was applied without an error, unless the command writes keys
+     * or compacts. Backups use this hook to stream the commands about leases and users. May be
+     * NULL. */
     void (*on_side_command)(void *context, const struct command *command);
     void *side_context;
     /* Counts how often the store was replaced by one with a later revision. Services that keep
@@ -67,8 +68,8 @@ struct backend {
     uint64_t store_changes;
     /* These count leases. One that has expired also counts as revoked. */
     uint64_t leases_granted, leases_revoked, leases_expired;
-    /* A snapshot reads the member's ordered log and registers from this. It is NULL if there are
-     * none. */
+    /* The source from which a snapshot reads the member's ordered log and registers. It is NULL
+     * if the member has neither. */
     const struct annex_source *annex;
     /* Counts the reads that have met a damaged value (kv_mend.h). It is NULL if the store has no
      * files. */
@@ -118,10 +119,10 @@ typedef void backend_replied(void *argument, int error,
 #define BACKEND_MEMORY_FULL 3
 
 struct backend_ops {
-    /* Proposes a command of machines/kv/command.h for the log. command is borrowed; the adapter
-     * takes its own reference. done gets a const struct kv_result as result, borrowed for the call;
-     * on an error, nothing. Errors, without a call of done: FULL (offer again later), TOO_LARGE,
-     * CLOSED, NOMEM. */
+    /* Proposes a command (machines/kv/command.h) for the log. `command` is borrowed, and the
+     * backend takes its own reference. On success, `done` gets a const struct kv_result, which
+     * is borrowed for the call. After an error, `done` gets no result. These errors are returned
+     * without a call of `done`: FULL (try again later), TOO_LARGE, CLOSED, NOMEM. */
     int (*propose)(struct backend *backend, struct decree_value *command, decree_done *done,
                    void *argument);
 
@@ -173,9 +174,10 @@ struct backend_ops {
     const struct roster *(*roster)(struct backend *backend);
     struct engine_progress (*progress)(struct backend *backend, decree_node_id member);
 
-    /* Returns true if all members support users and roles. Returns false if one may run a release
-     * that skips those commands. *ret_name is then its name, or NULL if the cluster only lacks the
-     * identity that locks out such releases. */
+    /* Returns true if all members support users and roles. Returns false if a member may run an
+     * older release, which skips the commands about users. *ret_name is then that member's name.
+     * It is NULL if the only obstacle is that the cluster has no identity yet: without one,
+     * older releases are not locked out. */
     bool (*all_know_users)(struct backend *backend, const char **ret_name);
 
     /* Returns true if all members certainly run a release whose HashKV gives etcd's number. */

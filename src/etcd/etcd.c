@@ -81,9 +81,10 @@ static void end_if_leader_required(struct grpc_call *call)
         etcd_fail(call, ETCD_NO_LEADER);
 }
 
-/* Checks for a leader. After a long time without one, it ends the streams whose clients require a
- * leader, so that these try another member. Each later check does so again, for new streams. Lock
- * and Campaign are not streams in etcd, so they continue. */
+/* Checks regularly whether there is a leader. After a long time without one, it ends the streams
+ * whose clients require a leader, so that those clients try another member. Each later check
+ * also ends such streams that have begun since. Waiting Lock and Campaign calls are not ended,
+ * because they are unary calls in etcd. */
 static void check_for_leader(struct task *task)
 {
     struct etcd *etcd = list_owner(task, struct etcd, leader_check);
@@ -104,9 +105,9 @@ static void check_for_leader(struct task *task)
 
 /* ---- admission ---- */
 
-/* Returns true if a call that requires a leader may begin. A new stream is admitted without a
- * leader for as long as open streams may continue without one. When a leader dies, its clients come
- * to the other members at once, while these are still electing. */
+/* Returns true if a call that requires a leader may begin. Streams are admitted even without a
+ * leader, unless it has been missing for long. The reason is that the clients of a dead leader
+ * reconnect at once, while the other members are still electing a new one. */
 static bool finds_leader(struct grpc_call *call)
 {
     const struct services *services = grpc_context(call);
@@ -119,8 +120,9 @@ static bool finds_leader(struct grpc_call *call)
     return status.expects_leader;
 }
 
-/* Fails a call whose next message may contain a damaged value, because some read of the store has
- * met such a value since the call began (kv_mend.h). */
+/* Called if any read of the store has met a damaged value since this call began (kv_mend.h). If
+ * the call's method returns values, its next message might contain the damaged one, so the call
+ * is failed. */
 static void spoil(struct grpc_call *call)
 {
     if (call_method(call)->shows != SHOWS_VALUES)
@@ -319,9 +321,9 @@ const struct services *etcd_services(const struct etcd *etcd)
 
 /* ---- turns ---- */
 
-/* Stops the features, tasks and watches once the lessor, which times the leases, has closed. The
- * backend may still complete operations afterwards. Their tasks are then dropped, which frees
- * them. */
+/* Stops the features, tasks and watches, but only once the lessor has closed. The lessor is the
+ * part that times the leases. The backend may still complete operations after this. A task that
+ * such a completion adds is dropped, which frees it. */
 static void stop_if_lessor_is_closed(struct etcd *etcd)
 {
     if (!lessor_is_closed(etcd->services.lessor))
@@ -369,8 +371,8 @@ static void end_own_work(struct etcd *etcd)
 
 void etcd_drain(struct etcd *etcd)
 {
-    /* A removed member first sends the remaining members to the clients that observe changes of
-     * members. */
+    /* If this member was removed, send the new list of members to the clients that observe it,
+     * before their streams end. */
     members_observers_turn(&etcd->services);
     end_own_work(etcd);
     grpc_end_streams(etcd->calls);

@@ -55,8 +55,8 @@ struct etcd_options {
     /* The flags that a new member needs to match this one, each after a space. May be NULL. If the
      * text ends with a slash, the name of the new member completes that path. */
     const char *shared_flags;
-    /* If set, this is the hash of a new password, which the member gives to root as soon as it
-     * can. */
+    /* If set, this is the hash of a new password for the user root. The member sets that
+     * password as soon as it can. */
     const char *root_hash;
     struct auto_compaction_options compaction;
 };

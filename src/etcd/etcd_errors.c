@@ -86,7 +86,8 @@ enum etcd_error etcd_error_of_kv(enum kv_error error)
         return ETCD_OUT_OF_TURN;
     case KV_DAMAGED:
         return ETCD_DAMAGED;
-    /* Only members encode commands, so a malformed one comes from a member that is not decree's. */
+    /* A malformed command cannot be a client's fault, because only members encode commands. It
+     * must have come from a peer that is not decree. */
     case KV_MALFORMED:
         return ETCD_STOPPED;
     }

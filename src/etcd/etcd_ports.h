@@ -29,7 +29,8 @@ struct sha256;
  */
 struct password_work {
     char password[PASSWORD_BYTES_MAX + 1];
-    /* An existing hash that supplies the salt and the cost. If it is empty, a new salt is drawn. */
+    /* An existing hash, whose salt and cost are used again. If it is empty, a random salt is
+     * used. */
     char known[PASSWORD_HASH_BYTES + 1];
     uint32_t cost;                      /* the cost; used only with a new salt */
     char hash[PASSWORD_HASH_BYTES + 1]; /* the result; empty after a failure */
@@ -87,11 +88,13 @@ struct auth_job {
     /* This is equal for all jobs of one client host, so that the queue can serve the hosts
      * fairly. */
     uint64_t lane;
-    void *data; /* The argument of run(). It may get a copy, which is copied back afterwards. */
+    /* The argument of run(). run() may get a copy of these bytes, which is copied back
+     * afterwards. */
+    void *data;
     size_t size;
     void (*run)(void *data);
-    /* Set this if run() touches only its copy of `data`. Closing then does not wait for the job,
-     * which may still run while the process ends. */
+    /* Set this if run() touches only its copy of `data`. A shutdown then does not wait for the
+     * job, so the job may still be running while the process exits. */
     bool may_be_abandoned;
     bool (*is_wanted)(struct auth_job *job); /* asked right before the job runs */
     /* Reports the end of the job. It is called once, on the services' thread, maybe before
@@ -143,8 +146,9 @@ static inline uint64_t etcd_wall_ms(const struct etcd_ports *ports)
     return ports->wall_ms(ports->context);
 }
 
-/* Returns a random number for the id of a lease, or for a hash table whose keys clients choose. A
- * client that knows the hash could choose keys that collide, and keep the member busy with them. */
+/* Returns a random number, for the id of a lease or as the seed of a hash table whose keys
+ * clients choose. A client that knew the seed could choose keys that collide, and so keep the
+ * member busy. */
 static inline uint64_t etcd_random(const struct etcd_ports *ports)
 {
     uint64_t number;

@@ -7,9 +7,9 @@
 #include "services.h"
 
 #define QUORUM_MS_DEFAULT 5000u
-/* A call waits this long for room in the registers' queue. A burst may fill the queue briefly, but
- * a call that finds it full for longer is part of a flood. Large requests may wait longer, because
- * flow control bounds their number. */
+/* A call waits at most this long for room in the registers' queue. A burst fills the queue only
+ * briefly, so a queue that stays full for longer means overload. Large requests may wait longer,
+ * because flow control limits how many of them there are. */
 #define FULL_WAIT_MS 1000u
 #define LARGE_BYTES 65536u
 

@@ -12,8 +12,9 @@
 
 #include "etcd_errors.h"
 
-/* This code is returned in place of a backend's error if the caller lacks a right, so the operation
- * has not reached the backend. The call is not kept for it, and the handler need not answer. */
+/* kv_ask() returns this in place of a backend's error if the user lacks a right. The operation
+ * has not reached the backend, and the call was not kept for it. The handler need not answer the
+ * call. */
 #define KEPT_CALL_UNPERMITTED 2
 
 /* Says how the backend has responded to the operation of a kept call. */
@@ -48,9 +49,10 @@ int kept_call_read(struct grpc_call *call, kept_call_then *then);
  * Returns false if its client has gone, or if it was answered with the error. */
 bool kept_call_resume(struct grpc_call *call, int error);
 
-/* Returns true, and takes over the call, if the data have got another master while it
- * waited (kv_custody()). A unary call then starts again, and is sent to that master. A stream
- * fails. Use this only for a resumed call that has changed nothing. */
+/* Redirects a call if another server has become the master of the data while the call waited
+ * (kv_custody()). A unary call is started again, so that it goes to that master. A stream fails.
+ * Returns true in both cases, and the caller must then leave the call alone. Use this only for a
+ * resumed call that has changed nothing. */
 bool kept_call_follows_store(struct grpc_call *call);
 
 #define KEPT_CALL_NO_QUORUM_TEXT "no quorum of members answered in time"
@@ -59,8 +61,9 @@ bool kept_call_follows_store(struct grpc_call *call);
  * before the client's deadline, so that the client gets KEPT_CALL_NO_QUORUM_TEXT. */
 uint64_t kept_call_quorum_ms(const struct grpc_call *call);
 
-/* Works like kept_call_quorum_ms(), for a call that is given to the registers now. If the client
- * has set no deadline, the time for which flow control has held the request back does not count. */
+/* Works like kept_call_quorum_ms(), for a call that is passed to the registers now. If the
+ * client has set no deadline, the default timeout starts now. So a delay by flow control does
+ * not shorten it. */
 uint64_t kept_call_register_ms(const struct grpc_call *call);
 
 /* Returns true if a request for which the registers have no room may still wait for it. */
@@ -85,8 +88,8 @@ enum deferred_state {
 struct deferred_call {
     struct task task;
     struct grpc_call *call; /* the call, kept with grpc_keep() */
-    /* Does a bounded piece of work. stop means that nobody waits for the answer, or that the server
-     * closes. The step is then the last one, and must return DEFERRED_DONE. */
+    /* Does a bounded piece of work. `stop` is true if nobody waits for the answer any more, or
+     * if the server is closing. The step is then the last one, and must return DEFERRED_DONE. */
     enum deferred_state (*step)(struct deferred_call *deferred, bool stop);
     bool is_bulk; /* The call has much to send; see tasks_note_bulk(). */
 };

@@ -54,8 +54,8 @@ static void budget_for_clients(struct memory_budget *budget, uint64_t shared, ui
     budget->spools = budget_between(shared / 32, 0, 1024 * MIB);
 }
 
-/* Returns the memory that all buffers take together. The votes and the queues of links mostly refer
- * to the values that wait for the journal, so these count once. */
+/* Returns the memory that all buffers take together. The votes, the queues of the links and the
+ * journal's queue mostly point to the same values, so those values are counted only once. */
 static uint64_t budget_of_buffers(const struct memory_budget *budget)
 {
     return budget->slabs + budget->jobs + budget->proposals + budget->votes + budget->log +

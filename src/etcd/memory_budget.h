@@ -60,8 +60,10 @@ struct memory_budget {
 
 struct memory_budget memory_budget_divide(struct memory_supply supply);
 
-/* Gives the state its share of a new limit, while the buffers keep their sizes. Returns false, and
- * changes nothing, if these buffers would cost the state more than a quarter of its share. */
+/* Adapts the budget to a new memory limit. The buffers keep their sizes, and only the state's
+ * share changes. If the buffers are larger than the new limit would make them, the excess is
+ * taken from the state. Returns false, and changes nothing, if that would take more than a
+ * quarter of the state's share. */
 bool memory_budget_change(struct memory_budget *budget, struct memory_supply supply);
 
 /* Returns the most memory that the parts take together, with the program itself and the stacks. */

@@ -46,7 +46,8 @@ enum rights_wait {
     RIGHTS_WAIT_BRIEFLY, /* The call continues after a second, or at once without a leader. */
     RIGHTS_WAIT_READ,    /* The call fails when its request times out. */
     RIGHTS_WAIT_HEALTHY, /* The call fails after a second if this member hears no quorum. */
-    /* The call continues if this member has applied all that a quorum has reported. */
+    /* The call continues once this member hears from a quorum, and has applied as many slots as
+     * those members have reported. */
     RIGHTS_WAIT_QUORUM,
     /* Like RIGHTS_WAIT_QUORUM, but also continues if the member has never had users and shows no
      * sign of lagging. */
@@ -55,8 +56,8 @@ enum rights_wait {
     RIGHTS_WAIT_OR_ALONE,
 };
 
-/* Selects the code and text with which a call is refused for lack of rights. etcd's services differ
- * in that. */
+/* Selects the status code and the text with which a call is refused for lack of rights. etcd's
+ * services do not all use the same ones. */
 enum rights_wording {
     RIGHTS_CODED = 0,
     RIGHTS_BARE, /* see etcd_fail_bare() */
@@ -65,25 +66,26 @@ enum rights_wording {
     RIGHTS_OWN,
 };
 
-/* Each method has its own grpc_server_* metrics. This says in which of etcd's totals it counts
- * too. */
+/* Says which of etcd's metrics for totals counts a method's calls. This is in addition to the
+ * grpc_server_* metrics, which every method has. */
 enum method_metric { METHOD_IN_NO_SUM = 0, METHOD_WRITES, METHOD_READS, METHOD_RENEWALS };
 
-/* Says where a request has its keys, for the statistics on which keys cause load. The key is its
- * first field, and the end of a range its second. */
+/* Says where a request has its keys, for the statistics on which keys cause load. In the
+ * request's message, the key is field 1, and the end of a range is field 2. */
 enum method_keys { METHOD_HAS_NO_KEYS = 0, METHOD_HAS_KEY, METHOD_HAS_RANGE, METHOD_HAS_TXN };
 
-/* Says whether the method accepts the token of a login that a member has checked without a
- * quorum. */
+/* A member without a leader may check a login alone, and issue a token. This says whether a
+ * method accepts such a token. */
 enum method_alone { ALONE_NEVER = 0, ALONE_IF_STALE_LOGINS, ALONE_ALWAYS };
 
-/* Says what a method's answer can show of the stored keys. A member that has lost a slab file
- * refuses all methods but those with SHOWS_NO_KEYS. A damaged value ends the calls with
- * SHOWS_VALUES. */
+/* Says whether a method's answer can contain stored values, only keys, or neither. A member that
+ * has lost a slab file serves only the methods with SHOWS_NO_KEYS. When a read meets a damaged
+ * value, the open calls with SHOWS_VALUES fail. */
 enum method_shows { SHOWS_VALUES = 0, SHOWS_KEYS, SHOWS_NO_KEYS };
 
-/* Says whether the method checks a password and issues a token. Without a leader, LOGIN_ALSO_ALONE
- * skips the read and the log. */
+/* Says whether the method is a login, which checks a password and issues a token. With
+ * LOGIN_ALSO_ALONE, a member without a leader checks the login by itself, without a linearizable
+ * read and without a command in the log. */
 enum method_login { METHOD_IS_NO_LOGIN = 0, LOGIN_WITH_QUORUM, LOGIN_ALSO_ALONE };
 
 /* A few methods have a histogram of their own among etcd's metrics. */
@@ -105,8 +107,8 @@ struct method {
     int (*handle)(struct grpc_call *call, const uint8_t *message, size_t size);
     const struct grpc_stream_handler *stream;
     enum rights_need need;
-    /* How the call waits for the cluster's current users and roles before its handler runs. It also
-     * waits while authentication seems to be off. */
+    /* How the call waits for the cluster's current users and roles before its handler runs. This
+     * applies even if authentication is off at this member, whose store may be out of date. */
     enum rights_wait wait;
     enum rights_wording wording;
     /* A learner serves this method. As in etcd, such a method needs no other member. */
@@ -126,7 +128,8 @@ struct method {
      * (enum method_moves). */
     bool is_repeatable;
     bool copies_store; /* The method answers with all of this member's store. */
-    /* Tools call this method to observe the load, so its calls count as load only in a flood. */
+    /* Monitoring tools call this method, so its calls are not counted as load unless there are
+     * very many. */
     bool observes;
     const char *audit;        /* its event in the audit log; NULL: it has none */
     const char *request_type; /* its label in etcd's metrics of requests; NULL: they leave it out */

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* service_feature.h -- defines the hooks through which a feature takes part in a member's calls and turns.
+/* service_feature.h -- defines the hooks through which a feature takes part in a member's calls
+ * and turns.
  *
- * src/features/feature_list.h names the features. Each is opened with the services, and then sets the hooks that it needs. Its
- * methods are rows in the form of method_table.h. It learns of applied commands through struct backend.
+ * src/features/feature_list.h names the features. Each feature is opened when the services are
+ * created, and then sets the hooks that it needs. A feature lists its gRPC methods in rows like
+ * those of method_table.h. It learns of applied commands through struct backend.
  */
 #ifndef DECREE_ETCD_SERVICE_FEATURE_H
 #define DECREE_ETCD_SERVICE_FEATURE_H

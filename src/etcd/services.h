@@ -93,14 +93,17 @@ static inline const struct kv *call_kv(const struct grpc_call *call)
     return backend->ops->kv(backend);
 }
 
-/* Returns the error for a damaged store: UNREADABLE after a read error of the disk, and DAMAGED_ALONE without another member. */
+/* Returns the error for a damaged store. That is UNREADABLE after a read error of the disk,
+ * DAMAGED_ALONE if the cluster has no other member, and otherwise DAMAGED. */
 enum etcd_error etcd_error_of_damage(const struct grpc_call *call);
 
-/* Answers the call with the error, which is not ETCD_OK. DAMAGED stands for the result of etcd_error_of_damage(). */
+/* Answers the call with the error, which is not ETCD_OK. ETCD_DAMAGED is replaced by the result
+ * of etcd_error_of_damage(). */
 void etcd_fail(struct grpc_call *call, enum etcd_error error);
 
-/* Works like etcd_fail(), for the services that etcd implements as clients of its other services.
- * They pass errors on as bare text, with the code UNKNOWN unless a retry is worthwhile. */
+/* Works like etcd_fail(), for services such as Lock, which etcd implements as clients of its
+ * other services. Those pass on only the text of an error. So the status code is UNKNOWN, unless
+ * a retry is worthwhile. */
 void etcd_fail_bare(struct grpc_call *call, enum etcd_error error);
 
 #endif

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* spool.h -- implements a buffer for the part of a large answer that its client has not read yet. Its
- * blocks come from a heap that continues in files (spill_heap.h). So a client that reads slowly, or not at
- * all, takes next to no memory.
+/* spool.h -- implements a buffer for the part of a large answer that its client has not read
+ * yet. Its blocks come from a heap that overflows into files (spill_heap.h). So a client that
+ * reads slowly, or not at all, takes next to no memory.
  *
- * If both memory and disk run out, the spool is marked as failed, and drops later bytes. So the owner needs
- * to check only once.
+ * If both memory and disk run out, the spool is marked as failed, and drops all later bytes. So
+ * the owner need not check each append, but only that mark at the end.
  */
 #ifndef DECREE_ETCD_SPOOL_H
 #define DECREE_ETCD_SPOOL_H
@@ -30,8 +30,9 @@ struct spool { /* the owner sets heap, and zeros the rest */
 
 void spool_append(struct spool *spool, const uint8_t *data, size_t size);
 
-/* Sends and frees some blocks, as the next pieces of a message of message_bytes. Returns 0 if the spool is
- * empty then, and 1 if more can be sent at once. Errors: as grpc_send_piece(). */
+/* Sends some of the spool's blocks, and frees them. They are the next pieces of a message whose
+ * total size is message_bytes. Returns 0 if the spool is then empty, and 1 if more can be sent
+ * at once. Errors: as grpc_send_piece(). */
 int spool_send(struct spool *spool, struct grpc_call *call, size_t message_bytes);
 
 /* Frees all blocks; the spool can be used again. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* annex.c -- reads decree's extra buckets of a snapshot (annex.h). The bucket `meta` is needed
- * first but is stored after them, so it gets a walk of its own. */
+/* annex.c -- reads decree's extra buckets of a snapshot (annex.h). The file is walked twice,
+ * because the bucket `meta` is needed first but is stored after the extra buckets. */
 #include "annex.h"
 
 #include <decree/error.h>
@@ -8,7 +8,8 @@
 #include "etcd_history.h"
 #include "kv_build.h"
 
-/* A file may have this many alarms. Clients may raise half as many, and members add their own. */
+/* The most alarms that a file may have. It is twice the number that clients may raise, because
+ * members raise alarms too. */
 #define ALARMS_MAX 2048u
 
 struct annex_walk {

@@ -2,19 +2,25 @@
 /* annex.h -- defines the "annex" of a snapshot: extra buckets for the state that etcd does not have.
  * etcd keeps such buckets and ignores them.
  *
- * Numbers are big-endian. A bucket without entries is left out. Another format gets a bucket of another name.
+ * Numbers are big-endian. A bucket without entries is left out. If the format of a bucket ever
+ * changes, the bucket must get a new name.
  *
- *     decreeAlarms      8 bytes number, from 0, in the order of raising -> 8 bytes member; 1 byte type: 1 NOSPACE, 2 CORRUPT
- *     decreeLeases      8 bytes id -> 8 bytes remaining seconds, at least 1; a lease without an entry has its granted time
- *     decreeLog         8 bytes number, from 0 without gaps -> the next bytes of the ordered log (machines/log/log_state.h)
- *     decreeRegisters   likewise -> the next bytes of the registers (member/cores/register_backup.h)
+ *     bucket            key                                         value
+ *     decreeAlarms      8 bytes: from 0, in the order of raising    8 bytes member; 1 byte type: 1 NOSPACE, 2 CORRUPT
+ *     decreeLeases      8 bytes: the lease's id                     8 bytes: remaining seconds, at least 1
+ *     decreeLog         8 bytes: from 0, without gaps               the next bytes of the ordered log
+ *     decreeRegisters   8 bytes: from 0, without gaps               the next bytes of the registers
  *
- * Using etcd's own buckets for alarms and leases would do harm. If its bucket `lease` has remaining
- * seconds, etcd from then on renews the lease only to that time. And its alarms would name members
- * that no longer exist.
+ * A lease without an entry has all of its granted time left. machines/log/log_state.h has the format
+ * of the ordered log, and member/cores/register_backup.h that of the registers.
  *
- * etcd renews leases and raises alarms without a change to these buckets. So the first two count only while `meta` has no
- * "consistent_index", which etcd's restore adds. The other two stay as they were when decree wrote them.
+ * Using etcd's own buckets for alarms and leases would do harm. If etcd finds remaining seconds in
+ * its bucket `lease`, it from then on renews the lease only to that time. And the alarms would name
+ * members that no longer exist.
+ *
+ * Once etcd runs on the file, decreeAlarms and decreeLeases go out of date, because etcd does not
+ * update them. So they are ignored if `meta` has a "consistent_index", which etcd's restore adds.
+ * decreeLog and decreeRegisters stay as decree wrote them.
  *
  * Commit 86f3e2fc is the first that writes these buckets.
  */
@@ -40,9 +46,10 @@ enum annex_stream { ANNEX_LOG = 0, ANNEX_REGISTERS, ANNEX_STREAMS };
 struct annex_source {
     void *context;
     void *(*open)(void *context); /* NULL: no memory */
-    /* Does a slice of work, and gives the stream's next bytes, maybe none. Returns ANNEX_MORE, ANNEX_WAITS, or 0 after the last
-     * bytes. A stream is read twice, and has the same bytes both times. Errors: NOMEM; CORRUPT: the memory is damaged; LOST: the
-     * member has dropped this state. */
+    /* Does a slice of work, and copies the stream's next bytes to `data`. There may be none in
+     * this call. Returns ANNEX_MORE, ANNEX_WAITS, or 0 after the last bytes. The caller reads
+     * each stream twice, and must get the same bytes both times. Errors: NOMEM; CORRUPT: the
+     * state in memory is damaged; LOST: the member has dropped the state that was opened. */
     int (*read)(void *opened, enum annex_stream stream, uint8_t *data, size_t size,
                 size_t *ret_size);
     void (*close)(void *opened);

@@ -17,13 +17,15 @@
 #define LEVELS_MAX 10u
 #define CHILDREN_MAX (PAGE_BYTES / (HEAD_BYTES + 1) + 1)
 #define ENTRIES_MAX (BOLT_LEAF_BYTES / (HEAD_BYTES + 1))
-/* A leaf takes further pages while more than 1 / UNUSED_PARTS of it would be unused. */
+/* When an entry does not fit into a leaf's pages, the leaf grows if more than 1 / UNUSED_PARTS
+ * of those pages is still unused. Otherwise a new leaf begins. */
 #define UNUSED_PARTS 8u
 #define BUCKET_BYTES 16u
 #define META_SUMMED_BYTES 56u
 
-/* The output buffer holds all that one call can produce. That is a finished leaf, a part of a large
- * leaf, and for each of the two a branch on every level. */
+/* The output buffer holds the most that one call can produce: a finished leaf, a part of a large
+ * leaf, and two branch pages for each level. Each of the two leaves may complete a branch on
+ * every level. */
 #define OUT_BYTES (2 * BOLT_LEAF_BYTES + (2 * LEVELS_MAX + 2) * PAGE_BYTES)
 
 enum page_kind { PAGE_BRANCH = 1, PAGE_LEAF = 2, PAGE_META = 4, PAGE_FREE_LIST = 16 };
@@ -141,8 +143,9 @@ static struct kv_bytes first_key_of(const struct level *level)
     return (struct kv_bytes){level->keys, level->key_sizes[0]};
 }
 
-/* Adds a child to a level, and writes a branch when the level outgrows a page. The last two
- * children stay behind, so that the level's last branch never has only one. */
+/* Adds a child page to a level of the tree. When the level's children no longer fit into one
+ * page, it writes a branch page with all but the last two. Those two wait for the next branch,
+ * because no branch may have only one child. */
 /* NOLINTNEXTLINE(misc-no-recursion): to LEVELS_MAX */
 static void add_child(struct bolt_writer *writer, uint32_t height, struct kv_bytes key,
                       uint64_t page)
@@ -218,9 +221,9 @@ static void write_leaf(struct bolt_writer *writer, uint32_t flags)
     write_leaf_end(writer);
 }
 
-/* Returns true if the entry should begin a new leaf. A leaf may span several pages, because etcd's
- * quota counts the size of the file. With one page for each leaf, values of 2.1 KiB would double
- * that size. */
+/* Returns true if the entry should begin a new leaf. A leaf may span several pages, so that
+ * little space is wasted. With one page for each leaf, values of 2.1 KiB would double the size
+ * of the file, and etcd's quota counts that size. */
 static bool leaf_is_full(const struct open_leaf *leaf, size_t entry_bytes)
 {
     size_t room = whole_pages(leaf->bytes);
@@ -275,8 +278,8 @@ void bolt_writer_value(struct bolt_writer *writer, struct kv_bytes part)
 
 /* ---- buckets ---- */
 
-/* Writes the rest of the tree, and returns its root page. Only the highest level can have a single
- * child. */
+/* Writes the unfinished pages of the tree from the bottom up, and returns the root page. A level
+ * with a single page is always the highest, so that page is the root. */
 static uint64_t end_tree(struct bolt_writer *writer, uint32_t flags)
 {
     uint32_t height = 0;

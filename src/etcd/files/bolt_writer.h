@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* bolt_writer.h -- writes a file of bbolt (bolt.h) as a stream, with 400 KiB of memory however large the file is.
  *
- * The file begins with its size and the number of its last page. So the caller passes all entries twice. The first pass only
- * measures them.
+ * The caller passes all entries twice, because the file begins with its size and the number of its
+ * last page. The first pass only measures the entries, and the second writes them.
  *
  *     new -> (bucket -> add ... add) ... -> end -> (bucket -> add, value ... add, value) ... -> end -> free
  *
@@ -13,8 +13,11 @@
  *     3 ...  the tree of each bucket; a branch follows its last child. An empty bucket is a leaf without elements
  *     last   the leaf that lists the buckets
  *
- * Two rules of bbolt are not checked by etcd's tools, and a file that breaks them fails only after later writes. The key of a
- * branch's element is the first key of its child. And each branch has two children or more.
+ * The writer keeps two rules of bbolt that etcd's tools do not check. A file that breaks them fails
+ * only after later writes.
+ *
+ * - In a branch, the key of each element is the first key of that element's child.
+ * - Each branch has at least two children.
  */
 #ifndef DECREE_ETCD_BOLT_WRITER_H
 #define DECREE_ETCD_BOLT_WRITER_H

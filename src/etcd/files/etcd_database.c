@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_database.c -- checks a database file of etcd, and loads it into a store; see etcd_database.h.
+/* etcd_database.c -- checks a database file of etcd, and loads it into a store; see
+ * etcd_database.h.
  *
- * A first walk reads the buckets `auth` and `meta`. Loading the users needs the revision in `auth`, and loading the
- * changes needs the compacted revision in `meta`. The second walk reads everything. A load that
- * tries to skip the index reads the leases between the two, because it needs them before the changes.
+ * The file is walked twice. The first walk reads only the buckets `auth` and `meta`: loading the
+ * users needs the revision in `auth`, and loading the changes needs the compacted revision in
+ * `meta`. The second walk reads everything.
+ *
+ * A load may try to avoid building the store's index of keys (kv_build_skip_index()). It then
+ * needs the leases before the changes, and reads them in an extra walk between the two.
  */
 #include "etcd_database.h"
 
@@ -27,8 +31,8 @@
 
 /* Counts the keys that exist, by their hashes. */
 struct key_set {
-    /* A hash table of the keys' hashes. An entry of 0 is free, and the lowest bit is set if the key
-     * exists. */
+    /* A hash table that stores the hash of each key. An entry of 0 is free. The lowest bit of an
+     * entry is 1 if the key exists, and 0 if it was deleted. */
     uint64_t *places;
     size_t place_count, used;
     uint64_t existing;
@@ -46,8 +50,10 @@ struct reading {
     uint64_t auth_revision;
     /* The store has built its index. Until then, changes are added to it in bulk. */
     bool has_index;
-    bool has_leases;           /* The leases were read before the second walk. */
-    struct key_states *states; /* This is NULL unless the index may still be skipped. */
+    bool has_leases; /* The leases were read before the second walk. */
+    /* The table for kv_build_skip_index(). It is NULL if the load does not try to skip the
+     * index, or has given that up. */
+    struct key_states *states;
     /* The revision of a change that kv_build_end_bulk() has refused, or 0. */
     int64_t contradicted;
     int64_t first_leased; /* The revision of the first change with a lease, or 0. */
@@ -268,8 +274,9 @@ static int take_alarm(struct reading *reading, struct kv_bytes key, struct kv_by
 
 /* ---- users and roles ---- */
 
-/* Applies a change of users or roles to the store. etcd refuses tokens from before its last change
- * of users, so all users count as created at that revision. */
+/* Applies a change of users or roles to the store. Every user is recorded as created at the
+ * file's auth revision, which is that of etcd's last change of users. Tokens from before that
+ * revision are then refused, as they are in etcd. */
 static int change_auth(struct reading *reading, struct command_auth change)
 {
     struct kv_bytes name = change.user.size > 0 ? change.user : change.role;

@@ -2,24 +2,29 @@
 /* etcd_database.h -- loads a database file of etcd 3.4 to 3.7 into a store. The bytes are
  * untrusted.
  *
- * The buckets of the file (bolt.h) that matter. Braces are messages of Protocol Buffers; other numbers are big-endian.
+ * The table shows the buckets of the file (bolt.h) that matter, as key -> value. Braces enclose a
+ * protobuf message, in which each field follows its field number. Numbers outside of protobuf
+ * messages are big-endian.
  *
  *     alarm       {1 member, 2 type} -> nothing
  *     auth        "authEnabled" -> 1 byte; "authRevision" -> 8 bytes
- *     authRoles   name -> {1 name, 2 each permission {1 read, write or both, from 0; 2 key; 3 end}}
- *     authUsers   name -> {1 name, 2 hash of the password, 3 each role, 4 {1 it has no password}}
- *     key         revision -> {1 key, 2 create_revision, 3 mod_revision, 4 version, 5 value, 6 lease}
+ *     authRoles   name -> {1 name, 2 repeated PERMISSION}
+ *     authUsers   name -> {1 name, 2 hash of the password, 3 repeated role, 4 {1 has no password}}
+ *     key         REVISION -> {1 key, 2 create_revision, 3 mod_revision, 4 version, 5 value, 6 lease}
  *     lease       8 bytes id -> {1 id, 2 granted seconds, 3 remaining seconds}
- *     meta        "scheduledCompactRev" and "finishedCompactRev" -> revision; "storageVersion" -> text, since 3.6
+ *     meta        "scheduledCompactRev" and "finishedCompactRev" -> REVISION; "storageVersion" -> text, since 3.6
  *
- *     revision    8 bytes main, '_', 8 bytes sub, and 't' if the key is deleted there
+ *     PERMISSION  {1 access, 2 key, 3 end}; the access is 0 for read, 1 for write, 2 for both
+ *     REVISION    8 bytes main, '_', 8 bytes sub, and 't' if the key is deleted there
  *
- * The store answers as etcd would after a start on this file:
+ * The loaded store answers as etcd would after a start on this file:
  *
- * - A compaction that etcd has begun is finished. - Each lease begins again with its granted time.
- * - In etcd, a key whose lease is missing never expires. Such a key gets a lease of the longest
- * time. - A permission with an empty key or range, and a user's role that does not exist, allow
- * nothing and are left out. - The members are left out, because the store begins another cluster.
+ * - A compaction that etcd has begun is finished.
+ * - Each lease begins again with its granted time.
+ * - A key whose lease is missing gets a lease with the longest time, because it never expires in etcd.
+ * - A permission with an empty key or range is left out, because it allows nothing. So is a user's
+ *   role that does not exist.
+ * - The members are left out, because the store begins another cluster.
  */
 #ifndef DECREE_ETCD_ETCD_DATABASE_H
 #define DECREE_ETCD_ETCD_DATABASE_H
@@ -69,15 +74,15 @@ struct etcd_database_options { /* all may be zero */
      * size, both little-endian. */
     bool leaves_values;
     void (*expect)(void *context, uint64_t at); /* see struct bolt */
-    /* This acts as realloc(), or as free() if size is 0. It provides the table that counts the keys
-     * of a check, and the one for skipping the index. */
+    /* An allocator that acts as realloc(), or as free() if `size` is 0. It is used for two
+     * tables: the one in which a check counts the keys, and the one for kv_build_skip_index(). */
     void *(*resize)(void *heap, void *block, size_t size);
     void *heap;
     /* If this is not 0, the load tries kv_build_skip_index() with a table of at most this many
      * bytes. That needs `resize`. */
     uint64_t skipping_bytes;
-    /* If skips_changes or take is set, the store gets everything but the changes of keys. These are
-     * skipped, or passed to take() in their order until it returns an error. */
+    /* If skips_changes or `take` is set, the changes of keys are not loaded into the store, but
+     * everything else is. take() gets the changes in their order, until it returns an error. */
     bool skips_changes;
     bool skips_users; /* The store gets no users and roles, so its limits for them do not apply. */
     int (*take)(void *taker, const struct kv_change *change);

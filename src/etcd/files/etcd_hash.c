@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_hash.c -- computes etcd's HashKV; see etcd_hash.h. After a compaction, the hash depends on
- * whether any key exists. A first walk finds that out, and usually ends at once. */
+/* etcd_hash.c -- computes etcd's HashKV; see etcd_hash.h. In a compacted store, which entries
+ * are hashed depends on whether any key exists. So a first walk searches for an existing key. It
+ * usually finds one at once. */
 #include "etcd_hash.h"
 
 #include <stdlib.h>

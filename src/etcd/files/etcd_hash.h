@@ -1,10 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 /* etcd_hash.h -- computes the hash that etcd's HashKV returns for the same history and the same compacted revision.
  *
- * It is one CRC-32C over the word "key" and the entries of etcd_history.h up to the revision. Of the entries up to the
- * compacted revision, only those count that a read at the hash's revision returns. But if no key exists at that revision, all
- * puts count that the compaction has kept. etcd gives that number once its compaction has ended; decree's hash never depends
- * on the progress of a compaction.
+ * The hash at revision R is one CRC-32C over the word "key" and these entries of etcd_history.h:
+ *
+ * - Above the compacted revision: all entries up to R.
+ * - Up to the compacted revision: the entries that a read at R returns. If no key exists at R, it
+ *   is instead all puts that the compaction has kept.
+ *
+ * etcd returns this number once its compaction has ended. decree's hash never depends on the progress
+ * of a compaction.
  */
 #ifndef DECREE_ETCD_ETCD_HASH_H
 #define DECREE_ETCD_ETCD_HASH_H

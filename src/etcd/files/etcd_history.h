@@ -22,21 +22,21 @@ struct etcd_history { /* an iterator over the history, which may be copied */
 /* One entry of etcd's bucket `key`: the revision, directly followed by the encoded change. The
  * struct points into itself. It is valid until the store changes. */
 struct etcd_entry {
-    /* The change that the entry encodes. Its key is empty if it is the one that kv_keyless()
-     * describes. */
+    /* The change that the entry encodes. Its key is empty for the change without a key that
+     * `etcdutl snapshot restore --bump-revision` leaves; see kv_keyless(). */
     struct kv_change change;
     size_t key_bytes, bytes;
     struct kv_bytes parts[ETCD_ENTRY_PARTS];
     uint8_t own[ETCD_REVISION_BYTES + 1 + 6 * (1 + VARINT_BYTES_MAX)];
 };
 
-/* Encodes a change as an entry of etcd's bucket `key`, for a change that etcd_history_next() has
- * not returned. */
+/* Encodes any change as an entry of etcd's bucket `key`. Use it for changes that do not come
+ * from etcd_history_next(). */
 void etcd_entry_init(struct etcd_entry *entry, const struct kv_change *change);
 
-/* etcd_history_next() gets the next entry, or returns false at the end. A value that is in a file
- * is only read by etcd_history_add_value(). etcd_history_again() gets the same entry again, after
- * the store may have changed. */
+/* etcd_history_next() gets the next entry, or returns false at the end. It does not read a value
+ * that is in a slab file; call etcd_history_add_value() for that. etcd_history_again() gets the
+ * current entry once more, which is necessary if the store may have changed. */
 bool etcd_history_next(struct etcd_history *history, struct etcd_entry *ret_entry);
 void etcd_history_add_value(const struct etcd_history *history, struct etcd_entry *entry);
 void etcd_history_again(const struct etcd_history *history, struct etcd_entry *ret_entry);

@@ -57,8 +57,8 @@ static int stop_at_entry(void *context, struct kv_bytes key, struct kv_bytes val
     return DECREE_FULL;
 }
 
-/* A database keeps its "term" after a downgrade to 3.4, so the version of the cluster is checked
- * too. */
+/* The position is exact if etcd 3.5 or later has written it, which shows in the entry "term".
+ * But that entry survives a downgrade to 3.4, so the version of the cluster is checked too. */
 int etcd_position_read(struct bolt *bolt, struct etcd_position *ret_position)
 {
     struct search search = {.bolt = bolt};

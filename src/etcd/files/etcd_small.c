@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_small.c -- encodes the small buckets of etcd's database. etcd_database.h describes their entries.
+/* etcd_small.c -- encodes the small buckets of etcd's database. etcd_database.h describes their
+ * entries.
  *
- * In the copy, an entry is the size of its key, the size of its value, and both. A bucket begins with an entry without a key,
- * whose value is the name with its terminating zero.
+ * etcd_small_copy() writes all these buckets into one buffer, the "copy". There an entry
+ * consists of the key's size, the value's size, the key and the value. An entry with an empty
+ * key begins a bucket. Its value is the bucket's name, with the terminating zero.
  */
 #include "etcd_small.h"
 
@@ -131,9 +133,13 @@ static void copy_alarms(const struct kv *kv, struct byte_buffer *copy)
     }
 }
 
-/* Adds the bucket `meta`. It has no version, because etcd refuses one above its own. It has both
- * the scheduled and the finished compaction, because etcd takes its revision from them if the last
- * revision has left no change. Older releases of etcd use only finishedCompactRev for that. */
+/* Adds the bucket `meta`. It gets no storage version, because etcd refuses a version above its
+ * own.
+ *
+ * The compacted revision is written as both scheduledCompactRev and finishedCompactRev. etcd
+ * takes its current revision from these if the last revision has left no change in the file.
+ * Older releases of etcd read only finishedCompactRev for that.
+ */
 static void copy_meta(const struct kv *kv, struct byte_buffer *copy)
 {
     uint8_t mark[ETCD_REVISION_BYTES];

@@ -15,8 +15,9 @@ struct small_entry {
     struct kv_bytes bytes; /* the key, then the value */
 };
 
-/* Appends the small buckets to `copy`. These are all but `key`, `lease`, and the three of annex.h
- * that can be large. The caller checks whether the buffer has run out of memory. */
+/* Appends the small buckets to `copy`. The buckets that can be large are left out: `key`,
+ * `lease`, decreeLeases, decreeLog and decreeRegisters (annex.h). The caller checks whether the
+ * buffer has run out of memory. */
 void etcd_small_copy(const struct kv *kv, struct byte_buffer *copy);
 
 /* Reads the next entry from the bytes that etcd_small_copy() has written. Returns false at the

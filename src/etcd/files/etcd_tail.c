@@ -113,11 +113,15 @@ static enum outcome try_attaching(const struct trial *trial, int64_t id)
 
     if (before != NULL && before->is_grant)
         return OUTCOME_CHANGE;
-    if (before != NULL) /* etcd may have denied the revocation */
+    /* The lease's last event is a revocation. With authentication on, etcd may have denied it,
+     * and the lease may still exist. */
+    if (before != NULL)
         return kv_auth_is_enabled(trial->kv) ? OUTCOME_UNKNOWN : OUTCOME_FAILURE;
     if (!kv_lease(trial->kv, id, &lease))
         return OUTCOME_FAILURE;
-    /* A lease with the longest time is a placeholder: keys name it, but the database lacks it. */
+    /* The outcome is unknown if the lease in the store may come from a later grant. It is also
+     * unknown if the lease has the longest time: the load makes such a placeholder when keys
+     * name a lease that the database lacks. */
     return (behind != NULL && behind->is_grant) || lease.granted == KV_LEASE_SECONDS_MAX
                ? OUTCOME_UNKNOWN
                : OUTCOME_CHANGE;
@@ -128,8 +132,9 @@ static bool grant_is_possible(struct kv_bytes grant)
     return (int64_t)etcd_field_number(grant, 1) <= KV_LEASE_SECONDS_MAX;
 }
 
-/* Returns the effect of a LeaseGrant. It is a missing write only if the lease is absent and has no
- * later grant or revocation, because only a lease's last event must show in the database. */
+/* Returns the effect of a LeaseGrant. The grant is a missing write only if the store lacks the
+ * lease, and the log has no later grant or revocation of it. After such a later event, the
+ * database need not show this grant any more. */
 static enum outcome try_grant(const struct trial *trial, struct kv_bytes grant)
 {
     int64_t id = (int64_t)etcd_field_number(grant, 2);
@@ -190,8 +195,9 @@ static enum outcome try_delete(const struct trial *trial, struct kv_bytes range)
                : OUTCOME_NOTHING;
 }
 
-/* Returns whether a Range in a txn makes it fail. A read below the compacted revision may have
- * succeeded, because the compaction may have come later. */
+/* Returns OUTCOME_FAILURE if this Range makes its txn fail, because it reads a future revision.
+ * For a read below the compacted revision the outcome is unknown, because etcd may have
+ * compacted only after the read. */
 static enum outcome try_range(const struct trial *trial, struct kv_bytes range)
 {
     int64_t revision = (int64_t)etcd_field_number(range, 4);
@@ -521,8 +527,8 @@ bool etcd_tail_needs_keys(const struct etcd_tail_options *options)
     return false;
 }
 
-/* A committed change of members does not count as missing, because the members are read from the
- * log. */
+/* An uncommitted change of members counts as a missing write. A committed one does not, because
+ * the list of members is taken from the Raft log, so that change is not lost. */
 int etcd_tail_count(const struct etcd_tail_options *options, struct etcd_tail *ret_tail)
 {
     struct trial trial = {.options = options, .kv = options->kv};

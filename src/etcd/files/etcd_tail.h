@@ -1,18 +1,22 @@
 /* SPDX-License-Identifier: MIT */
 /* etcd_tail.h -- counts the writes that are in etcd's Raft log, but missing from its database.
  *
- * The log has requests, not results. Many of them change nothing: logins, txns whose compares fail,
- * puts with a lease that has ended. And etcd 3.4 records its position only with changes of keys and
- * users. So even after a clean stop, the log continues beyond that position.
+ * The database records the index of the last entry that it has applied: its "position". Entries
+ * after the position need not be missing writes, and they exist even after a clean stop. The log has
+ * requests, not results, and many requests change nothing: logins, txns whose compares fail, puts
+ * with a lease that has ended. Also, etcd 3.4 records its position only with changes of keys and users.
  *
- * A database is the state after some entry. So the first write that it lacks is one that would
- * change just this state. Each request is therefore tried on the store, without an effect. From the
- * first write on, the state is unknown, and all requests count that can write.
+ * So each request after the position is tried on a store with the database's contents, as a dry run.
+ * The first request that would change the store is the first missing write. The state after that
+ * write is unknown, so every later request that can write counts as missing too.
  *
- * Some outcomes depend on more than the store shows, such as the order of alarms. These requests
- * count as writes too. But after the position of etcd 3.4 they would count for ever. So if nothing
- * shows a crash, a committed request there is ignored in two cases: it surely fails on this state,
- * or the member has started again since, and has thereby applied it.
+ * Some outcomes depend on more than the store shows, such as the order of alarms. Requests with an
+ * unknown outcome count as writes. With etcd 3.4 they would count for ever, because applying them
+ * need not advance the position. So for a database of 3.4 that shows no sign of a crash, a committed
+ * request is ignored in two cases:
+ *
+ * - It surely fails on the database's state.
+ * - The member has restarted since the request, and has therefore applied it.
  */
 #ifndef DECREE_ETCD_ETCD_TAIL_H
 #define DECREE_ETCD_ETCD_TAIL_H

@@ -74,7 +74,7 @@ static int points_add(struct etcd_wal_points *points, struct etcd_wal_point poin
     return 0;
 }
 
-/* Makes this point the end of the log, and drops the entries from its index on. */
+/* Makes `point` the end of the log. Drops the entries whose index is point.index or higher. */
 static int move_end(struct etcd_wal *wal, struct etcd_wal_point point)
 {
     while (wal->entry_count > 0 && wal->entries[wal->entry_count - 1].index >= point.index)
@@ -84,8 +84,8 @@ static int move_end(struct etcd_wal *wal, struct etcd_wal_point point)
     return etcd_wal_term(wal, point.index) == point.term ? 0 : points_add(&wal->terms, point);
 }
 
-/* Returns the kind of an entry from its payload, or 0 if nobody needs it. Only requests of the v3
- * API have a header. */
+/* Returns the kind of an entry, judged from its payload, or 0 if the entry need not be kept. A
+ * request of the v3 API is recognized by its header field, which v2 requests lack. */
 static enum etcd_entry_kind request_kind(struct etcd_wal *wal, uint64_t index,
                                          struct kv_bytes payload)
 {
@@ -128,8 +128,8 @@ static int take_entry(struct etcd_wal *wal, struct kv_bytes data)
     return 0;
 }
 
-/* Handles a snapshot record. A snapshot from the leader may be ahead of the log, or contradict its
- * end. */
+/* Handles a snapshot record. A snapshot that came from the leader may be ahead of the log, or
+ * have another term than the log has at its index. The snapshot then becomes the end of the log. */
 static int take_snapshot(struct etcd_wal *wal, struct kv_bytes data)
 {
     struct etcd_wal_point point = {etcd_field_number(data, 1), etcd_field_number(data, 2)};

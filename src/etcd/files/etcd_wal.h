@@ -1,24 +1,27 @@
 /* SPDX-License-Identifier: MIT */
 /* etcd_wal.h -- reads the Raft log of a member of etcd, the files member/wal/SEQUENCE-INDEX.wal. The input is untrusted.
  *
- * A file is a run of frames. Braces are messages of Protocol Buffers.
+ * A file is a sequence of frames, each with one record. Braces enclose a protobuf message, in which
+ * each field follows its field number.
  *
- * FRAME
+ * FRAME, by offset and size
  *      0  7  size of the record, little-endian; 0: the file ends here
- *      7  1  0x80 plus the number of zeros behind the record, or 0
+ *      7  1  0x80 plus the number of padding zeros behind the record, or 0 without padding
  *      8     the record {1 type, 2 CRC-32C of the data of all records so far, 3 data}
  *
  * DATA, by type
  *      1  identity   {1 member, 2 cluster}
  *      2  entry      {1 kind: 0 a request, else a change of members; 2 term, 3 index, 4 payload}
  *      3  state      {1 term, 2 vote, 3 commit}; the last one counts
- *      4  none. The record begins a file, and has the CRC of the files before it
+ *      4  no data    the record begins a file, and has the CRC of the files before it
  *      5  snapshot   {1 index, 2 term}: the member has saved or received the state at this index
  *
- * An entry replaces the one with its index, and all later ones. A bad record of the last file is the end of the log if a crash
- * can have torn it: it runs past the end of the file, or one of its sectors has only zeros.
+ * A new entry replaces all entries with the same or a higher index.
  *
- * The reader keeps no payloads, only their places.
+ * A bad record in the last file is taken as the end of the log if a crash can have torn it. That is
+ * the case if it runs past the end of the file, or if one of its sectors has only zeros.
+ *
+ * The reader keeps the positions of the payloads, but not their bytes.
  */
 #ifndef DECREE_ETCD_ETCD_WAL_H
 #define DECREE_ETCD_ETCD_WAL_H
@@ -65,7 +68,8 @@ struct etcd_wal {
     struct etcd_wal_points terms;     /* the first entry of each term */
     bool has_v2_keys;
 
-    /* The entries are sorted by index. Requests up to `applied` are left out. */
+    /* The database has applied the log up to this index. `entries` is sorted by index, and
+     * leaves out the requests up to `applied`. */
     uint64_t applied;
     struct etcd_wal_entry *entries;
     size_t entry_count, entry_room;

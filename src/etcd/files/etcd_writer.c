@@ -130,8 +130,9 @@ static void add_plain_entry(struct etcd_writer *writer, struct kv_bytes bytes, s
     add_entry(writer);
 }
 
-/* Adds an entry with this number as its key, and the value in writer->chunk. A bucket of the annex
- * is begun only when it gets its first entry. */
+/* Adds an entry with `number` as its key, and the value in writer->chunk. If `own_bucket` is not
+ * NULL, that bucket is begun before the stage's first entry. So a bucket without entries is left
+ * out of the file. */
 static void add_chunk(struct etcd_writer *writer, const char *own_bucket, uint64_t number,
                       size_t value_bytes)
 {
@@ -195,9 +196,9 @@ static void add_lease(struct etcd_writer *writer)
     }
 }
 
-/* Reads the next bytes of the ordered log or the registers. It adds an entry only when the chunk is
- * full or the stream ends, so that both passes have the same entries. Returns 0, ANNEX_WAITS or an
- * error. */
+/* Reads the next bytes of the ordered log or the registers into writer->chunk. The chunk becomes
+ * an entry only when it is full or the stream ends. So both passes produce the same entries,
+ * however many bytes each read returns. Returns 0, ANNEX_WAITS or an error. */
 static int add_of_stream(struct etcd_writer *writer, enum annex_stream stream, const char *bucket)
 {
     size_t size = 0;
@@ -337,8 +338,8 @@ int etcd_writer_read(struct etcd_writer *writer, uint8_t *data, size_t size, siz
 
     assert(writer->is_measured);
     size = size < writer->left ? size : (size_t)writer->left;
-    if (writer->entry_left > 0 &&
-        writer->stage == STAGE_HISTORY) /* the entry's slab may have moved to a file */
+    /* the value may have moved to a slab file since the last call */
+    if (writer->entry_left > 0 && writer->stage == STAGE_HISTORY)
         etcd_history_again(&writer->history, &writer->entry);
     for (unsigned work = 0; done < size && error == 0 && work < WORK_PER_CALL;) {
         if (bolt_writer_has_bytes(writer->bolt))

@@ -3,9 +3,12 @@
  *
  *     new -> measure ... measure -> read ... read -> free
  *
- * The file shows the store as it is when the writer is made. Leases, users and alarms are copied then. The history is walked twice,
- * first without its values. The store frees no memory until the writer is freed. Besides these copies, the writer needs half a MiB
- * for a store of any size. Stores that have applied the same commands give the same bytes.
+ * The file shows the store as it was at etcd_writer_new(). That call copies the leases, users and
+ * alarms. The history is not copied, so the store frees no memory until the writer is freed. The
+ * writer walks the history twice: without the values to measure the file, and with them to write it.
+ *
+ * Besides the copies, the writer needs half a MiB for a store of any size. Stores that have applied
+ * the same commands give the same bytes.
  */
 #ifndef DECREE_ETCD_ETCD_WRITER_H
 #define DECREE_ETCD_ETCD_WRITER_H

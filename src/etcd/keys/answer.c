@@ -4,8 +4,9 @@
  *     out      | prefix, header ... | nested message ... |
  *     parts            ^ at, 200 MB         ^ at, 3 MB
  *
- * Each part is put in at its place when the answer is put together. The message around it then
- * becomes longer, so its length has five bytes, which are enough for any.
+ * answer.out has the encoded answer without its large ranges, the "parts". Each part is inserted
+ * later, at its offset `at`. That makes the nested message around it longer, so the length prefix of
+ * such a message is given five bytes, which can hold any length.
  */
 #include "answer.h"
 
@@ -106,8 +107,8 @@ void answer_begin(struct answer *answer, struct grpc_call *call, int64_t revisio
     *answer = (struct answer){.call = call, .out = kv_reply_begin(call, revision)};
 }
 
-/* Copies the request, because it points into the client's message, which may be freed before the
- * part. */
+/* Copies the request and its keys into the part. The original points into the client's message,
+ * which may be freed before the part is written. */
 static bool copy_request(struct answer_part *part, const struct range_request *request)
 {
     size_t key_size = request->key.size, end_size = request->range_end.size;
@@ -149,9 +150,9 @@ static struct answer_part *add_part(struct answer *answer)
     return &parts[answer->part_count - 1];
 }
 
-/* Tries to write a whole range at once. Returns false if it is too large for that. Short ranges
- * must not be put off like large ones, because clients ask for many at a time, and only a few large
- * answers are written at a time. */
+/* Tries to write a whole range at once. Returns false if it is too large for that. Only a few
+ * answers can be written in slices at a time, while clients ask for many short ranges at once.
+ * So short ranges must not wait for that path. */
 static bool write_short_range(struct range_reader *reader, bool is_deleted, struct byte_buffer *out)
 {
     for (size_t begin = out->size, before = begin; write_some(reader, is_deleted, out, NULL);
@@ -161,8 +162,8 @@ static bool write_short_range(struct range_reader *reader, bool is_deleted, stru
     return true;
 }
 
-/* Appends a range. A short one is written at once. Any other is written later as a whole, so that
- * answer->out stays small. */
+/* Appends a range. A short range is written to answer->out at once. A larger one becomes a part,
+ * and all its pairs are written later, so that answer->out stays small. */
 static enum kv_error add_range(struct answer *answer, const struct range_request *request,
                                uint64_t moment, bool is_deleted)
 {
@@ -389,9 +390,10 @@ static void large_answer_free(struct large_answer *large)
 
 /* ---- sending in pieces ---- */
 
-/* Returns true if the answer should wait in a spool and be sent in pieces. That holds if many bytes
- * are unsent, and for local calls: the gateway converts pieces as its client reads them, but a
- * whole answer at once. */
+/* Returns true if the answer should wait in a spool and be sent in pieces. One reason is that
+ * many bytes are still unsent. The other is a local call, such as the gateway's. The gateway
+ * would convert a whole answer to JSON at once, but it converts pieces only as its client reads
+ * them. */
 static bool needs_spool(const struct grpc_call *call, size_t size)
 {
     const struct member_memory *memory;
@@ -403,8 +405,8 @@ static bool needs_spool(const struct grpc_call *call, size_t size)
            (call->is_local || grpc_unsent_bytes(call) + size > memory->budget.answers / 2);
 }
 
-/* Returns the place in the call's state that points to its large answer. It overwrites the request,
- * which is not needed once the sending begins. */
+/* Returns where call->state stores the pointer to the call's large answer. That pointer
+ * overwrites the request, which is not needed once the sending begins. */
 static struct large_answer **large_answer_of(struct grpc_call *call)
 {
     return (struct large_answer **)(void *)call->state;
@@ -488,9 +490,9 @@ static enum deferred_state sending_step(struct deferred_call *deferred, bool sto
     return DEFERRED_DONE;
 }
 
-/* Begins the second pass over an answer that is too large for the memory. The first has only
- * measured it, and this one sends it. Like a snapshot, it holds up compaction, but no other
- * answers. */
+/* Begins the second pass over an answer that is too large for the memory. The first pass has
+ * only measured the answer, and the second sends it. Meanwhile the answer still pins the store
+ * and delays compaction, as a snapshot does. But it no longer makes other answers wait. */
 static void begin_second_reading(struct large_answer *large)
 {
     large->size = large->frame.size - GRPC_ROOM_BYTES;
@@ -619,8 +621,9 @@ struct late_answer {
     bool has_parts;
 };
 
-/* Returns true if new large answers must wait for the compaction. Otherwise clients that ask for
- * large ranges one after the other would hold it up for ever. */
+/* Returns true if new large answers must wait until a compaction has finished. Each large answer
+ * pins the store, which delays the compaction. Without this wait, a steady flow of large answers
+ * would delay it for ever. */
 static bool compaction_is_first(struct large_answers *answers, const struct kv *kv, uint64_t now_ms)
 {
     if (kv_is_tidy(kv) ||
@@ -633,8 +636,8 @@ static bool compaction_is_first(struct large_answers *answers, const struct kv *
     return answers->compaction_first;
 }
 
-/* Returns true if there is room for the call's answer now. Otherwise a read waits, so that unread
- * answers do not fill the disk. */
+/* Returns true if there is room for the call's answer now. A read without room has to wait, so
+ * that the spooled answers of slow clients do not fill the disk. */
 static bool has_room(struct grpc_call *call, bool has_parts)
 {
     struct large_answers *answers = call_services(call)->large_answers;

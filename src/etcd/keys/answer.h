@@ -3,13 +3,13 @@
  *
  *     answer_begin -> append to answer.out, answer_range(), answer_deleted() -> answer_end
  *
- * A range of up to about 1 MiB is written at once, and mostly that is all. A larger range becomes a
- * "part" of the answer. A task writes it later, in slices, and the call is kept until then. Parts
- * pin the store, so they show it as it is now.
+ * A range of up to about 1 MiB is written at once, which is the usual case. A larger range becomes a
+ * "part" of the answer. A task writes the part later, in slices, and the call stays open until then.
+ * A part pins the store, so it shows the store as it was when the part was added.
  *
- * An answer that is too large for the budget of memory is read twice: once for its size, and again while
- * the client takes it. What the client has not taken yet waits in a spool, as do whole answers while too
- * many bytes are unsent.
+ * If an answer is too large for the memory budget, its ranges are read twice: once to measure the
+ * answer, and again to send it in pieces. Pieces that the client has not taken yet wait in a spool.
+ * While too many bytes are unsent, smaller answers wait in a spool too.
  */
 #ifndef DECREE_ETCD_ANSWER_H
 #define DECREE_ETCD_ANSWER_H
@@ -49,9 +49,9 @@ struct answer {
 /* Begins the response to a call of the service KV, and writes its header. */
 void answer_begin(struct answer *answer, struct grpc_call *call, int64_t revision);
 
-/* Appends the fields of a RangeResponse after its header. `moment` is 0, or the kv_op_result.unread
- * of a range in a txn, which says what state to read. After an error the caller calls
- * answer_fail(). Errors: as kv_range(). */
+/* Appends the fields of a RangeResponse after its header. For a range in a txn, `moment` is the
+ * op's kv_op_result.unread, which selects the state that the op saw. Otherwise it is 0. After an
+ * error the caller calls answer_fail(). Errors: as kv_range(). */
 enum kv_error answer_range(struct answer *answer, const struct range_request *request,
                            uint64_t moment);
 

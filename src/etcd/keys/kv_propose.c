@@ -49,9 +49,10 @@ static bool takes_room(const struct command *command)
                                           any_takes_room(txn->failure, txn->failure_count));
 }
 
-/* Returns true for a small put to a fully compacted store, which is accepted even if memory, quota
- * or disk are full. A compaction keeps the deletions of its own revision. Only a compaction at a
- * later revision frees them, and the put makes that revision. */
+/* Returns true for a small put to a fully compacted store. Such a put is accepted even if
+ * memory, quota or disk are full, because it may be needed to free space. Keys that were deleted
+ * in the last revision are only freed by a compaction at a later revision, and the put creates
+ * that revision. */
 static bool lets_compaction_go_on(struct backend *backend, const struct command *command,
                                   size_t size)
 {
@@ -59,10 +60,13 @@ static bool lets_compaction_go_on(struct backend *backend, const struct command 
            kv_compacted(backend->ops->kv(backend)) == kv_revision(backend->ops->kv(backend));
 }
 
-/* Returns true if the command would read a damaged value. Once in the journal, such a command would
- * stop all members that have this damage, also after each restart. A compare for equality stops no
- * member, but the client would lose its answer. Checking that costs a second read of the value, so
- * only a sole member does it. */
+/* Returns true if applying the command would read a damaged value. Such a command must stay out
+ * of the journal: it would stop every member that has this damage, again after each restart.
+ *
+ * A compare for equality with a damaged value stops no member, but the client would lose its
+ * answer. Checking such compares costs a second read of the value, so they are checked only in a
+ * cluster of one member.
+ */
 static bool would_meet_damage(struct backend *backend, const struct command *command)
 {
     const struct roster *roster;
@@ -167,8 +171,8 @@ int kv_propose(struct grpc_call *call, const struct command *command, kv_applied
     return kept_call_offered(call, kv_ask(call, command, kv_on_applied));
 }
 
-/* The loop's bound grows, because the results of a nested txn's ops follow that txn's own
- * result. */
+/* Adds up the deleted keys of all ops. result->ops also has the results of nested txns, so
+ * `count` grows whenever the loop meets one. */
 void kv_report_deletion(const struct grpc_call *call, int error, const struct kv_result *result)
 {
     uint64_t keys;

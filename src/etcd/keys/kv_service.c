@@ -107,8 +107,9 @@ static struct range_request *range_of(struct grpc_call *call)
     return (struct range_request *)(void *)call->state;
 }
 
-/* Checks the rights against the state that the answer will show. Later slices read that same state.
- * Returns false if the call is refused, or waits. */
+/* Checks the user's right to read the range. It uses the store's current state, which is also
+ * the state that all slices of the answer will show. Returns false if the call was refused or
+ * postponed. */
 static bool range_is_permitted(struct grpc_call *call)
 {
     const struct range_request *request = range_of(call);

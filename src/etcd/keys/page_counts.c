@@ -7,8 +7,8 @@
 
 #include "index_leaf.h"
 
-/* An earlier page's count is not used if counting the keys since that page takes this many
- * slices. */
+/* Deriving a page's count from an earlier page means counting the keys between the two. That is
+ * given up after this many slices. */
 #define GAP_SLICES_MAX 64u
 
 static struct kv_bytes page_key(const struct page_count *page)
@@ -52,9 +52,10 @@ void page_counts_note(struct page_counts *counts, uint64_t store,
     memcpy(page->bytes + key_size, request->range_end.data, end_size);
 }
 
-/* This counts the keys between the two pages as a range whose range_end is the requested key. An
- * empty range_end and a single zero byte have special meanings. That does no harm: no key sorts
- * before them, so both pages then begin at the same key, and nothing is read. */
+/* The keys between the two pages are counted as a range, `gap`, which ends at the requested key.
+ * As a range_end, an empty key or a single zero byte would have a special meaning. But no key
+ * sorts before those two, so the earlier page then begins at the same key, and `gap` is not
+ * read. */
 bool page_counts_find(struct page_counts *counts, uint64_t store, const struct kv *kv,
                       const struct kv_range_request *request, uint64_t *ret_count)
 {

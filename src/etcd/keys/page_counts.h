@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 /* page_counts.h -- remembers the counts of the lists that clients read in pages.
  *
- * Each page of a list has the count of all keys from its first to the end of the range, at the list's revision. The
- * index counts only the present, so for a past revision each key has to be looked at. A list of n keys would take
- * time in proportion to n squared. But the count of a range at a revision never changes. So a page's count is that of
- * an earlier page, less the keys between the two. The earlier page need not be the one before, because clients send
- * their pages to all members in turn.
+ * The response for each page has a count: the number of keys from the page's first key to the
+ * end of the range, at the list's revision. The index can count keys quickly only at the current
+ * revision. At a past revision it must visit each key, so listing n keys in pages would take
+ * time in proportion to n squared.
+ *
+ * But the count of a range at a given revision never changes. So a page's count is computed as
+ * that of an earlier page, minus the keys between the two. The earlier page need not be the
+ * previous one, because clients spread their requests over all members.
  */
 #ifndef DECREE_ETCD_PAGE_COUNTS_H
 #define DECREE_ETCD_PAGE_COUNTS_H

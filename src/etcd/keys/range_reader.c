@@ -7,8 +7,8 @@
 
 /* One step visits at most this many sorted pairs, so that it does not hold up the loop. */
 #define VISITS_PER_STEP 1024u
-/* One step reads about this many bytes. It is small because a write waits for a step each time that
- * it passes through the event loop. */
+/* One step reads about this many bytes. The number is small to keep writes fast: a write passes
+ * through the event loop several times, and may wait for a step each time. */
 #define BYTES_PER_STEP ((size_t)128 << 10)
 #define SHORT_BYTES ((size_t)1 << 20)
 
@@ -136,8 +136,9 @@ bool range_reader_step(struct range_reader *reader, kv_visit *visit, void *conte
     return !reader->sort.failed && visit_some(reader, visit, context);
 }
 
-/* A step that has written less than BYTES_PER_STEP has stopped at its limit of keys, and so has
- * taken long enough. The size of the remaining pairs is estimated from those so far. */
+/* A step that has written less than BYTES_PER_STEP has stopped at its limit of keys instead. It
+ * has used up its time, so the answer is false. Otherwise the size of the whole range is
+ * estimated from the average size of the pairs so far. */
 bool range_reader_may_be_short(const struct range_reader *reader, size_t step_bytes, size_t bytes)
 {
     const struct kv_reader *inner = &reader->reader;

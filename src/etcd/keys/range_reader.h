@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* range_reader.h -- reads the pairs of a RangeRequest in slices, and in the requested order.
  *
- * One step is enough for a small range. After a step that leaves more to do, the caller pins the
- * store (kv.h) before anything else happens to it.
+ * One step is enough for a small range. If a step leaves more to do, the caller must pin the
+ * store (kv.h) before the store can change.
  */
 #ifndef DECREE_ETCD_RANGE_READER_H
 #define DECREE_ETCD_RANGE_READER_H
@@ -23,16 +23,18 @@ struct range_reader {
     uint64_t count;
 };
 
-/* Prepares a reader. `request` and its bytes are borrowed. `moment` is 0, or the
- * kv_op_result.unread of a range in a txn, which says what state to read. Errors: as kv_range(). */
+/* Prepares a reader. `request` and its bytes are borrowed. For a range in a txn, `moment` is the
+ * op's kv_op_result.unread, which selects the state that the op saw. Otherwise it is 0. Errors:
+ * as kv_range(). */
 enum kv_error range_reader_init(struct range_reader *reader, const struct kv *kv,
                                 const struct range_request *request, uint64_t moment);
 
 /* Sets the heap from which sorting takes its memory. Call this before the first step. */
 void range_reader_sort_in(struct range_reader *reader, const struct allocator *heap);
 
-/* Lets a page of a paginated read derive its count from an earlier page, and keep it for later
- * ones. Call this before the first step, and not in a txn. */
+/* Gives the reader the cache of page counts, for a paginated read. The reader may then derive
+ * its count from an earlier page, and stores its count for later pages. Call this before the
+ * first step, and not in a txn. */
 void range_reader_count_in(struct range_reader *reader, struct page_counts *counts, uint64_t store);
 
 /* Makes the next steps show the same pairs again, from the first one. kv_reader_rewind() has the

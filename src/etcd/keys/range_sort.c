@@ -3,8 +3,8 @@
  *
  *     runs of RUN_PAIRS, each sorted at once --> merged in twos --> ... --> one run
  *
- * With a small limit few pairs are kept: whenever there are twice as many as wanted, they are sorted
- * and the rest is dropped.
+ * A request with a small limit needs little memory. Whenever twice as many pairs as wanted have been
+ * added, they are sorted, and only the first half is kept.
  */
 #include "range_sort.h"
 

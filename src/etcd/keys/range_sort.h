@@ -15,8 +15,8 @@
 
 struct range_item {
     uint64_t place;
-    /* The field by which the pair is sorted, as a number. For a value, these are its first
-     * bytes. */
+    /* The field by which the pair is sorted, as a number. When sorting by value, the number is
+     * made of the value's first bytes. */
     uint64_t rank;
     uint64_t number; /* the item's place in the order of keys */
 };

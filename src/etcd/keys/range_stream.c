@@ -92,8 +92,9 @@ static enum kv_error range_stream_read(struct range_stream *stream, struct chunk
     stream->is_read = !kv_reader_step(&reader, chunk_add_pair, chunk);
     stream->left -= chunk->pairs;
     stream->shown += chunk->pairs;
-    /* A reader that has more pairs to show may have counted them already. Its count is used only
-     * when no more pairs will be sent, so that none counts twice. */
+    /* The reader's count may include pairs that it has not shown yet, and the next slice would
+     * count those again. So its count is used only if no more pairs will be sent. Otherwise only
+     * this chunk's pairs are added. */
     stream->count += stream->is_read || stream->left == 0 ? kv_reader_result(&reader).count
                                                           : chunk->pairs;
     if (!stream->is_read) {
@@ -185,8 +186,8 @@ static enum deferred_state range_stream_step(struct deferred_call *deferred, boo
     return DEFERRED_WORKS;
 }
 
-/* Returns the place in the call's state that points to its stream. It overwrites the request, which
- * is not needed once the stream begins. */
+/* Returns where call->state stores the pointer to the call's stream. That pointer overwrites the
+ * request, which is not needed once the stream begins. */
 static struct range_stream **range_stream_of(struct grpc_call *call)
 {
     return (struct range_stream **)(void *)call->state;
@@ -203,8 +204,9 @@ static void range_stream_on_room(struct grpc_call *call)
 
 /* ---- beginning ---- */
 
-/* Answers with a single message, for a request with a sort target but no sort order. etcd accepts
- * that, and sorts the range. So no part of the answer is known before the whole range is read. */
+/* Answers a RangeStream with a single message. This is for a request with a sort target but no
+ * sort order, which etcd accepts and sorts. A sorted range cannot be sent in chunks, because its
+ * first pair is only known when all pairs are read. */
 static void range_stream_answer_whole(struct grpc_call *call, const struct range_request *request,
                                       void (*again)(struct grpc_call *call))
 {

@@ -3,9 +3,9 @@
  *
  *     RangeStreamResponse{kvs} ... RangeStreamResponse{header, kvs, more, count}
  *
- * The chunks merge into the answer of Range. The store is not pinned between them: each chunk searches for its first key
- * again. So a client that does not read holds one chunk and delays no compaction, and as in etcd, its stream fails if
- * the revision is compacted meanwhile.
+ * Merged together, the chunks equal the answer of Range. The store is not pinned between chunks: each
+ * chunk searches for its first key again. So a client that does not read costs the memory of one
+ * chunk, and delays no compaction. If its revision is compacted meanwhile, the stream fails, as in etcd.
  */
 #ifndef DECREE_ETCD_RANGE_STREAM_H
 #define DECREE_ETCD_RANGE_STREAM_H

@@ -9,12 +9,13 @@
  *     2. its nested txns; their two branches are not compared, since only one is taken
  *     3. its puts
  *
- * A deletion "from key on" counts for all keys that it deletes. There etcd differs: it reads the
- * end of the range as a key, lets such txns pass, and may crash when it applies them.
+ * A deletion whose range_end is a zero byte covers all keys from its key on, and conflicts with a put
+ * of any of them. etcd differs here: it takes the zero byte as an ordinary key, so it accepts such
+ * txns, and may crash when it applies them.
  *
- * All keys that are put anywhere are sorted once, and have numbers from then on. What a branch
- * puts, and which of these keys it deletes, are sets of bits. So the work is proportional to the
- * number of ops, however they are nested.
+ * All keys that the txn puts anywhere are sorted once, and numbered in that order. For each branch,
+ * one bit set has the keys that it puts, and another those that it deletes. So the work is
+ * proportional to the number of ops, however they are nested.
  */
 #include "txn_duplicates.h"
 

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 /* txn_request.h -- decodes an etcdserverpb.TxnRequest, checks it, and turns it into a command.
  *
- * The tree lies in an arena; bytes are borrowed from the message. The limits on depth and on ops
- * are checked before anything is allocated. As in etcd, the limit for a nested txn is reduced by
- * the ops of the txn around it. Unlike in etcd, the ops of all levels together are bounded too, and
- * so is the depth, when the limit is not the default.
+ * The decoded txn is allocated in an arena, and borrows its keys and values from the message.
+ * The limits on depth and on ops are checked before anything is allocated.
+ *
+ * As in etcd, a nested txn may have as many ops as the txn around it has left of the limit.
+ * decree also bounds the total of ops on all levels, and the depth. The bound on the depth only
+ * matters if the limit on ops is above its default.
  */
 #ifndef DECREE_ETCD_TXN_REQUEST_H
 #define DECREE_ETCD_TXN_REQUEST_H

@@ -244,8 +244,8 @@ static struct request *request_of(struct grpc_call *call)
     return (struct request *)(void *)call->state;
 }
 
-/* Answers a read-only txn after its linearizable read. The call has kept only a pointer to the
- * request, so it is decoded again. It is known to be valid. */
+/* Answers a read-only txn after its linearizable read. The call has kept only the encoded
+ * request, so this decodes it again. The request was already found valid. */
 static void answer_query(struct grpc_call *call)
 {
     const struct request *request = request_of(call);
@@ -370,8 +370,8 @@ int kv_compact_call(struct grpc_call *call, const uint8_t *message, size_t size)
         grpc_fail_malformed(call);
         return 0;
     }
-    /* A command cannot hold a negative revision, so such a revision is refused here, as
-     * compacted. */
+    /* A command cannot encode a negative revision, so refuse it here, with the error for a
+     * compacted revision. */
     if (request.revision < 0) {
         etcd_fail(call, ETCD_COMPACTED);
         return 0;

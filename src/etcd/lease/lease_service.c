@@ -330,8 +330,9 @@ struct lease_stream {
     struct list_link under_way, answers;
     uint32_t count;
     bool request_waits, half_closed;
-    /* Caches the last lease that passed the check of rights, with the store's revision and
-     * rights_version() at that time. A lease may have many keys to check. */
+    /* The last lease that has passed the check of rights, with the store's revision and
+     * rights_version() at that time. This cache saves repeating the check, which must look at
+     * every key of the lease. */
     int64_t permitted_id, permitted_revision;
     uint64_t permitted_version;
 };

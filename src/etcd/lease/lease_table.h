@@ -21,7 +21,8 @@ struct lease_entry {
     uint64_t ends_ms;
     /* The value of lessor.event_count after the last command about this lease. */
     uint64_t last_event;
-    /* A LeaseTimeToLive call at this member waits for the next command about the lease. */
+    /* A LeaseTimeToLive call at this member is waiting. The next command about this lease lets
+     * it answer. */
     bool has_question;
     bool has_ended;  /* The lease's time is up. */
     bool is_revoked; /* The command that revokes the ended lease was proposed. */

@@ -25,8 +25,9 @@
  *     BEGINS, ARMS, LEADS --> FOLLOWS   has_ended(): it leads no more, or has to begin again
  */
 
-/* Returns true if this member leads, and has applied all decided commands. While commands wait for
- * a repair, the store may show a lease that is revoked, or lack one that is granted. */
+/* Returns true if this member leads, and has applied all decided commands. Decided commands may
+ * be waiting for a repair. The store is then out of date: it may have a revoked lease, or lack a
+ * granted one. */
 static bool is_leader(const struct lessor *lessor, uint64_t *ret_term)
 {
     struct backend_status status;
@@ -64,9 +65,10 @@ static bool add_missing_entries(struct lessor *lessor)
     return true;
 }
 
-/* Handles the completion of the command with which a new leader takes over the leases. The command
- * may be from an earlier time that this member led. That makes no difference, because what counts
- * is that the store shows all that was in the log before it. */
+/* Handles the completion of lease_renew 0, the command with which a new leader takes over the
+ * leases. The completion may belong to a command that this member proposed in an earlier term.
+ * That is just as good: all that matters is that the store has applied everything before that
+ * command in the log. */
 static void on_begun(void *argument, int error, decree_slot slot, void *result)
 {
     struct lessor *lessor = argument;
@@ -102,10 +104,10 @@ static void begin_to_lead(struct lessor *lessor, uint64_t term)
 
 /* ---- ARMS to LEADS ---- */
 
-/* Gives a lease its deadline at a new leader. The earlier leader may still have renewed it, relying
- * on a check of its leadership from before this member began. So each lease gets
- * LESSOR_PROOF_MS_MAX of extra time. The first checks are spread, so that no tick has too many
- * lease checkpoints to write. */
+/* Gives a lease its deadline when this member has become the leader. The old leader may go on
+ * renewing the lease for up to LESSOR_PROOF_MS_MAX after it last confirmed its leadership. So
+ * the lease gets that much extra time. The first checks of the leases are spread over time, so
+ * that no tick has too many lease checkpoints to write. */
 static void arm_lease(struct lessor *lessor, struct lease_entry *entry)
 {
     struct kv_lease lease;
@@ -138,7 +140,7 @@ static void arm_some_leases(struct lessor *lessor)
 }
 
 /* Makes the lessor start over if the store was replaced, because the new store may have other
- * leases. Entries of leases that it lacks are removed when all leases get their deadlines. */
+ * leases. arm_lease() later removes the entries of leases that the new store lacks. */
 static void check_store(struct lessor *lessor)
 {
     if (lessor->store_changes == lessor->backend->store_changes)
@@ -147,15 +149,16 @@ static void check_store(struct lessor *lessor)
     lessor->entries_missing = lessor->must_begin_again = true;
 }
 
-/* Takes the steps from one state to another that are due. */
+/* Makes the transitions between the lessor's states that are due. */
 static void lessor_update_state(struct lessor *lessor)
 {
     uint64_t term;
     bool leads = is_leader(lessor, &term);
 
     check_store(lessor);
-    /* While another server is the master of the data, leases appear without events, and only that
-     * server may end them. */
+    /* While another server is the master of the data, only that server may end leases, so the
+     * lessor does not lead. Leases then also enter the store without a call of on_lease_event(),
+     * so the table may lack them. */
     if (kv_custody(lessor_kv(lessor))->has_other_master) {
         lessor->entries_missing = true;
         leads = false;
@@ -180,11 +183,11 @@ static void lessor_update_state(struct lessor *lessor)
  *     the proof arrives --> renewals are done, ended leases are revoked by the log
  */
 
-/* A read that has proved this member's leadership also covers the renewals of this long
- * afterwards. */
+/* After a linearizable read has confirmed this member's leadership, renewals need no further
+ * read for this long. */
 #define PROOF_SHARED_MS 50u
-/* At most this many commands that revoke expired leases are under way, so that turns stay short,
- * and the writes of clients come between them. */
+/* At most this many commands that revoke expired leases are under way at a time. That keeps
+ * turns short, and lets the writes of clients get into the log between those commands. */
 #define EXPIRIES_OPEN_MAX 256u
 
 /* ---- the timer wheel ---- */
@@ -262,8 +265,9 @@ static void expire_ended(struct lessor *lessor)
 
 /* ---- reads that prove that this member still leads ---- */
 
-/* Completes the read that proves leadership. The error can be ignored. It can only be LOST, because
- * the member stops or its commands wait, and the next turn notices both. */
+/* Completes the linearizable read that proves this member's leadership. The only possible error
+ * is LOST, which means that the member is stopping or cannot apply its commands yet. The next
+ * turn detects both cases by itself, so the error is ignored. */
 static void on_proof(void *argument, int error, decree_slot slot, void *result)
 {
     struct lessor *lessor = argument;
@@ -275,9 +279,9 @@ static void on_proof(void *argument, int error, decree_slot slot, void *result)
     lessor_wake(lessor);
 }
 
-/* Starts a linearizable read as the proof of leadership, if renewals or expiries need one. Such a
- * read may complete at once, so an expiry for which the backend had no room waits before it asks
- * again. */
+/* Starts a linearizable read to prove this member's leadership, if renewals or expiries need
+ * that. No read is started for expiries while they wait for room in the backend. The read may
+ * complete at once, so the lessor would otherwise spin. */
 static void ask_for_proof(struct lessor *lessor)
 {
     bool expires = can_expire(lessor) && !task_is_queued(&lessor->room);
@@ -291,9 +295,10 @@ static void ask_for_proof(struct lessor *lessor)
     list_move_all(&lessor->unproven_renewals, &lessor->new_renewals);
 }
 
-/* Renews and expires the leases that have waited for the proof of leadership. The proof shows that
- * this member led when its read began. If that is long ago, another member may lead by now, and not
- * know of these renewals. They then go through the log. */
+/* Renews and expires the leases that have waited for the proof of leadership. The proof only
+ * shows that this member led when the read began. If that was long ago, another member may lead
+ * by now, and it would not learn of renewals made here. In that case the renewals go through the
+ * log. */
 static void use_proof(struct lessor *lessor)
 {
     lessor->proof = LESSOR_PROOF_NONE;
@@ -305,8 +310,8 @@ static void use_proof(struct lessor *lessor)
     expire_ended(lessor);
 }
 
-/* Discards a proof of leadership that has arrived while this member does not lead. Its renewals
- * wait for another. */
+/* Discards a proof of leadership that has arrived while this member does not lead. The renewals
+ * that waited for it go back to the list of new renewals. */
 static void lessor_drop_proof(struct lessor *lessor)
 {
     if (lessor->proof == LESSOR_PROOF_ARRIVED)
@@ -381,7 +386,8 @@ static void on_lease_event(void *context, int64_t id, enum lease_event event)
     case LEASE_ENDED:
         update_entry(lessor, id, entry, event);
         return;
-    case LEASE_QUESTIONED: /* if there is no room for the checkpoint, the question comes again */
+    /* If the checkpoint does not fit, the asking member will repeat its question. */
+    case LEASE_QUESTIONED:
         if (lessor->state != LESSOR_FOLLOWS && lessor_add_checkpoint(lessor, id))
             lessor_wake(lessor);
         return;

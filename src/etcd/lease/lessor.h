@@ -6,40 +6,47 @@
  *     keep-alive       --> lessor_renew() --> done()       on any member
  *     lease_renew 0, lease_expire --> the log              by the leader
  *
- * Leading. Only the leader's clock counts. A member that becomes the leader first puts into the log
- * that it begins (lease_renew of id 0): commands about leases that an earlier leader still has
- * under way are void after it. Then each lease gets the remaining time of its last checkpoint, or
- * its full time if it has none: never less than its client was promised.
+ * Leading. Only the leader's clock counts. A new leader first puts a lease_renew of id 0 into the log.
+ * That makes void all commands about leases that an earlier leader still has under way. The new leader
+ * then gives each lease the remaining time of its last checkpoint (see below), or its full time if it
+ * has none. That is never less than the client was promised.
  *
- * Proofs. Before the lessor renews leases, or lets them expire, a linearizable read proves that
- * this member still leads. One read serves all that waits for it, and all renewals of the next 50
- * ms. While a proof is on its way another member may begin to lead. So a new leader gives every
- * lease a quarter of a second more than its time, and a proof that took longer than that serves no
- * renewals; these go through the log. An expiry carries kv_lease_stamp(), so it is void if another
- * member has renewed the lease in the log meanwhile.
+ * Proofs. Before the lessor renews leases, or lets them expire, a linearizable read proves that this
+ * member still leads. One read serves all renewals and expiries that wait for it, and all renewals of
+ * the next 50 ms. Another member may become the leader while the read is under way. Three rules make
+ * that safe:
  *
- * Pauses. The lessor's clock advances by half a second at most between two turns. So if
- * the leader was stopped, frozen or slow, the time that it did not see ends no lease.
+ * - A new leader gives every lease 250 ms of extra time.
+ * - If the read took longer than 250 ms, the renewals that waited for it go through the log.
+ * - An expiry carries kv_lease_stamp(). So it is void if another member has renewed the lease in the
+ *   log meanwhile.
  *
- * Renewing. The leader only moves the deadline, and writes nothing, so keep-alives are cheap. If
- * the lease has a checkpoint, or one may be under way, the renewal has to void it, and is a command
- * in the log. On any other member a renewal is always a command (lease_renewals), which the leader
- * sees when it is applied. One command renews all leases that came while the last one was under
- * way, so a member adds one entry to the log at a time, however many keep-alives it gets.
+ * Pauses. The lessor's clock advances by at most half a second between two turns. So if the leader
+ * was stopped, frozen or slow, leases do not expire because of that pause.
  *
- * Checkpoints. The leader writes the remaining time of a lease into the log when half of its time
- * has passed since its last renewal or checkpoint, and at least once a minute. Clients renew after
- * a third, so active leases cost no log entries. A leader does not know how long it will lead, so
- * it writes a lease that nobody renews after two seconds, and again at twice that age. So such a
- * lease ends however often leaders change, if each leads for some seconds. When a leader dies, a
- * lease lives longer by the time since its last checkpoint: by half of its remaining time at most,
- * and by half of the time that this leader led. Before a leader hands over or stops, it writes
- * checkpoints of all leases, and they lose nothing. A checkpoint has a stamp too: it is void if it
- * was written by an earlier leader, or without knowledge of a renewal.
+ * Renewing. The leader usually just moves the deadline, and writes nothing, so keep-alives are cheap.
+ * But if the lease has a checkpoint, or one may be under way, the renewal must cancel that checkpoint,
+ * and so is a command in the log. On any other member a renewal is always a command (lease_renewals),
+ * which the leader sees when it is applied. A member has only one such command under way, and collects
+ * new renewals for the next one.
  *
- * Questions. Only the leader knows how much time a lease has left. On any other member a question
- * goes into the log (lease_question), and the leader answers with a checkpoint, which all members
- * read.
+ * Checkpoints. A checkpoint is a command with which the leader records the remaining time of leases.
+ *
+ * - A lease gets one when half of its time has passed since its last renewal or checkpoint, and at
+ *   least once a minute. Clients renew after a third of the time, so active leases cost no log entries.
+ * - A new leader also writes one after two seconds for each lease that nobody renews, and again each
+ *   time that its time in office has doubled. So such a lease ends however often leaders change, if
+ *   each leads for some seconds.
+ * - Before a leader hands over or stops, it writes checkpoints of all leases, so that the next leader
+ *   does not extend them.
+ *
+ * When a leader dies, a lease is extended by the time since its last checkpoint. That is at most half
+ * of its remaining time, and at most half of the time that the dead leader has led. Like an expiry, a
+ * checkpoint carries a stamp. It is void if it comes from an earlier leader, or if the leader wrote it
+ * without knowing of a renewal.
+ *
+ * Questions. Only the leader knows how much time a lease has left. Any other member asks through the
+ * log (lease_question). The leader answers with a checkpoint, which all members read.
  */
 #ifndef DECREE_ETCD_LESSOR_H
 #define DECREE_ETCD_LESSOR_H
@@ -102,8 +109,9 @@ void lessor_ask(struct lessor *lessor, struct lease_question *question);
  * Does nothing unless this member leads. */
 void lessor_checkpoint_all(struct lessor *lessor);
 
-/* Works like lessor_checkpoint_all(), before a snapshot. It skips leases whose recorded time is
- * only a second too high, so that snapshots in quick succession are equal. */
+/* Works like lessor_checkpoint_all(), and is called before a snapshot. It skips a lease whose
+ * time in the log exceeds its real remaining time by at most a second. So two snapshots in quick
+ * succession are equal. */
 void lessor_checkpoint_stale(struct lessor *lessor);
 
 /* Returns true once the remaining times that lessor_checkpoint_all() or lessor_checkpoint_stale()
@@ -114,9 +122,9 @@ bool lessor_has_checkpointed_all(const struct lessor *lessor);
  * leases. */
 uint64_t lessor_ends_ms(const struct lessor *lessor, int64_t id);
 
-/* Begins to close the lessor. Waiting renewals end with LOST, and those that the backend has end
- * when it completes them. With may_wait, a leader first writes checkpoints of all leases, for half
- * a second at most. May be called again. */
+/* Begins to close the lessor. Renewals that wait in the lessor end with LOST. Renewals that are
+ * already proposed end when the backend completes them. With may_wait, a leader first writes
+ * checkpoints of all leases, for half a second at most. May be called again. */
 void lessor_close(struct lessor *lessor, bool may_wait);
 bool lessor_is_closed(const struct lessor *lessor);
 

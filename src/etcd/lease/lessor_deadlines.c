@@ -5,8 +5,8 @@
  *     |---------- check ---------- check ---- check -|  end
  *     granted                                           or a renewal, which begins anew
  *
- * Earlier checks are at whole seconds of the clock, so that one command has the checkpoints of all
- * leases of that second.
+ * The checks before the end are rounded to whole seconds of the clock. So many leases are checked at
+ * the same moment, and their checkpoints can share one command.
  */
 #include <assert.h>
 
@@ -139,8 +139,8 @@ static bool propose_checkpoint(struct lessor *lessor, const struct command_lease
     return true;
 }
 
-/* Computes the lease's remaining time in whole seconds, rounded up so that it never ends early.
- * Returns false if the lease is about to end. */
+/* Computes the lease's remaining time in whole seconds. It is rounded up, so that the lease
+ * never ends early. Returns false if the lease is unknown, or is being revoked. */
 static bool read_remaining(const struct lessor *lessor, const struct lease_entry *entry,
                            struct kv_lease *ret_lease, struct command_lease_grant *ret_left)
 {
@@ -194,9 +194,9 @@ static bool needs_checkpoint(const struct lessor *lessor, const struct lease_ent
                (lease.remaining > 0 ? lease.remaining : lease.granted);
 }
 
-/* Collects the remaining times of the next slice of the lease table, while all leases are being
- * written to the log. If the command fills up within a bucket, that bucket is visited again, so its
- * first leases may be added twice. */
+/* While all leases are being checkpointed, this adds the leases of the next slice of the table
+ * to the command. If the command fills up in the middle of a bucket, the next call repeats that
+ * bucket. Some leases may then be added twice. */
 static void add_some_of_all(struct lessor *lessor)
 {
     size_t end = lessor->next_bucket + LESSOR_BUCKETS_PER_TURN;

@@ -33,8 +33,8 @@
 /* The states of a lessor, which lessor.c explains. */
 enum lessor_state { LESSOR_FOLLOWS, LESSOR_BEGINS, LESSOR_ARMS, LESSOR_LEADS };
 
-/* A linearizable read proves that this member still leads. It is either not started, or under way,
- * or has completed since the last turn. */
+/* The state of the linearizable read that proves that this member still leads: not started,
+ * under way, or completed since the last turn. */
 enum lessor_proof { LESSOR_PROOF_NONE, LESSOR_PROOF_ASKED, LESSOR_PROOF_ARRIVED };
 
 struct lessor {
@@ -54,10 +54,11 @@ struct lessor {
      * another member has begun since. */
     uint64_t stamp;
     uint64_t led_since_ms; /* when it began to lead, by the clock of leases */
-    /* The bucket of the table at which the lessor continues to give all leases deadlines, or
-     * checkpoints. */
+    /* The next bucket to visit in a pass over the whole table. Such a pass gives every lease a
+     * deadline, or a checkpoint. */
     size_t next_bucket;
-    /* A step has failed that must not, so the lessor starts over as a new leader would. */
+    /* The lessor's data may be wrong, for example after a failed expiry. It must start over as a
+     * new leader would. */
     bool must_begin_again;
     /* Some leases are missing from `table`, because the store was restored or memory was short. */
     bool entries_missing;
@@ -176,9 +177,9 @@ static inline uint64_t lessor_checkpoint_delay_ms(size_t count)
 /* Advances the clock of leases, by half a second at most. */
 void lessor_advance_clock(struct lessor *lessor);
 
-/* Sets the lease's deadline. It gets the remaining time that the log has recorded, or else its full
- * time, plus extra_ms. After check_ms, or half of its time, the lessor checks whether to record its
- * remaining time. */
+/* Sets the lease's deadline. The lease gets the remaining time that the log has recorded, or
+ * else its full time. extra_ms is added in both cases. This also schedules a check whether the
+ * lease needs a checkpoint: after check_ms, or after half of its time if that is sooner. */
 void lessor_set_deadline(struct lessor *lessor, struct lease_entry *entry,
                          const struct kv_lease *lease, uint64_t extra_ms, uint64_t check_ms);
 
@@ -189,8 +190,9 @@ void lessor_restart_deadline(struct lessor *lessor, struct lease_entry *entry,
 /* Cancels the lease's next check. */
 void lessor_clear_deadline(struct lessor *lessor, struct lease_entry *entry);
 
-/* Returns when to check a lease that ends at ends_ms. That is after check_ms, but no later than at
- * half of its time. If the end is near, the check is at the end. */
+/* Returns the time of the next check for a lease that ends at ends_ms. That is check_ms from
+ * now, or after half of the remaining time if that is sooner. If the lease ends soon, it returns
+ * ends_ms. */
 uint64_t lessor_next_check_ms(const struct lessor *lessor, uint64_t ends_ms, uint64_t check_ms);
 
 /* Returns the delay until the first check of a lease that nobody has renewed since this member

@@ -140,8 +140,9 @@ void lessor_renew_by_log(struct lessor *lessor, struct list_link *renewals)
 
 /* ---- at the leader, without the log ---- */
 
-/* Returns true if the renewal must go through the log. Only such a renewal cancels a remaining time
- * that the log has recorded, or is about to record. */
+/* Returns true if the renewal must go through the log. That is so if the log has recorded a
+ * remaining time for the lease, or is about to. A renewal in the leader's memory would not
+ * cancel that record. */
 static bool needs_log(const struct lessor *lessor, const struct lease_entry *entry,
                       const struct kv_lease *lease)
 {
@@ -149,9 +150,10 @@ static bool needs_log(const struct lessor *lessor, const struct lease_entry *ent
            lessor->checkpoints_under_way > 0;
 }
 
-/* Renews a lease at the leader. If the lease is missing, a proof of leadership from before the
- * request is not enough to say so, because the next leader may have granted it since. Such a
- * renewal then waits for a new proof. */
+/* Renews a lease at the leader. `is_new` means that the request arrived after the last proof of
+ * leadership began. If the store lacks the lease of such a request, a newer leader may have
+ * granted it since that proof. So the renewal waits for a new proof before it reports the lease
+ * as missing. */
 static void renew_one_here(struct lessor *lessor, struct lease_renewal *renewal, bool is_new)
 {
     struct lease_entry *entry = lease_table_find(&lessor->table, renewal->id);
@@ -254,9 +256,10 @@ static bool has_news(const struct lessor *lessor, const struct lease_question *q
     return question->asked_ms != 0 && entry != NULL && entry->last_event > question->event_count;
 }
 
-/* Answers a request for a lease's remaining time if it can, and returns true then. The answer is
- * the whole seconds that are surely left. That is one less than the log has recorded, because that
- * number is rounded up. Without such a record it is one less than the full time. */
+/* Answers a request for a lease's remaining time. Returns false if the request must go on
+ * waiting. The answer is the number of whole seconds that are surely left. The log records a
+ * time that is rounded up, so a follower answers with that time minus one. Without such a record
+ * it answers with the full time minus one. */
 static bool answer_question(struct lessor *lessor, struct lease_question *question)
 {
     struct kv_lease lease;

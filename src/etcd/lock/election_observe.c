@@ -8,9 +8,9 @@
  *     AWAITING   watches for a key under the prefix -> sends the first ---> FOLLOWING
  *     FOLLOWING  watches the leader's key -> sends each value; deleted ---> READING
  *
- * The client gets all values of a leader, in order. It gets nothing of leaders that came and went
- * between READING and SEARCHING, as in etcd. If the client does not read, the watch hub sends the
- * events again later; sent_revision shows which of them the client has.
+ * The client gets all values of a leader, in order. As in etcd, it misses leaders that came and went
+ * between READING and SEARCHING. If the client's stream is full, the watch hub delivers the same events
+ * again later. sent_revision tells which of them the client has already got.
  */
 #include <assert.h>
 #include <stdlib.h>
@@ -90,9 +90,9 @@ static void observer_schedule(struct observer *observer, enum observer_state sta
     tasks_add(observer->services->tasks, &observer->task);
 }
 
-/* Checks the caller's rights. If they are lacking, it ends the call and returns false. Without a
- * watch the observer learns of no change of rights, so it checks before it reads the store or
- * begins to watch. */
+/* Checks the caller's rights. If they are lacking, it ends the call and returns false. It is
+ * called before each read of the store and before each watch, because the observer hears of
+ * changed rights only while it has a watch. */
 static bool observer_is_permitted(struct observer *observer)
 {
     struct grpc_call *call = observer->call;
@@ -204,9 +204,10 @@ static int64_t read_revision(struct kv_bytes header)
     return revision;
 }
 
-/* Handles a watch that was cancelled because its history is compacted. The client may have those
- * values already, because a response that was sent in part comes again as a whole. The observer
- * then resumes after them. Otherwise it begins again. */
+/* Handles a watch that was cancelled because its history is compacted. The client may already
+ * have all the compacted values: the watch hub repeats a whole response even if a part of it was
+ * sent. In that case the observer watches again from after the last value that it has sent.
+ * Otherwise it starts over with a read. */
 static void observer_on_compacted(struct observer *observer)
 {
     bool has_all = observer->state == FOLLOWING &&

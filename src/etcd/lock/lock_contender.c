@@ -123,8 +123,8 @@ enum etcd_error lock_contender_judge(const struct lock_contender *contender)
 
 /* ---- winning, losing, giving up ---- */
 
-/* Returns true if another call waits with the same key. It scans all contenders, so only tasks may
- * call it, whose time per turn is limited. */
+/* Returns true if another call waits with the same key. This scans all contenders, so call it
+ * only from a task, because tasks have a time limit for each turn. */
 static bool is_shared(const struct lock_contender *contender)
 {
     const struct list_link *head = &contender->services->contenders->all;
@@ -172,8 +172,9 @@ static bool asks_for_login(enum etcd_error error)
     return error == ETCD_USER_EMPTY || error == ETCD_OLD_AUTH_REVISION;
 }
 
-/* Reports that the call does not get the lock, and cleans up. A client repeats its call after a new
- * login, so the error asks for a login only if nothing was changed. */
+/* Reports that the call does not get the lock, and cleans up. Some errors make a client log in
+ * again and repeat its call. If the call has already made a lease or a key, such an error is
+ * replaced by "permission denied". */
 static void contender_lose(struct lock_contender *contender, enum etcd_error error)
 {
     if (asks_for_login(error) && (contender->granted || contender->entered))
@@ -217,7 +218,7 @@ static bool contender_completed(struct lock_contender *contender, int error)
     return false;
 }
 
-/* Handles the backend's result for an operation of the contender. */
+/* Handles the value that the backend returns when it is offered an operation of the contender. */
 static void contender_offered(struct lock_contender *contender, int error)
 {
     contender->under_way = error == 0;
@@ -274,8 +275,9 @@ static void contender_grant(struct lock_contender *contender)
 
 /* ---- waiting ---- */
 
-/* Wakes the contender when its watch responds. Any event means that the key ahead of its own was
- * deleted. If the watch was cancelled, the contender has to look at the store too. */
+/* Wakes the contender when its watch has an event or is cancelled. An event always means that
+ * the key ahead of the contender's own was deleted. After a cancellation, the contender must
+ * look in the store whether that has happened. */
 static int contender_on_response(struct watch_stream *stream, const uint8_t *response, size_t size)
 {
     struct lock_contender *contender = list_owner(stream, struct lock_contender, stream);
@@ -368,8 +370,9 @@ static void contender_note_entry(struct lock_contender *contender, const struct 
     contender->services->contenders->joined_count += made ? 0 : 1;
 }
 
-/* Handles the completion of the command that writes the contender's key. If no other key exists, it
- * has won without another read, because its key existed when the command was applied, just now. */
+/* Handles the completion of the command that writes the contender's key. If that is the only key
+ * under the prefix, the contender wins at once. No read has to confirm that the key still
+ * exists, because the command was applied just now. */
 static void on_entered(void *argument, int error, decree_slot slot, void *result)
 {
     struct lock_contender *contender = argument;

@@ -5,21 +5,21 @@
  *     [GRANTING -->] ENTERING --> [WAITING -->] CONFIRMING --> won() or lost()
  *          \-------------\------------\--------------\-------> LEAVING, when the caller leaves
  *
- * A contender enters with a key that is attached to its lease. If the request has no lease, it is
- * granted one of a minute, as in etcd. If other keys were made before its own, it watches the last
- * of them and no other, so a deleted key wakes one contender only. When no key is before its own, a
- * linearizable read shows whether its key still exists.
+ * A contender joins the queue by writing a key that is attached to its lease. If the request has no
+ * lease, the contender is granted one of a minute, as in etcd. It then watches only the key that was
+ * made last before its own, so a deleted key wakes just one contender. When no older key is left, a
+ * linearizable read confirms that the contender's own key still exists.
  *
- * A completion of the backend, or a sink of the watch hub, must not ask either of them for anything new. So
- * each step is a task. A step that finds the backend full retries in the next round of tasks, but causes no
- * round itself.
+ * Each step is a task, because callbacks of the backend and of the watch hub must not make new
+ * requests to either. If the backend is full, the step is retried in the next round of tasks. The retry
+ * does not itself wake the event loop.
  *
  * A contender that gives up deletes what it made: the lease that it was granted, or its key. The
  * key stays if another call of this member waits with the same lease, and so with the same key.
  *
- * A contender acts as its user, whose rights are judged again whenever it wakes; the token may expire
- * meanwhile. If the user may not clean up, the server deletes the key that the contender made, and
- * nothing else: a lease may hold keys of other users.
+ * A contender acts as its user. The user's rights are checked again whenever the contender wakes, but
+ * the token may expire during the wait. If the user lacks the right to clean up, the server deletes the
+ * contender's key in its own name. It does not revoke the lease, which may hold keys of other users.
  */
 #ifndef DECREE_ETCD_LOCK_CONTENDER_H
 #define DECREE_ETCD_LOCK_CONTENDER_H
@@ -57,8 +57,8 @@ struct lock_contender *lock_contender_new(const struct services *services,
                                           const struct lock_contender_events *events,
                                           void *context);
 
-/* Checks the user's rights on the lock's prefix and on its own key. Before that key is written, it
- * also checks those on the lease. */
+/* Checks the user's rights on the lock's prefix and on the contender's key. If that key is not
+ * written yet, it also checks the rights on the lease. */
 enum etcd_error lock_contender_judge(const struct lock_contender *contender);
 
 /* Withdraws the contender. Neither won() nor lost() is called afterwards. */

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 /* lock_keys.h -- reads the keys of a lock or an election, and builds the commands that change them.
  *
- *     name/         the prefix under which all who want it have a key
- *     name/7e3f     one of them: its lease, in hex, with a minus sign if it is negative
+ *     name/         the prefix under which each contender for the lock has a key
+ *     name/7e3f     a contender's key: the id of its lease in hex, with a minus sign if it is negative
  *
- * The contender whose key was made first holds the lock. Keys that are older than a given key can
- * only be deleted, never added. So a contender that reads the store as of its own key's creation, or
- * later, sees all contenders ahead of it.
+ * The contender whose key was made first holds the lock. Once a key exists, older keys can only
+ * disappear. So a contender sees all that are ahead of it if it reads the store at any revision
+ * since its own key was created.
  */
 #ifndef DECREE_ETCD_LOCK_KEYS_H
 #define DECREE_ETCD_LOCK_KEYS_H
@@ -49,8 +49,9 @@ bool lock_is_alone(const struct kv *kv, const struct lock_prefix *prefix);
 /* Returns true if the key exists, and was made at this revision. */
 bool lock_is_there(const struct kv *kv, struct kv_bytes key, int64_t revision);
 
-/* The memory for a command on a lock. lock_enter(), lock_release() and lock_proclaim() fill it, and
- * return the command in it, whose caller is not set yet. */
+/* The memory for a command on a lock. lock_enter(), lock_release() and lock_proclaim() build
+ * their command in it, and return a pointer to that command. They do not set the command's
+ * `caller`. */
 
 struct lock_command {
     struct command txn, change, otherwise[2];

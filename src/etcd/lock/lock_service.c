@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* lock_service.c -- handles the methods of v3lockpb.Lock and v3electionpb.Election.
  *
- * Lock waits as long as its client does, and gives up when the client ends the call. So it is
- * served as a stream of one message (grpc_stream_handler.answers_once). In etcd this service is a
- * client of the others, so its errors are bare texts.
+ * A Lock call waits without a timeout, and must give up when its client ends the call. So it is
+ * served as a stream of one message (grpc_stream_handler.answers_once). Errors are sent with
+ * etcd_fail_bare(), because etcd implements these services as clients of its others, and passes
+ * on only the text of an error.
  */
 #include <assert.h>
 
@@ -216,7 +217,7 @@ const struct grpc_stream_handler election_campaign_handler = {
 
 /* ---- Proclaim and Resign ---- */
 
-/* Checks the leader in a request of Proclaim or Resign. */
+/* Checks the LeaderKey in a request of Proclaim or Resign. */
 static enum etcd_error check_leader_key(const struct grpc_call *call,
                                         const V3electionpb__LeaderKey *leader, size_t size)
 {

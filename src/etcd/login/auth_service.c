@@ -5,10 +5,12 @@
  *                                       Authenticate:  password -> token
  *                                       changes:       rights -> password -> command
  *
- * Steps run as deferred calls, because a completion of the backend may not propose. A step that returns
- * DEFERRED_DONE has ended the task, or has handed it to the backend or to a worker.
+ * Each call has a struct auth_task. Its steps run as deferred calls (kept_call.h), because a completion
+ * of the backend must not propose. A step that returns DEFERRED_DONE has either ended the task, or handed
+ * it to the backend or to a worker.
  *
- * Requests are read without protobuf-c, which would cut a password at a zero byte and leave copies of it.
+ * Requests are not decoded with protobuf-c, because that would cut a password at a zero byte, and leave
+ * copies of the password in memory.
  */
 #include <stdio.h>
 
@@ -62,8 +64,8 @@ struct auth_task {
     uint64_t began_ms;
     struct password_work password;
     struct {
-        /* The kv_user.since of the user whose password is checked. If it is 0, no password can be
-         * right. */
+        /* The auth revision at which the user's password was set (kv_user.since). If it is 0,
+         * the login fails with any password. */
         uint64_t since;
         bool is_correct;
         /* The member has no leader, and checks the login against the users that it knows. */
@@ -196,8 +198,8 @@ static void auth_task_continue(struct auth_task *task, auth_step *next)
     deferred_call_add(&task->deferred);
 }
 
-/* Handles the backend's answer to a proposal or read of this task. Returns what the step has to
- * return. */
+/* Handles the value that the backend returns when it is offered a proposal or a read of this
+ * task. Returns what the step has to return. */
 static enum deferred_state auth_task_offered(struct auth_task *task, int error)
 {
     if (error == DECREE_FULL)
@@ -293,7 +295,8 @@ static enum deferred_state auth_task_hash(struct auth_task *task)
     task->job.size = sizeof(task->password);
     task->job.run = task->auth->ports->crypto->hash_password;
     task->job.may_be_abandoned = true;
-    /* The wait for a worker must not count as a timeout of the cluster. */
+    /* Lift the server's timeout for this call. A long wait for a worker must not be reported as
+     * a timeout of the cluster. */
     grpc_lift_own_deadline(task->deferred.call);
     task->auth->ports->add_job(task->auth->ports->context, AUTH_JOB_HASH, &task->job);
     return DEFERRED_DONE;
@@ -422,8 +425,8 @@ static enum deferred_state login_issue(struct auth_task *task)
 
 /* ---- the password ---- */
 
-/* Returns true if the password must still be hashed. This is asked when the job reaches a worker,
- * because an equal login may have been cached meanwhile. */
+/* Returns true if the password must still be hashed. It is called when the job reaches a worker.
+ * By then another login with the same user and password may have filled the cache. */
 static bool login_needs_hashing(struct auth_job *job)
 {
     struct auth_task *task = auth_task_of_job(job);
@@ -454,8 +457,8 @@ static void login_on_hashed(struct auth_job *job, enum auth_job_outcome outcome)
         auth_task_fail_job(task, outcome);
 }
 
-/* Returns the cost at which the password of an unknown user is hashed. It is that of a real user,
- * so the time of a login does not reveal which names exist. */
+/* Returns the bcrypt cost for hashing the password of an unknown user. It is the cost of a real
+ * user's hash, so the duration of a login does not reveal which names exist. */
 static uint32_t login_decoy_cost(const struct auth_task *task)
 {
     struct kv_user root = {0};
@@ -498,8 +501,8 @@ static enum deferred_state auth_login_begin(struct auth_task *task)
  * judges the command; the checks here keep strangers from causing hashes and log entries.
  */
 
-/* An imported hash may have this cost, or --bcrypt-cost if that is higher. At this cost, each login
- * takes about a second. */
+/* The highest bcrypt cost that an imported hash may have, unless --bcrypt-cost is higher. At
+ * this cost, each login takes about a second. */
 #define IMPORTED_COST_MAX 14u
 #define ADMINISTRATORS_LANE 0u
 
@@ -518,8 +521,9 @@ static void change_on_applied(void *argument, int error, decree_slot slot, void 
         (void)auth_task_reply(task, NULL);
 }
 
-/* Waits for the members to show that their releases support users, and refuses the change after
- * half of the request timeout. Members of a new cluster need a short time to greet each other. */
+/* Delays a change of users while not all members are known to support users. The members of a
+ * new cluster need a short time to learn each other's releases. After half of the request
+ * timeout, the change is refused. */
 static enum deferred_state change_wait_for_members(struct auth_task *task, const char *old_member)
 {
     uint64_t waited_ms = tasks_now_ms(task->auth->tasks) - task->began_ms;
@@ -765,8 +769,9 @@ static enum deferred_state auth_list_role(struct auth_task *task)
 
 /* ---- the methods, and the fields of their requests ---- */
 
-/* This limits the size of a request. Its copy stays in memory even after the client has gone, and
- * the limits of the client port do not count that copy. */
+/* The largest request of the Auth service. It needs a limit of its own, because the task keeps a
+ * copy of the request even after the client has gone, and the limits of the client port do not
+ * count that copy. */
 #define AUTH_REQUEST_BYTES_MAX 32768u
 
 #define FIELD(kind, member)                         \

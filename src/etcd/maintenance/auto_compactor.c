@@ -16,8 +16,8 @@
 
 #define HOUR_MS (UINT64_C(3600) * 1000)
 #define REVISION_INTERVAL_MS (UINT64_C(5) * 60 * 1000)
-/* Periodic compaction records the revision this often in each period, or in each hour of a longer
- * one. */
+/* Periodic compaction records the store's revision this many times per period. If the period is
+ * longer than an hour, it does so this many times per hour. */
 #define NOTES_PER_PERIOD 10u
 
 static uint64_t an_hour_at_most(uint64_t ms)
@@ -34,8 +34,8 @@ uint64_t auto_compaction_interval_ms(const struct auto_compaction *compaction)
     return ms > 0 ? ms : 1;
 }
 
-/* Records the current revision in a ring buffer. One interval passes after each entry, so the
- * oldest entry of a full ring is at least one period old. */
+/* Records the current revision in a ring buffer. This happens once per interval. The ring has
+ * enough entries that, once it is full, its oldest entry is at least one period old. */
 static void take_note(struct auto_compaction *compaction, int64_t revision)
 {
     size_t at = compaction->note_first + compaction->note_count;

@@ -5,8 +5,8 @@
  *     request -> backend.change_members -> refusal: etcd's error for it, or else our text
  *                                       -> in effect here -> a leader is known -> response
  *
- * New voters elect a leader first. The response waits briefly for it, so that a script can go on
- * with a call that needs one.
+ * After a change of the voters, they must elect a leader. The response waits briefly for that
+ * election, so that a script can go on with a call that needs a leader.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -129,8 +129,9 @@ static void listed_member_add_client_url(struct listed_member *listed, const voi
         listed->client_urls[listed->message.n_clienturls++] = (char *)(uintptr_t)url;
 }
 
-/* Describes a member for etcd's API. The result points into itself, and borrows from the arguments
- * until the next turn. Clients take a member without a name for one that has not started. */
+/* Describes a member for etcd's API. The result points into itself, and borrows from the
+ * arguments until the next turn. A member that has not started gets no name, because that is how
+ * clients recognize it. */
 static void listed_member_init(struct listed_member *listed, struct backend *backend,
                                const struct roster_member *member)
 {
@@ -166,7 +167,8 @@ static int cluster_listing_compare(const void *left, const void *right)
 }
 
 /* Lists all members. The result points into itself, and borrows from the backend until the next
- * turn. Founders stay in the order of their settings until the members change. */
+ * turn. Until the first change of members, the list has the order in which the founders were
+ * configured. Afterwards it is sorted. */
 static void cluster_listing_init(struct cluster_listing *listing, struct backend *backend)
 {
     const struct roster *roster = backend->ops->roster(backend);
@@ -310,8 +312,9 @@ static enum deferred_state change_await_leader(struct deferred_call *deferred, b
     return DEFERRED_DONE;
 }
 
-/* Returns true if the change was this member's own removal, and has taken effect. A member may hear
- * of its removal from a peer, and stop before it has applied it. */
+/* Returns true if the change was this member's own removal, and has taken effect. The change may
+ * then have ended without an outcome: a member that hears of its removal from a peer may stop
+ * before it applies the command. */
 static bool change_has_removed_self(const struct change_call *pending)
 {
     struct backend *backend = pending->services->backend;

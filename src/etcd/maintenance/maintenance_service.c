@@ -144,8 +144,9 @@ static void list_done(struct grpc_call *call)
     reply_alarms(call, alarms, count, type);
 }
 
-/* Answers an Alarm call that has raised or disarmed an alarm. As in etcd, the response to ACTIVATE
- * has the alarm even if it was active before. That to DEACTIVATE has it only if it was active. */
+/* Answers an Alarm call that has raised or disarmed an alarm. As in etcd, the response to
+ * ACTIVATE lists the alarm even if it was active before. The response to DEACTIVATE lists it
+ * only if it was active. */
 static void change_done(struct grpc_call *call, const struct kv_result *outcome)
 {
     struct pending pending = *pending_of(call);
@@ -322,8 +323,8 @@ struct move {
     struct lessor *lessor;
     uint64_t target;
     bool has_checkpoints; /* The remaining times of all leases are in the log. */
-    /* Counts the steps of the wait for has_checkpoints. It then starts again, and counts those of
-     * the wait for the new leader. */
+    /* Counts the steps of the current wait: first the wait for has_checkpoints, and then, again
+     * from 0, the wait for the new leader. */
     unsigned steps;
 };
 

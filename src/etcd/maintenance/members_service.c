@@ -129,9 +129,10 @@ static void report_mark_awaited(struct report *report)
         report->rows[i].message.awaited = (awaited >> i & 1) != 0;
 }
 
-/* Suggests a client port for a new member. If each member's client port has the same distance from
- * its peer port, the new one gets that distance too. Otherwise it gets the default, or any free
- * port if its host has a member already. */
+/* Suggests a client port for a new member. If all members have the same offset between their
+ * peer port and their client port, the new member gets that offset too. Otherwise it gets the
+ * default port. If its host already has a member, it gets 0 instead of the default, which means
+ * any free port. */
 static long report_client_port(const struct report *report, const struct roster_contact *contact)
 {
     bool agree = true, shares_host = false;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* members_service.h -- sends reports to the clients that observe a change of members.
  *
- * Reports are pushed, because a change can remove all members that a client knows between two of its polls.
+ * The server pushes these reports. Polling would not do: between two polls, a change may remove
+ * all members that the client knows.
  */
 #ifndef DECREE_ETCD_MEMBERS_SERVICE_H
 #define DECREE_ETCD_MEMBERS_SERVICE_H

@@ -55,8 +55,8 @@ static void schedule_check(struct publisher *publisher, uint64_t delay_ms)
         tasks_add_in(publisher->tasks, &publisher->check, delay_ms);
 }
 
-/* Handles the completion of the publisher's command. Whatever its outcome, the store is checked
- * again, and at once if it was applied. */
+/* Handles the completion of the publisher's command. The store is checked again afterwards: at
+ * once if the command was applied, and otherwise at the next regular check. */
 static void on_published(void *argument, int error, decree_slot slot, void *result)
 {
     struct publisher *publisher = argument;
@@ -69,8 +69,8 @@ static void on_published(void *argument, int error, decree_slot slot, void *resu
         schedule_check(publisher, 0);
 }
 
-/* Logs that the member serves. Scripts, and etcd's own tests, wait for these words of etcd's log:
- * "published", and either half of the second message. */
+/* Logs that the member serves. The texts imitate etcd's log, because scripts and etcd's own
+ * tests wait for "published", "ready to serve client requests" or "enabled capabilities". */
 static void log_serving(struct publisher *publisher)
 {
     publisher->is_serving = true;
@@ -94,9 +94,10 @@ static void on_store_read(void *argument, int error, decree_slot slot, void *res
         log_serving(publisher);
 }
 
-/* At the leader, proposes to drop a removed member from the store. A member publishes only after
- * the log has added it, so an id that the roster lacks was removed. A cluster without an identity
- * is left alone, because it may have members of a release that lacks this command. */
+/* If this member leads, proposes to delete what a removed member has published in the store. An
+ * id that is in the store but not in the roster belongs to a removed member, because members
+ * publish only after they were added. Nothing is done in a cluster without an identity, because
+ * some of its members may run a release that lacks this command. */
 static void forget_removed_member(struct publisher *publisher)
 {
     struct backend *backend = publisher->backend;

@@ -3,14 +3,15 @@
  *
  *     the store has other values for this member, or none --> COMMAND_MEMBER to the log --> checks again
  *
- * Once a second (more often until the member serves) it compares what the store has of this member
- * with what it should have, and proposes a command only if they differ. So a restart with the same
- * addresses adds nothing to the log, and commands that an earlier run had under way are corrected.
+ * Once a second (more often until the member serves), the publisher compares the store's entry for this
+ * member with the member's real name and addresses. It proposes a command only if they differ. So a
+ * restart with the same addresses adds nothing to the log. And if a command from before the restart
+ * writes old values late, the next check corrects them.
  *
- * The leader also has the store forget the addresses and alarms of members that were removed.
+ * At the leader, the publisher also removes the addresses and alarms of removed members from the store.
  *
- * It also logs when the member serves requests: the store has its values, and a linearizable read
- * has returned.
+ * The publisher logs when the member begins to serve requests. That is when the store has the member's
+ * entry, and a linearizable read has returned.
  */
 #ifndef DECREE_ETCD_PUBLISHER_H
 #define DECREE_ETCD_PUBLISHER_H

@@ -6,11 +6,11 @@
  *     SnapshotResponse{0, SHA-256 of all blobs}
  *
  * The blobs are a database of etcd (etcd_writer.h), or a native snapshot (machines/kv/snapshot.h).
- * Releases before 0.3.0 read only native snapshots, and do not ask for a format. So their program
- * is recognized by its user-agent.
+ * The `decree` command of releases before 0.3.0 reads only native snapshots, and does not ask for a
+ * format. So the server recognizes that client by its user-agent.
  *
  * As in etcd, a snapshot needs no quorum, so it can be taken of the last member that is left.
- * Clients check that the total size modulo 512 is 32, the size of the sum.
+ * Clients check that the total size modulo 512 is 32, the size of the SHA-256.
  */
 #include "snapshot_service.h"
 
@@ -29,7 +29,8 @@
 #define SNAPSHOT_BLOB_BYTES (32u << 10)
 #define STREAMS_MAX 8u
 #define TIMEOUT_MS (2u * 60 * 1000)
-/* A snapshot gets one more timeout period for each this many bytes of its size. */
+/* A snapshot's time limit grows by one timeout period whenever its size grows by this many
+ * bytes. */
 #define BYTES_PER_TIMEOUT ((uint64_t)8 << 20)
 #define GROWTH_BYTES_MIN ((uint64_t)256 << 20)
 #define CHECK_MS_MAX 1000u
@@ -178,9 +179,9 @@ static void make_sum(struct snapshot_stream *stream)
     stream->summed = true;
 }
 
-/* Makes the writer for etcd's format. A leader first waits until the log has the remaining times of
- * the leases, which only it knows, so that all members give the same bytes. Returns as
- * etcd_writer_measure() does. */
+/* Makes the writer for etcd's format. Only the leader knows the remaining times of the leases,
+ * so a leader first waits until it has put them into the log. Snapshots of all members then have
+ * the same bytes. The results are those of etcd_writer_measure(). */
 static int stream_open_writer(struct snapshot_stream *stream)
 {
     const struct services *services = call_services(snapshot_call_of(stream));
@@ -243,9 +244,9 @@ static uint64_t pump_record_bytes(const struct snapshot_pump *pump)
     return stats.record_bytes;
 }
 
-/* Returns how much the records have grown since snapshots began to hold back compaction. It is 0
- * unless a compaction waits, and also if a smaller store has replaced the one that the snapshots
- * read. Records count even if they would survive the compaction. */
+/* Returns by how many bytes the store's records have grown since the running snapshots pinned
+ * the store. All new records count, even those that a compaction would keep. Returns 0 if no
+ * compaction is waiting, or if the store was replaced by a smaller one. */
 static uint64_t pump_growth(const struct snapshot_pump *pump)
 {
     uint64_t bytes = pump_record_bytes(pump);
@@ -255,9 +256,9 @@ static uint64_t pump_growth(const struct snapshot_pump *pump)
     return bytes - pump->pinned_bytes;
 }
 
-/* Works on the running snapshots in turn, one slice each. The number of slices is limited, because
- * a client's write passes through the event loop several times, and must not wait for a whole turn
- * each time. */
+/* Works on the running snapshots round-robin, one slice at a time. It does only a few slices per
+ * turn to keep writes fast: a client's write passes through the event loop several times, and
+ * waits for these slices each time. */
 static void pump_work(struct task *task)
 {
     struct snapshot_pump *pump = list_owner(task, struct snapshot_pump, work);

@@ -1,20 +1,21 @@
 /* SPDX-License-Identifier: MIT */
 /* snapshot_service.h -- writes the snapshots that clients have asked for, in slices.
  *
- * All snapshots share the budget of a turn of the tasks. A snapshot whose client does not read
- * waits, and costs no work. While clients write, the snapshots rest: hashing and sending them would
- * fill a core, and their client half of another.
+ * All snapshots together share the time budget of one turn (tasks.h). A snapshot whose client does
+ * not read waits, and costs no work. While clients write, snapshots pause between their slices.
+ * Otherwise hashing and sending them would use a whole core, and their client half of another.
  *
- * While a snapshot is under way compaction frees no memory: overwritten records stay, and count for
- * the quota. So a snapshot ends with an error
+ * While a snapshot is under way, compaction frees no memory: overwritten records stay, and count for
+ * the quota. So a snapshot ends with an error in these cases:
  *
- *     when its client has read nothing for two minutes,
- *     when it takes longer than two minutes, and two more for every 8 MiB of it.
+ * - Its client has read nothing for two minutes.
+ * - It takes longer than two minutes, plus two minutes for every 8 MiB of its size.
+ * - A compaction waits, and the store's records have grown too much since the first of the running
+ *   snapshots began. This ends all snapshots.
  *
- * All snapshots end with an error when a compaction waits and the records have grown too much since
- * the first of them began. The limit is the size that they had then, 256 MiB at least, but never
- * more than half of what the quota had left. From half of that limit on no new snapshot begins and none
- * rests, so that those under way can finish.
+ * The allowed growth is the size that the records had at that beginning, and at least 256 MiB. But it
+ * is never more than half of what the quota had left. Once half of the allowed growth is used, no new
+ * snapshot begins, and the running ones no longer pause, so that they can finish.
  */
 #ifndef DECREE_ETCD_SNAPSHOT_SERVICE_H
 #define DECREE_ETCD_SNAPSHOT_SERVICE_H
@@ -23,8 +24,8 @@
 
 struct snapshot_pump {
     struct tasks *tasks;
-    /* Each snapshot is one stream. `work` is queued while any stream has work, `poll` while one
-     * waits for other members, and `check` while any exists. */
+    /* Three tasks serve the streams of all snapshots. `work` is queued while any stream has
+     * work, `poll` while any waits for other members, and `check` while any exists. */
     struct task work, poll, check;
     const struct etcd_crypto *crypto;
     struct backend *backend;

@@ -6,23 +6,25 @@
 
 #include "services.h"
 
-/* Fails the call with `error`, which is not 0. may_be_done says that the request is a write which
- * may have taken effect. The status code is then one that clients do not retry. */
+/* Fails the call with `error`, which is not 0. Set may_be_done if the request is a write that
+ * may have taken effect. The call then gets a status code that clients do not retry. */
 void register_fail(struct grpc_call *call, int error, bool may_be_done);
 
 /* Checks a request that adds about `size` bytes to the registers. Returns false, and answers the
  * call, if the quota has no room for them or the alarm NOSPACE is raised. */
 bool register_has_space(struct grpc_call *call, size_t size);
 
-/* Returns true if a write of this size must wait, because the disk may have no room for it beside those that are under way. */
+/* Returns true if a write of this size must wait, because the disk may lack room for it in
+ * addition to the writes that are under way. */
 bool register_waits_for_disk(struct grpc_call *call, uint32_t size);
 
 /* Schedules a retry of a call that waits for the disk, or refuses it if it has waited too long.
  * Returns what the handler has to return. */
 int register_await_disk(struct grpc_call *call);
 
-/* Handles the backend's answer to a request for the registers, like kept_call_offered(), but
- * answers errors with register_fail(). A call waits only briefly for room. */
+/* Handles the value that the backend returns when it is offered a request for the registers. It
+ * works like kept_call_offered(), but answers errors with register_fail(). If the backend is
+ * full, the call waits only briefly. */
 int register_offered(struct grpc_call *call, int error);
 
 /* Resumes a call in the completion of its request, like kept_call_resume(), but answers errors with

@@ -7,8 +7,8 @@
 
 #include "checksum.h"
 
-/* Load is measured in parts. A round trip counts as this many, because it can carry up to 256 sets,
- * or 256 KiB. */
+/* Load is measured in "parts", and a round trip has this many. One part stands for one SET
+ * request or one KiB, because a round trip can carry up to 256 of either. */
 #define ROUND_PARTS 256u
 #define PART_BYTES 1024u
 /* No further request is admitted for a bucket of keys that has this many rounds of work waiting. */

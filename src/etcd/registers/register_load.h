@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* register_load.h -- limits how much work this member gives to the registers, for each key.
  *
- * The requests of one key are served one round trip after the other. A request that the registers
- * have taken cannot be refused any more: if its time runs out, its outcome is unknown. So they get
- * only as much as they finish soon. The other requests wait before them, where a refusal still
- * means that nothing was done.
+ * The requests of one key are served one round trip after the other. Once the registers have
+ * taken a request, it can no longer be refused: if it times out, its outcome is unknown. So the
+ * registers get only as many requests as they can finish soon. The others wait outside, where a
+ * refusal still tells the client that nothing was done.
  */
 #ifndef DECREE_ETCD_REGISTER_LOAD_H
 #define DECREE_ETCD_REGISTER_LOAD_H

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* auth_state.h -- holds the state of authentication that is local to one member. Users and roles are in the
- * store.
+/* auth_state.h -- holds the state of authentication that is local to one member. Users and roles
+ * are in the store.
  *
- * It also performs --reset-root-password, once for each start. A person who can start a member can change its
- * data anyway, so the change is made in the server's name.
+ * It also performs --reset-root-password, once for each start. That change is made in the
+ * server's name and needs no login, because a person who can start a member can change its data
+ * anyway.
  */
 #ifndef DECREE_ETCD_AUTH_STATE_H
 #define DECREE_ETCD_AUTH_STATE_H

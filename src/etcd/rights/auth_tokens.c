@@ -18,8 +18,9 @@ static uint64_t tokens_uptime_ms(const struct auth_tokens *tokens)
 
 /* ---- simple tokens ---- */
 
-/* Forgets all tokens if the store was replaced. A checkpoint does not show whether authentication
- * was off in between, which would have ended them. */
+/* Forgets all tokens if the store was replaced. Switching authentication off ends all tokens,
+ * and the new store does not show whether that has happened in the commands that this member has
+ * skipped. */
 static void tokens_follow_store(struct auth_tokens *tokens)
 {
     if (tokens->store_changes != tokens->backend->store_changes)
@@ -71,8 +72,8 @@ void auth_tokens_note_alone(struct auth_tokens *tokens, const struct command *lo
                       tokens->life_ms);
 }
 
-/* Any change of users or roles invalidates the tokens from logins without a quorum. So they cannot
- * outlast a time in which authentication was off. */
+/* The token is valid only at the auth revision of its login, so any change of users or roles
+ * ends it. In particular, it does not survive if authentication is switched off and on again. */
 bool auth_tokens_verify_alone(struct auth_tokens *tokens, struct kv_bytes text,
                               struct caller *ret_caller)
 {
@@ -136,8 +137,8 @@ static enum etcd_error tokens_learn_jwt(struct auth_tokens *tokens, struct kv_by
                                    etcd_wall_ms(tokens->ports) / 1000, &claims)) {
         uint64_t spent_ns = etcd_now_ns(tokens->ports) - began_ns;
 
-        /* Only a limited time is charged for one check, because a longer one means that the process
-         * was not running. */
+        /* Cap the time that is charged for one check. A check only takes longer if the process
+         * was not running meanwhile. */
         tokens->wasted_ns += spent_ns < WASTED_NS_MAX / 20 ? spent_ns : WASTED_NS_MAX / 20;
         return ETCD_INVALID_AUTH_TOKEN;
     }

@@ -22,7 +22,8 @@ struct auth_tokens {
     uint64_t life_ms; /* the lifetime of simple tokens */
     uint64_t started_ns;
     uint64_t store_changes; /* the backend's store_changes when the table was last used */
-    /* The time spent on invalid JWTs, and the second of the uptime in which that was. */
+    /* wasted_ns is the time spent on invalid JWTs during one second. wasted_second says which
+     * second of the uptime that is. */
     uint64_t wasted_ns, wasted_second;
 };
 
@@ -36,8 +37,8 @@ static inline bool auth_tokens_are_jwts(const struct auth_tokens *tokens)
     return tokens->ports->jwt.keys != NULL;
 }
 
-/* Finds the user of a token. Errors: INVALID_AUTH_TOKEN; NO_MEMORY, also if invalid tokens take too
- * much time. */
+/* Finds the user of a token. Errors: INVALID_AUTH_TOKEN, NO_MEMORY. NO_MEMORY is also returned
+ * when invalid JWTs have used up their share of this second. */
 enum etcd_error auth_tokens_verify(struct auth_tokens *tokens, struct kv_bytes text,
                                    struct caller *ret_caller);
 

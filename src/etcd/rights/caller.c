@@ -12,8 +12,8 @@
 #include "kept_call.h"
 #include "services.h"
 
-/* What is known about a call's user. It is stored in grpc_call.admission. While authentication is
- * off, a call without a token does not initialize it. */
+/* What is known about a call's user. It is stored in grpc_call.admission. It stays uninitialized
+ * for a call without a token while authentication is off. */
 struct admission {
     struct user_account *account; /* the account that this call counts against; may be NULL */
     enum etcd_error proof_error;
@@ -59,8 +59,9 @@ enum etcd_error caller_identify(struct auth_state *auth, const struct caller_pro
     return ETCD_OK;
 }
 
-/* While authentication is off, a client may still send an old token. That must not make its calls
- * wait if there is no leader. */
+/* If authentication is off and there is no leader, the result is false. Clients may still send
+ * old tokens after authentication was switched off, and their calls must not wait for a leader
+ * because of that. */
 bool caller_token_may_be_new(struct auth_state *auth, struct kv_bytes token)
 {
     struct backend_status status;
@@ -182,8 +183,8 @@ static enum deferred_state call_step_read(struct deferred_call *deferred, bool s
     return DEFERRED_DONE;
 }
 
-/* Makes the call wait for a linearizable read. It may use the call's state, because no handler has
- * the call yet. */
+/* Makes the call wait for a linearizable read. The wait uses call->state, which is free because
+ * no handler has got the call yet. */
 static void call_catch_up(struct grpc_call *call)
 {
     struct deferred_call *deferred = (struct deferred_call *)(void *)call->state;

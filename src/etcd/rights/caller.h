@@ -32,9 +32,9 @@ static inline struct command_caller caller_for_command(const struct caller *call
  * is on. */
 const struct caller *call_caller(const struct grpc_call *call);
 
-/* Returns why the call's token was not accepted, usually INVALID_AUTH_TOKEN. A call with neither
- * token nor certificate has ETCD_OK. In both cases the call is admitted as CALLER_NOBODY, and
- * rights.h decides. */
+/* Returns why the call's token was not accepted, usually INVALID_AUTH_TOKEN. Returns ETCD_OK for
+ * a call with neither token nor certificate. Calls of both kinds are admitted as CALLER_NOBODY,
+ * and rights.h decides what they may do. */
 enum etcd_error call_proof_error(const struct grpc_call *call);
 
 /* Checks the call's token or certificate again, also if the call came while authentication was off.
@@ -62,8 +62,9 @@ struct caller_proof {
 enum etcd_error caller_identify(struct auth_state *auth, const struct caller_proof *proof,
                                 struct caller *ret_caller);
 
-/* Returns true if a token may be unknown only because this member lags. If so, the result after one
- * linearizable read is final. */
+/* Returns true if the token may be unknown only because this member has not applied its login
+ * yet. The caller should then do one linearizable read, and check the token again. That second
+ * result is final. */
 bool caller_token_may_be_new(struct auth_state *auth, struct kv_bytes token);
 
 #endif

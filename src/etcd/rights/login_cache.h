@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* login_cache.h -- remembers correct passwords for a while, because etcd's Go client logs in for each stream.
+/* login_cache.h -- remembers correct passwords for a while, because etcd's Go client logs in for
+ * each stream.
  *
- * An entry is for one user at one client host. It holds a MAC of the password and the stored hash, under a
- * random key that only this process has. A wrong password removes the entry: otherwise a quick answer would
- * let a client test guesses without waiting for bcrypt.
+ * An entry is for one user at one client host. It holds one MAC, which covers both the password
+ * and the user's stored hash. The MAC's key is random, and only this process has it.
+ *
+ * A wrong password removes the entry. Otherwise a client could test guesses without waiting for
+ * bcrypt, because only the right password would be answered quickly.
  */
 #ifndef DECREE_ETCD_LOGIN_CACHE_H
 #define DECREE_ETCD_LOGIN_CACHE_H

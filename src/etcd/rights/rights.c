@@ -34,7 +34,8 @@ enum etcd_error rights_on_keys(const struct grpc_call *call, enum auth_access ac
     const struct kv *kv = call_kv(call);
     struct command_caller caller;
 
-    /* The server's own call may have begun while authentication was off. */
+    /* The server's own calls are always allowed. They are recognized by is_own, because one that
+     * began while authentication was off has no caller. */
     if (!kv_auth_is_enabled(kv) || call->is_own)
         return ETCD_OK;
     caller = caller_for_command(call_caller(call));
@@ -93,9 +94,10 @@ static bool rights_wait(struct grpc_call *call, enum rights_wait wait)
     return rights_barrier_holds(&call_services(call)->rights->barrier, call, wait);
 }
 
-/* A call without a user waits briefly before it is refused, because authentication may have been
- * switched off. Calls to the registers, and those that observe a member, also wait only briefly:
- * they work without a leader, so their refusals must not depend on one. */
+/* A denied call normally waits for a linearizable read. Two kinds of calls wait only briefly.
+ * One is a call without a user, which is allowed if authentication has just been switched off.
+ * The other is a call to the registers, or one that monitors a member. Those methods work
+ * without a leader, so refusing them must not need one. */
 bool rights_postpone(struct grpc_call *call, enum etcd_error verdict)
 {
     if (verdict == ETCD_USER_EMPTY)
@@ -129,8 +131,9 @@ bool rights_pass(struct grpc_call *call, enum etcd_error verdict)
     return !rights_postpone(call, verdict) && rights_enforce(call, verdict);
 }
 
-/* Holds a call back while this member rebuilds its store, and returns true then. Such a store
- * passes through old states in which authentication was still off. */
+/* Makes a call wait while this member rebuilds its store, and returns true then. During the
+ * rebuild, the store passes through old states. Authentication may be off in those, so the call
+ * could escape the check of its rights. */
 static bool rights_postpone_until_built(struct grpc_call *call, const struct method *rule)
 {
     struct rights *rights = call_services(call)->rights;
@@ -144,9 +147,10 @@ static bool rights_postpone_until_built(struct grpc_call *call, const struct met
            rights_wait(call, RIGHTS_WAIT_OR_ALONE);
 }
 
-/* After ETCD_LEARNER the Go client repeats a call at its next endpoint, but it gives up a watch.
- * Clients may still list a member that is being repaired or replaced, so the streams of such a
- * member get another error, which they retry. */
+/* A member that is being repaired or replaced is a learner for a while, and clients may still
+ * have it among their endpoints. Its streams get ETCD_LEARNER_FOR_NOW, which clients retry.
+ * ETCD_LEARNER would not do: the Go client then repeats a unary call at its next endpoint, but
+ * gives up a watch. */
 bool learner_gate_refuses(struct grpc_call *call)
 {
     enum backend_role role = call_backend(call)->role;

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* rights.h -- checks that a call's user has the rights that the call needs.
+/* rights.h -- checks that a call's user has the rights that the call needs. There are three checks:
  *
- *     rights_admit()     the method's row in method_table.h: a user, or root
- *     the handler        keys and leases, which only the request names
- *     kv_apply()         commands once more, with the same verdict on all members
+ *     rights_admit()     what the method's row in method_table.h demands: a user, or root
+ *     the handler        the rights on the keys and leases that the request names
+ *     kv_apply()         checks each command again, with the same result on all members
  *
- * The store of this member may lag. So a call waits for the cluster (rights_barrier.h) before it is
- * refused, and before it does something that is not checked again when a command is applied. Reads
- * are checked against the state that they show.
+ * This member's store may lag, and so have outdated users and roles. A call therefore waits for the
+ * current ones (rights_barrier.h) in two cases: before it is refused, and before it does something that
+ * kv_apply() does not check again. A read is checked against the same state of the store that it returns.
  */
 #ifndef DECREE_ETCD_RIGHTS_H
 #define DECREE_ETCD_RIGHTS_H
@@ -20,9 +20,13 @@ struct rights {    /* all zero at first */
     struct rights_barrier barrier;
 };
 
-/* Checks the right that the call's method needs. Returns false if the call was answered, or waits
- * and is tried again later. The handler of a stream with one request calls this again when that
- * request arrives, which may be much later, and returns FULL on false. */
+/* Checks the right that the call's method needs. Returns false if the call was refused, or if it
+ * waits and will be tried again later.
+ *
+ * On a stream with a single request, that request may arrive long after the call began. The
+ * stream's handler therefore calls this again for the request, and returns FULL if the result is
+ * false.
+ */
 bool rights_admit(struct grpc_call *call);
 
 /* Refuses the call, and returns true, if this member is a learner. A handler calls this itself if a
@@ -44,9 +48,9 @@ enum etcd_error rights_on_proof(struct grpc_call *call);
 
 /* ---- acting on the result of a check ---- */
 
-/* Delays a refusal that may be due only to this member's lag, and returns true then. The request is
- * tried again later; the handler of a stream returns FULL. Handlers call this before they have
- * changed anything. */
+/* Postpones a refusal, and returns true, if the refusal may only be due to this member's
+ * outdated users and roles. The request is then tried again later, and the handler of a stream
+ * must return FULL. A handler calls this before it has changed anything. */
 bool rights_postpone(struct grpc_call *call, enum etcd_error verdict);
 
 /* Returns true if `verdict` is ETCD_OK. Otherwise it refuses the call, with the error that etcd has

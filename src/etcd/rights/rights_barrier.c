@@ -12,8 +12,8 @@
 
 /* The short waits of enum rights_wait last this long. */
 #define BRIEF_MS 1000u
-/* At most this many calls to the registers wait here. The registers take no more requests than
- * this, so further ones are a flood. */
+/* At most this many calls to the registers wait at the barrier. The registers themselves take no
+ * more requests than this, so further calls are refused as overload. */
 #define REGISTER_WAITERS_MAX 4096u
 
 /* grpc_call.waits has a bit for each enum rights_wait that the request has passed, and the bit
@@ -39,8 +39,9 @@ struct barrier_view {
     bool may_lag;
 };
 
-/* Returns true if this member is a founder, or has applied the command in which it published its
- * own name (publisher.h). A member that has joined has then seen the log up to its first start. */
+/* Returns true if this member has caught up with the log since it joined the cluster. The sign
+ * is that the store has the name that this member published at its first start (publisher.h).
+ * For a founder the result is always true. */
 static bool barrier_has_arrived(const struct kv *kv, const struct roster_member *self)
 {
     size_t count;
@@ -60,8 +61,9 @@ bool rights_barrier_is_rebuilding(struct backend *backend)
            !barrier_has_arrived(backend->ops->kv(backend), self);
 }
 
-/* Compares this member's progress with that of the others. It needs a prepare quorum of them,
- * because that shares a member with every quorum that has decided a slot. */
+/* Compares this member's progress with that of the others. To count as up to date, it must be
+ * level with a prepare quorum, because such a quorum overlaps every quorum that has decided a
+ * slot. */
 static struct barrier_view barrier_survey(struct backend *backend)
 {
     const struct roster *roster = backend->ops->roster(backend);
@@ -98,8 +100,10 @@ static bool barrier_is_level(struct rights_barrier *barrier)
     return barrier->level_ms == now_ms;
 }
 
-/* Returns true if a call with RIGHTS_WAIT_VOTE need not wait. Proposers of paxoskv gather their own
- * quorums, so its acceptors need not hear each other. */
+/* Returns true if a call with RIGHTS_WAIT_VOTE need not wait. That is so if this member is up to
+ * date with a quorum, or if it has never had users and shows no sign of lagging. The second case
+ * is for paxoskv. Its proposers are clients that gather their own quorums, so it must work even
+ * if the members cannot reach each other. */
 static bool barrier_may_vote(struct rights_barrier *barrier)
 {
     struct backend *backend = barrier->backend;
@@ -134,9 +138,10 @@ static void waiter_release(struct rights_waiter *waiter, unsigned passed)
         grpc_offer_again(call);
 }
 
-/* Returns true if a waiting call may continue although the linearizable read has not completed. A
- * member that knows that authentication is on has checked root's token or certificate, so it may
- * serve an old state. */
+/* Returns true if a waiting call may continue although the linearizable read has not completed.
+ * With RIGHTS_WAIT_OR_ALONE, even a lagging member lets the call continue if authentication is
+ * on in its store. It then checks the caller's token or certificate, so it may serve an old
+ * state. */
 static bool waiter_may_go_on(const struct rights_waiter *waiter, const struct barrier_view *view,
                              uint64_t waited_ms)
 {

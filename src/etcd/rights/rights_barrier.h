@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* rights_barrier.h -- holds a request until this member knows the cluster's users and roles.
  *
- * A linearizable read ends every wait. The calls share one read at a time, so refused calls take no
- * room in the node. A read needs a leader, so the kinds of waits differ in what else ends them.
+ * The member knows them once a linearizable read has completed. All waiting calls share one read
+ * at a time, so a flood of unauthorized calls does not fill the node's queue. A read needs a
+ * leader, so a wait may also end in other ways, which enum rights_wait lists.
  */
 #ifndef DECREE_ETCD_RIGHTS_BARRIER_H
 #define DECREE_ETCD_RIGHTS_BARRIER_H
@@ -36,8 +37,9 @@ bool rights_barrier_holds(struct rights_barrier *barrier, struct grpc_call *call
 /* Returns true if this member is being repaired, or has not caught up since it joined. */
 bool rights_barrier_is_rebuilding(struct backend *backend);
 
-/* Returns true if the call is waiting at the barrier. A stream that resumes for another reason
- * takes no request meanwhile. */
+/* Returns true if the call is waiting at the barrier. The handler of a stream checks this,
+ * because the stream may be woken for another reason, and must not take a request while it
+ * waits. */
 bool rights_barrier_has(const struct grpc_call *call);
 
 /* Call this when a stream has taken a request, so that its next request can wait again. */

@@ -76,9 +76,10 @@ bool simple_token_has_form(struct kv_bytes text)
     return simple_token_key(text, &key);
 }
 
-/* Returns true if a token that another server has issued may have this text. A text as long as the
- * random part of decree's own tokens is refused. That part would have the digest of its whole
- * token, but must not pass as a token. */
+/* Returns true if this text is acceptable as a token that another server has issued. The digest
+ * of such a token covers its whole text, while that of decree's own tokens covers only their
+ * random part. So that part alone would pass as a foreign token. To prevent this, texts of that
+ * length are refused. */
 static bool may_be_adopted(struct kv_bytes text)
 {
     return text.size > 0 && text.size != RANDOM_DIGITS;

@@ -1,12 +1,17 @@
 /* SPDX-License-Identifier: MIT */
 /* simple_token.h -- makes and looks up random login tokens, which all members learn from the log.
  *
- *   token    48 hex digits: random;  ".";  16 hex digits: the key, the first 8 bytes of the digest
- *   record   32 bytes digest: SHA-256 of the 48 digits;  8 bytes time of issue, in ms since 1970
+ *     token    48 random hex digits, then ".", then the key as 16 hex digits
+ *     digest   the SHA-256 of the 48 random digits
+ *     key      the first 8 bytes of the digest
+ *     record   32 bytes: the digest; 8 bytes: the time of issue, in ms since 1970
  *
- * Numbers in bytes are little-endian. The record is the secret of an AUTH_LOGIN command. The key lets a member
- * find a token without hashing it for each call. The time keeps a member that replays its journal, or
- * catches up, from reviving old tokens; so the clocks of members must differ by less than a token's life.
+ * Numbers in bytes are little-endian. The client gets the token. The members get the record, in the
+ * field `secret` of an AUTH_LOGIN command. The key lets a member find a token without hashing it for
+ * each call.
+ *
+ * The time of issue keeps a member from reviving expired tokens when it replays its journal or catches
+ * up. For that to work, the clocks of the members must differ by less than a token's lifetime.
  */
 #ifndef DECREE_ETCD_SIMPLE_TOKEN_H
 #define DECREE_ETCD_SIMPLE_TOKEN_H

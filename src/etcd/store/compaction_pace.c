@@ -11,8 +11,8 @@
 #define REST_NS_MAX UINT64_C(50000000)
 /* After this time without a write, a compaction delays no client and does not pause. */
 #define QUIET_NS UINT64_C(20000000)
-/* Each written byte shortens the pause by this time, so there is hardly a pause at 400 MB a
- * second. */
+/* Each byte that clients write shortens the pause by this many nanoseconds. At 400 MB a second,
+ * hardly any pause is left. */
 #define NS_PER_BYTE 12u
 /* When this many compactions were requested while an earlier one was unfinished, compaction no
  * longer pauses. */

@@ -1,10 +1,15 @@
 /* SPDX-License-Identifier: MIT */
-/* compaction_pace.h -- decides how long a compaction pauses between its slices. The caller supplies the time.
+/* compaction_pace.h -- decides how long a compaction pauses between its slices. The caller
+ * supplies the time.
  *
- * A loop that compacts in every turn never sleeps. It then loses its core to other processes for milliseconds, and all members
- * compact at the same time. So while clients write, a compaction takes a sixth of the time. But it must not fall behind the
- * writes. So written bytes shorten the pauses, and each compaction that is requested before the previous one has finished
- * halves them.
+ * An event loop that compacts in every turn never sleeps. The kernel then gives its core to
+ * other processes for milliseconds at a time. That hits all members at once, because they
+ * compact at the same time. So while clients write, a compaction pauses, and takes only a sixth
+ * of the time.
+ *
+ * But compaction must not fall behind the writes. So written bytes shorten the pauses. The
+ * pauses are also halved whenever a compaction is requested before the previous one has
+ * finished.
  */
 #ifndef DECREE_ETCD_COMPACTION_PACE_H
 #define DECREE_ETCD_COMPACTION_PACE_H

@@ -14,8 +14,9 @@
  * headroom. So the guard does not switch back and forth with each write. */
 #define RELIEF_BYTES MIB
 
-/* The reserve covers the rewrite of a file up to this size. Only a state transfer or a long lack of
- * space makes larger files. Their rewrite may wait until less of their data is live. */
+/* The reserve has room to rewrite a slab file of up to this size. Larger files come only from a
+ * state transfer or a long lack of space. Their rewrite may have to wait until less of their
+ * data is live. */
 #define REWRITE_BYTES_MAX (128 * MIB)
 
 /* With less headroom than this many segments, checkpoints come early. */
@@ -25,13 +26,13 @@
  * pause for each checkpoint. */
 #define SCARCE_SEGMENTS 2u
 
-/* Undecided writes may use only 1/16 of the headroom. Each goes to the journal and to a file, each
- * new leader and each checkpoint write it again until it is decided, and other members admit writes
- * too. */
+/* Undecided writes may use only 1/16 of the headroom, because a write may take many times its
+ * size. It goes to the journal and to a slab file. Until it is decided, each new leader and each
+ * checkpoint write it again. And the other members admit writes at the same time. */
 #define UNDECIDED_PART 16u
 
-/* Until the disk is measured again, which may take long, writes may use a quarter of the headroom.
- * Each of them goes to the journal and to a slab file. */
+/* The writes between two measurements of the disk may use a quarter of the headroom. The next
+ * measurement may be long in coming, and each write goes to both the journal and a slab file. */
 #define UNSEEN_PART 4u
 
 /* A peer's command takes twice its size: it is written to the journal and to a slab file. Until it
@@ -41,8 +42,8 @@
 /* A state takes up to 1/16 more space in slab files than in a state transfer. */
 #define FILED_PART 16u
 
-/* A segment or a slab file takes at most 1/16 of the disk, but need not be smaller than the largest
- * frame. */
+/* A segment of the journal or a slab file takes at most 1/16 of the disk. But that limit is
+ * never below FILE_BYTES_MIN, the size of the largest frame. */
 #define FILE_PART 16u
 #define FILE_BYTES_MIN (4 * MIB)
 
@@ -71,11 +72,16 @@ static bool guard_pause(struct disk_guard *guard, bool needs_pause, uint64_t now
     return needs_pause && now_ns - guard->pause_since_ns < DISK_GUARD_PAUSE_NS;
 }
 
-/* Decides whether the member should hold its spare file (see disk_guard.h). The file is deleted
- * only when writes are being refused, because a program that is filling the disk would take that
- * space at once. The checkpoint must also free enough to be worth that risk: a journal that has
- * grown by only one segment is normal. A new spare file is made only if it leaves the reserve
- * alone, and also the headroom for the writes that are under way. */
+/* Returns true if the member should hold its spare file (see disk_guard.h). Deleting the file is a
+ * risk, because a program that is filling the disk would take the space at once. So an existing file
+ * is deleted only if all of these hold:
+ *
+ * - Writes are being refused.
+ * - A checkpoint would free enough space. One segment of the journal is not enough: that much growth is normal.
+ * - The checkpoint needs the file's space, and fits with it.
+ *
+ * A new spare file is made only if that leaves the reserve, and headroom for the writes under way.
+ */
 static bool wants_spare_file(const struct disk_guard *guard, const struct disk_facts *facts,
                              uint64_t room, uint64_t checkpoint, uint64_t headroom)
 {
@@ -93,9 +99,10 @@ static uint64_t stream_bytes_for(uint64_t room)
     return room - room / FILED_PART;
 }
 
-/* Returns the size of a peer's whole state that fits once the member's slab files are gone. That
- * state replaces the slabs in memory too, so they need no room. If the journal has a separate disk,
- * deleting the slab files frees nothing there. */
+/* Returns the largest state of a peer that would fit on the disk if the member deleted its own
+ * slab files. No room is set aside for the slabs in memory, because the peer's state replaces
+ * those too. If the journal is on a separate disk and lacks room there, deleting slab files does
+ * not help, and the result is 0. */
 static uint64_t replacing_bytes(const struct disk_facts *facts, uint64_t room,
                                 uint64_t journal_room, uint64_t journal_reserve)
 {
@@ -105,9 +112,9 @@ static uint64_t replacing_bytes(const struct disk_facts *facts, uint64_t room,
                                    journal_reserve + facts->tombstones));
 }
 
-/* Turns the measurements into the owner's instructions. While slabs are being written to a file,
- * they count twice: as `unfiled`, and as used space. So the disk counts as tight early enough to
- * leave room for that too. */
+/* Turns the measurements into the owner's instructions. Slabs that are being written to a file
+ * count twice for a while: in `unfiled`, and as used disk space. The threshold for is_tight
+ * includes `unfiled`, so that checkpoints come early enough to allow for this. */
 struct disk_orders disk_guard_judge(struct disk_guard *guard, const struct disk_facts *facts,
                                     uint64_t now_ns)
 {

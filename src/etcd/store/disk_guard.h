@@ -2,24 +2,31 @@
 /* disk_guard.h -- reserves the disk space that a member needs in order to free space. The guard
  * does no I/O. Its owner measures the disk, and carries out the guard's disk_orders.
  *
- * Freeing the space of deleted keys takes space first. The deletion and the compaction need the journal's next segment. Only a
- * checkpoint frees anything, and it writes the slabs that are in memory to files. Small values are freed only by a rewrite of
- * their file. Each deleted key is written once more, as a tombstone, before its old records are freed. The sum of these is the
- * reserve, and the free space beyond it is the headroom. As the headroom shrinks, the disk goes through these states:
+ * Freeing the space of deleted keys first takes more space:
+ *
+ * - The commands that delete and compact need the journal's next segment.
+ * - Only a checkpoint frees space, and it first writes the slabs that are in memory to files.
+ * - Small values are freed only by rewriting their slab file.
+ * - Each deleted key is written once more, as a tombstone, before its old records are freed.
+ *
+ * The sum of these is the "reserve". The free space beyond the reserve is the "headroom". As the
+ * headroom shrinks, the disk goes through these states:
  *
  *     tight    Checkpoints come early, and files with a little waste are rewritten.
  *              Then the journal gives up what it keeps only for peers and for reuse.
  *     none     Writes that add data wait, because the steps above may still make room.
  *     low      Those steps made no room, so such writes are refused until there is headroom again.
  *
- * A write takes its space only when it is decided. So the undecided ones must fit into the headroom too.
+ * A write takes its space only when it is decided. So the undecided writes must fit into the headroom too.
  *
- * The commands of peers may arrive more quickly than a checkpoint frees the journal, and take the room that this checkpoint needs.
- * So the member pauses them until the checkpoint is done. They may use the room that is reserved for a rewrite, because members
- * with equal disks overshoot a little. They may not take the rest of the reserve; shortage.h says what the member does then.
+ * Commands from peers may fill the journal so quickly that no room is left for the checkpoint that
+ * would free it. So the member pauses those commands until the checkpoint is done. Commands from peers
+ * may use the part of the reserve that is meant for a rewrite, because members with equal disks
+ * overshoot a little. They may not use the rest of the reserve; shortage.h says what the member does then.
  *
- * Another program may take the whole reserve. So a member with data also holds some room in a spare file. It gives that up only
- * for a checkpoint which then fits and frees space, because the other program might take this room too.
+ * Another program may take the whole reserve. So a member with data also holds some room in a spare
+ * file. The other program might take that room too, once the file is deleted. So the member deletes the
+ * file only for a checkpoint that then fits and frees space.
  */
 #ifndef DECREE_ETCD_DISK_GUARD_H
 #define DECREE_ETCD_DISK_GUARD_H
@@ -33,8 +40,8 @@
 /* The longest time for which the peers' commands wait for a checkpoint. Without a limit, a failing checkpoint would stop the member. */
 #define DISK_GUARD_PAUSE_NS UINT64_C(10000000000)
 
-/* The spare file is disk space that the member holds for a checkpoint. It is smaller than any
- * segment of the journal, so the journal cannot take that space when the file is deleted. */
+/* The size of the spare file, which holds disk space for a checkpoint. It is smaller than any
+ * segment of the journal, so a new segment cannot take that space when the file is deleted. */
 #define DISK_GUARD_SPARE_FILE_BYTES (UINT64_C(3) << 20)
 
 /* The owner's measurements of the disk and of the member's files. All sizes are in bytes. */
@@ -46,7 +53,8 @@ struct disk_facts {
     uint64_t segment;      /* the size of the journal's next file */
     uint64_t grown;        /* A checkpoint would shorten the journal by this much. */
     uint64_t unfiled;      /* A checkpoint would write this much to the data folder. */
-    uint64_t repeated;     /* A checkpoint would append at most this much to the journal again. */
+    /* A checkpoint would write at most this much of the registers to the journal again. */
+    uint64_t repeated;
     uint64_t largest_file; /* The rewrite of one slab file would write at most this much. */
     uint64_t tombstones;   /* The deletion of all keys would write this much to the data folder. */
     uint64_t freeable;     /* A checkpoint would free this much in slab files. */
@@ -75,7 +83,8 @@ struct disk_orders {
     uint64_t beside_bytes;
     /* A peer's whole state of this size fits if the member first deletes its own. */
     uint64_t instead_bytes;
-    /* A peer's whole state of this size fits beside the member's. It is 0 if there are slab files. */
+    /* If the member has no slab files, a peer's whole state of this size fits on the disk beside
+     * its own. Otherwise this is 0. */
     uint64_t whole_bytes;
     bool is_tight, wants_checkpoint, trims_journal, refuses_peers, wants_spare_file;
 };
@@ -83,7 +92,8 @@ struct disk_orders {
 struct disk_orders disk_guard_judge(struct disk_guard *guard, const struct disk_facts *facts,
                                     uint64_t now_ns);
 
-/* The largest segment or slab file that suits a disk of this size. The reserve grows with both. */
+/* Returns the largest size of a journal segment or a slab file that suits a disk of this size.
+ * Larger files would need a larger reserve. */
 uint64_t disk_guard_file_bytes(uint64_t disk_bytes);
 
 #endif

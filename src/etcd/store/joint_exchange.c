@@ -15,14 +15,15 @@
 enum joint_hint { JOINT_STATE = 0, JOINT_PART = 1 };
 
 struct joint_stream {
-    /* Each machine's own handle for this stream. `other` is NULL if only a part of the store is
-     * sent, and once the other machine is saved. */
+    /* The handles that the store and the other machine have for this stream. `other` is NULL if
+     * only a part of the store is sent. It also becomes NULL once the other machine is saved. */
     void *store, *other;
     /* The sender's buffer. It holds a portion of the other machine's state with its size, and
      * perhaps the four zeros that end that state. */
     uint8_t *bytes;
-    /* At the sender, `at` is the position in `bytes`, and `size` is their number. At the receiver,
-     * `at` counts the bytes of `head`, and `size` those that the portion still lacks. */
+    /* At the sender, `size` is the number of bytes in the buffer, and `at` is the next one to
+     * send. At the receiver, `at` is the number of bytes of `head` that have arrived, and `size`
+     * is the number of bytes that the current portion still lacks. */
     size_t at, size;
     uint8_t head[SIZE_BYTES];
     bool has_other; /* the receiver has the other machine's whole state */
@@ -146,8 +147,8 @@ static void joint_take_end(void *context, void *take)
     free(stream);
 }
 
-/* Allocates the receiver's state for a stream. `store` is the store's own handle for it. Returns
- * NULL if that is NULL, or without memory. */
+/* Allocates the receiver's state for a stream. `store` is the store's own handle for the stream.
+ * Returns NULL if `store` is NULL, or when out of memory. */
 static void *joint_take(void *context, void *store, enum joint_hint kind,
                         struct exchange_hint *hint)
 {

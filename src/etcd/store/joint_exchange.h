@@ -2,12 +2,15 @@
 /* joint_exchange.h -- transfers the store and a second state machine in one stream (machine_exchange.h). The second
  * machine is always saved whole.
  *
- *     hint      empty; or a byte, 0 for a state and 1 for a part, and then the store's hint
- *     a state   portions of the other machine, each behind its size in 4 bytes, little-endian; 4 zeros; the store's stream
- *     a part    the store's stream
+ * The receiver's hint is empty, or is one byte followed by the store's own hint. That byte says what to send:
  *
- * The other machine switches to its new state in the same call as the store, so it must detect all errors earlier, in
- * load_next.
+ *     0  a state   the second machine's state, then 4 zero bytes, then the store's stream
+ *     1  a part    only the store's stream
+ *
+ * The second machine's state comes in portions. Each portion follows its size, which has 4 bytes, little-endian.
+ *
+ * Both machines switch to their new states in one call, so the second machine's switch must not fail. It must
+ * detect all errors earlier, in load_next.
  */
 #ifndef DECREE_ETCD_JOINT_EXCHANGE_H
 #define DECREE_ETCD_JOINT_EXCHANGE_H

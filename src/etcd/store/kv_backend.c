@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_backend.c -- implements backend.h with an engine and a store. The services and the node share
- * one thread, so proposals and reads go to the engine directly.
+/* kv_backend.c -- implements backend.h with an engine and a store. The services and the node
+ * share one thread, so proposals and reads go to the engine directly.
  *
- * The node's turn, at the end of each iteration of the loop, sends what the services have asked for
- * before it. What they ask for later in the same iteration is sent by the next turn, which then
- * comes at once.
+ * The node has its turn near the end of each iteration of the event loop, and then sends what
+ * the services have requested so far. A request that comes after that turn is sent in the next
+ * one, which is then scheduled at once.
  */
 #include "kv_backend.h"
 
@@ -41,8 +41,9 @@ static struct engine *backend_engine(struct backend *backend)
     return node->context == NULL ? NULL : node->engine(node->context);
 }
 
-/* Reports to the node that a full engine has refused a request. The caller retries in the loop's
- * next turn, but no turn is scheduled just for that. */
+/* Returns `error`. If it is FULL, this tells the node that the engine has refused the request,
+ * so that the node schedules no turn for it. The caller retries whenever the loop's next turn
+ * comes. */
 static int note_full(struct backend *backend, int error)
 {
     const struct kv_node_port *node = &kv_backend_of(backend)->node;
@@ -125,8 +126,9 @@ static uint64_t public_id(struct backend *backend, decree_node_id id)
     return member == NULL ? 0 : member->public_id;
 }
 
-/* Lowers status->applied while commands wait for a repair. Getting the engine schedules a turn of
- * the loop, so this check stops once no command waits. */
+/* While commands wait for a repair, lowers status->applied to the last slot that the store has
+ * really applied. It clears has_held once no command waits, so that it is not called any more.
+ * That matters because getting the engine schedules a turn of the loop. */
 static void note_held(struct kv_backend *backend, struct backend_status *status)
 {
     const struct engine *engine = backend_engine(&backend->base);
@@ -149,8 +151,8 @@ static void get_status(struct backend *base, struct backend_status *ret_status)
     kv_stats(backend->stores.kv, &stats);
     ret_status->storage_bytes = stats.memory_bytes + stats.file_bytes +
                                 backend->quota.register_bytes;
-    /* Even a store without records has revisions to save, so the header of a snapshot counts as
-     * used. */
+    /* The size of a snapshot's header always counts as used, because even a store without
+     * records must save its revisions. */
     ret_status->storage_in_use_bytes = SNAPSHOT_HEADER_BYTES + stats.record_bytes +
                                        backend->quota.register_bytes;
     ret_status->storage_quota_bytes = backend->quota.bytes;
@@ -275,8 +277,9 @@ static const struct backend_ops ops = {.propose = propose,
                                        .has_disk_room = has_disk_room,
                                        .hand_over = hand_over};
 
-/* Logs the first skipped command. If other members do know the command, the comparison of the
- * stores will reveal the difference. */
+/* Logs that a command was skipped because this release does not know it. Only the first such
+ * command is logged. If other members have applied it, the comparison of the members' stores
+ * will reveal the difference. */
 static void note_skipped(struct kv_backend *backend, decree_slot slot)
 {
     if (!backend->has_skipped)
@@ -318,9 +321,10 @@ static void stop_at_damage(const struct kv_backend *backend)
                                                                    damage.file_bytes});
 }
 
-/* Returns true if this is the sole member and no slab of its store is missing, so that only a value
- * can be damaged. The roster is known only after the journal is replayed, so commands wait until
- * then. */
+/* Returns true if this is the sole member, and its store lacks no slab. KV_DAMAGED then means a
+ * damaged value, which no peer can repair. The result is false while the journal is replayed,
+ * because the roster is not known yet. A command that meets damage then waits until the roster
+ * is known. */
 static bool lacks_value_alone(struct kv_backend *backend)
 {
     const struct roster *roster = get_roster(&backend->base);
@@ -339,9 +343,9 @@ void kv_backend_stop_at_value(const struct kv_backend *backend)
                                              .key = folder->spoiled.key});
 }
 
-/* Handles a command that needs a damaged value, on a sole member. The member stops unless it
- * accepts damage. New commands never get here, because they are checked with kv_files_spoil()
- * before they are proposed. */
+/* Handles a command that needs a damaged value, on a sole member. The member stops, unless it
+ * was started with --accept-damaged-values. Only commands that were in the journal already get
+ * here, because kv_files_spoil() checks new ones before they are proposed. */
 static void apply_alone(struct kv_backend *backend, const uint8_t *data, uint32_t size)
 {
     if (backend->losses.stores == NULL || backend->stores.port.folder->spoiled.read_error != 0)
@@ -423,8 +427,9 @@ static uint64_t tend_folder(struct kv_backend *backend)
     return 0;
 }
 
-/* Returns true if peers can repair the store. Peers of earlier releases cannot help. But in such a
- * cluster the checkpoints hold the whole store, so a restart writes the slab files again. */
+/* Returns true if peers can repair the store, so that a command may wait for that. Peers of
+ * earlier releases cannot. In a cluster with such peers the member stops instead. Its
+ * checkpoints then hold the whole store, so the restart writes the slab files again. */
 static bool can_be_mended(struct kv_backend *backend)
 {
     const struct roster *roster = get_roster(&backend->base);
@@ -538,9 +543,11 @@ void kv_backend_follow_roster(struct kv_backend *backend)
 
 void kv_backend_after_turn(struct kv_backend *backend)
 {
-    if (backend->etcd == NULL) /* the first turn is a part of the start */
+    /* The first turn happens while the node starts, before the services are attached. */
+    if (backend->etcd == NULL)
         return;
-    if (backend->base.role == BACKEND_IN_DOUBT) /* a repair ends without a new roster */
+    /* The end of a repair brings no new roster, so check the role in each turn. */
+    if (backend->base.role == BACKEND_IN_DOUBT)
         kv_backend_follow_roster(backend);
     tidy_between_turns(&backend->tidying);
 }
@@ -635,8 +642,8 @@ static int load_end(void *context, void *load, bool accept)
 /* A checkpoint that only lists the slab files has about one byte for this many bytes of records. */
 #define BYTES_PER_LISTED 16384u
 
-/* Estimates the size of the saved state. Compacted records still count until they are freed, so
- * until then this returns 0, for unknown. */
+/* Estimates the size of the saved state. Returns 0, for unknown, while a compaction is still
+ * freeing records, because the store's statistics count those too. */
 static uint64_t save_size(void *context)
 {
     const struct kv_backend *backend = context;

@@ -97,8 +97,8 @@ void kv_backend_set_quota(struct kv_backend *backend, int64_t bytes);
 /* Returns the state machine to open the engine with. */
 struct decree_machine kv_backend_machine(struct kv_backend *backend);
 
-/* The state machine's functions for local checkpoints, which rely on the slab files; see
- * machine_exchange.h. Their context is the backend. */
+/* These implement the hooks of machine_exchange.h for local checkpoints, which refer to the slab
+ * files instead of containing their records. `context` is the backend. */
 void *kv_backend_local_begin(void *context);
 void kv_backend_on_checkpoint(void *context);
 bool kv_backend_wants_checkpoint(void *context);
@@ -108,15 +108,15 @@ bool kv_backend_wants_checkpoint(void *context);
 void kv_backend_attach(struct kv_backend *backend, const struct kv_node_port *node,
                        struct etcd *etcd, struct kv_backend_rules rules);
 
-/* Disconnects the backend from the node. Call this before the engine closes, because its last
- * completions must not call into it. */
+/* Disconnects the backend from the node. Call this before the engine closes. Closing runs the
+ * last completions, and those must not call into the engine. */
 static inline void kv_backend_detach(struct kv_backend *backend)
 {
     backend->node.context = NULL;
 }
 
-/* Returns true while a start with --accept-damaged-values has not yet replayed its journal, or has
- * not saved the result. */
+/* Returns true if the member was started with --accept-damaged-values, and has not yet replayed
+ * its journal and saved the result. */
 bool kv_backend_is_accepting_damage(struct kv_backend *backend);
 
 /* Updates this member's role. Call it for each new roster. */

@@ -91,9 +91,10 @@ static bool has_damage_after(const struct kv *kv, int64_t revision)
     return false;
 }
 
-/* Chooses what to send to a peer: the records of one slab, the changes since the peer's state (a
- * delta), or the whole store (an image). A delta or an ordinary image fails at a damaged value. So
- * a damaged store does not even begin such an image, which might fail only after a long time. */
+/* Begins a stream to a peer. It chooses between the records of one slab, the changes since the
+ * peer's state (a delta), and the whole store (an image). Writing a delta or an ordinary image
+ * fails at a damaged value, and for an image that may take long. So a damaged store sends an
+ * image only if the peer accepts one with damage. */
 static void *give_begin(void *context, const struct exchange_hint *hint)
 {
     const struct kv *kv = ((struct kv_backend *)context)->stores.kv;
@@ -233,8 +234,8 @@ static bool lacks_state(void *context)
     return ((struct kv_backend *)context)->mending.state_asks > 0;
 }
 
-/* Passes a peer's records to the repair of a slab. That repair may be over, because a whole
- * checkpoint may have replaced the store meanwhile. */
+/* Passes records from a peer to the repair of a slab. There may be no repair any more, if a
+ * peer's whole state has replaced the store meanwhile. */
 static int take_records(struct kv_mending *mending, const uint8_t *data, size_t size,
                         size_t *ret_taken)
 {

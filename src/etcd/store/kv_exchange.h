@@ -1,14 +1,19 @@
 /* SPDX-License-Identifier: MIT */
 /* kv_exchange.h -- implements machine_exchange.h for the store, so that members can send it to each other.
  *
- *     hint     empty: the receiver needs the whole store
- *              1, and 8 bytes each for the fields of struct delta_base. Numbers are little-endian
- *              2, and 8 bytes each for main and sub of the first and of the last revision of a damaged slab
- *              3, and the same fields as after 1, or nothing: the receiver also accepts an image with damaged values.
- *                 Commit decdb127 is the first that sends it. Release 0.3.0 takes it for an empty hint
- *     stream   1, and an image (image.h), which the receiver loads beside its store
- *              2, and a delta (delta.h), which the receiver adds to its store in place
- *              for a damaged slab: the bytes of kv_mend_give()
+ * The receiver's hint says what it needs. Its first byte is the kind, and each number has 8 bytes, little-endian.
+ *
+ *     (empty)   the whole store
+ *     1         the changes since the receiver's state; the fields of struct delta_base follow
+ *     2         the records of a damaged slab; main and sub of its first revision follow, then those of its last
+ *     3         like 1, or like the empty hint if nothing follows; but an image with damaged values is accepted too
+ *
+ * Commit decdb127 is the first that sends kind 3. Release 0.3.0 takes it for an empty hint.
+ *
+ * For a damaged slab, the stream has the bytes of kv_mend_give(). Any other stream begins with a byte:
+ *
+ *     1         an image follows (image.h), which the receiver loads beside its store
+ *     2         a delta follows (delta.h), which the receiver adds to its store in place
  */
 #ifndef DECREE_ETCD_KV_EXCHANGE_H
 #define DECREE_ETCD_KV_EXCHANGE_H

@@ -12,18 +12,20 @@
 
 struct kv_losses { /* all zero: the member accepts no damage */
     struct kv_stores *stores;
-    /* The last slot from before this start. Clients see the true results of later slots. */
+    /* The last slot from before this start. Lost writes are logged only up to this slot, because
+     * the clients of later commands see the true results. */
     decree_slot last_slot;
     struct kv_doubts doubts;
 };
 
-/* Discards the damaged records, and returns true if there were any. Call this when the store has
- * loaded its checkpoint, while commands that need damaged records still wait. `stores` is borrowed.
- * If a read error leaves the store incomplete, no damage is accepted. */
+/* Discards the damaged records, and returns true if there were any. Call this after the store
+ * has loaded its checkpoint, and before it applies the commands that need damaged records.
+ * `stores` is borrowed. If the store is incomplete because of a read error, no damage is
+ * accepted. */
 bool kv_losses_begin(struct kv_losses *losses, struct kv_stores *stores, decree_slot last_slot);
 
-/* The trial run of a recovery calls this instead of kv_losses_begin(), when commands are missing
- * from the journal before the next one. */
+/* Call this instead of kv_losses_begin() when replaying a journal that has a gap, before the
+ * first command after the gap. The trial run of a recovery does so. */
 void kv_losses_begin_at_gap(struct kv_losses *losses, struct kv_stores *stores);
 
 /* Returns true if the command of this slot must be applied with kv_losses_apply(). */

@@ -1,12 +1,17 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_mending.h -- decides which damaged slab (kv_mend.h) a member asks its peers for, and when it gives up.
+/* kv_mending.h -- decides which damaged slab (kv_mend.h) a member asks its peers for, and when
+ * it gives up.
  *
- * The records of several peers are collected for one slab, until it is whole or each peer has had a turn. Then the next slab
- * follows, after a backoff that doubles with each failure. If a failure leaves the member unable to apply commands, it asks each
- * peer for its state before it tries again, because some of them may be damaged too.
+ * The member repairs one slab at a time. It collects records from one peer after another, until
+ * the slab is whole or all peers were asked. After a failure it waits, and then goes on to the
+ * next damaged slab. The wait doubles with each failure.
  *
- * A member prefers a state without damage, and it prefers a delta to a whole store. But when it has failed once for each peer, it
- * accepts a whole store with damaged values (image.h), which it repairs later like its own damage.
+ * If the member cannot apply commands without the slab, it asks for a peer's later state before
+ * it tries again. It asks each peer, because some of them may be damaged too.
+ *
+ * The member prefers a state without damage, and it prefers a delta to a whole store. But once
+ * it has asked each peer in vain, it accepts a whole store with damaged values (image.h). It
+ * repairs those later, like its own damage.
  */
 #ifndef DECREE_ETCD_KV_MENDING_H
 #define DECREE_ETCD_KV_MENDING_H
@@ -23,7 +28,8 @@ struct kv_mending {           /* all zero: nothing has been tried */
     /* `failures` counts the slabs in a row that could not be repaired. `rest` is the number of
      * heartbeats until the next attempt. */
     uint32_t failures, rest;
-    /* All records of the slab may have arrived, but readers still pin the store. */
+    /* The slab's records may all have arrived, but the repair must wait until no reader pins the
+     * store. */
     bool is_waiting;
     bool is_held;        /* the last command waits because of the damage */
     uint32_t state_asks; /* this many more peers will be asked for their state */

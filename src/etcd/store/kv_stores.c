@@ -18,8 +18,8 @@ struct kv_old_store {
 
 struct kv_loading {
     struct image_loader *loader;
-    /* The list entry for the store that this load replaces. It is allocated early, so that the
-     * switch cannot fail. */
+    /* The memory for adding the current store to the list of old ones. It is allocated when the
+     * load begins, so that the switch to the new store cannot fail. */
     struct kv_old_store *old;
 };
 
@@ -141,9 +141,10 @@ int kv_stores_load_next(struct kv_stores *stores, struct kv_loading *loading, co
     return report_fault(stores, loading, image_loader_add(loading->loader, data, size));
 }
 
-/* Refuses a loaded store that is older than the present one, because watches and other readers hold
- * revisions of that. A store with a later kv_custody.era may be older, because all readers have
- * ended before a copy from another master begins. */
+/* Refuses a loaded store whose revision is lower than the current store's, because watches and
+ * other readers have already seen the higher revision. The exception is a store with a later
+ * kv_custody.era, which is a copy from another master. All readers have ended before such a copy
+ * begins. */
 static int check_revision(const struct kv_stores *stores, const struct kv *kv)
 {
     if (kv_revision(kv) >= kv_revision(stores->kv) ||

@@ -5,8 +5,8 @@
 #include "arithmetic.h"
 
 #define SECOND_NS UINT64_C(1000000000)
-/* A write may come this much later than the rate would allow, without losing that time for the
- * following writes. */
+/* If a write comes later than the rate allows, up to this much of the unused time is credited to
+ * the following writes. */
 #define LATE_NS (SECOND_NS / 50)
 /* A write up to this size may exceed the rate for a while, so that clients can still renew leases
  * and locks (write_pace.h). */

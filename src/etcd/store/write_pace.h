@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* write_pace.h -- limits the rate of writes while they use disk space faster than it is freed. The caller supplies the time.
+/* write_pace.h -- limits the rate of writes while they use disk space faster than it is freed.
+ * The caller supplies the time.
  *
- * Writes must not stop meanwhile, because clients that renew a lease or a lock by a write would lose it. Those writes are
- * small, so small ones may go ahead of the rate for a second.
+ * Some clients renew a lease or a lock with a write, and would lose it if that write were held
+ * up. Such writes are small. So a small write is admitted up to a second earlier than the rate
+ * allows.
  */
 #ifndef DECREE_ETCD_WRITE_PACE_H
 #define DECREE_ETCD_WRITE_PACE_H

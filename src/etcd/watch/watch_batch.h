@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* watch_batch.h -- collects the changes of some revisions, and finds the watchers that each of them
+/* watch_batch.h -- collects the changes of some revisions, and finds the watchers that each change
  * concerns.
  *
- *     collect -> for each watcher touched: walk its hits, ask for their bytes
+ *     watch_batch_collect() -> for each watcher in `touched`: for each of its hits: watch_batch_event()
  *
- * A batch ends between two revisions, when it has become large, or at the store's last revision.
- * An event is encoded when it is first asked for, once with the previous value and once without,
- * and all its watchers share these bytes. Everything is valid until the store changes.
+ * A "hit" links an event to a watcher that gets it. A batch has only whole revisions. It ends when it
+ * has become large, or at the store's last revision.
+ *
+ * An event is encoded when it is first needed, and all its watchers share those bytes. It has up to two
+ * encodings: with and without the previous value. Everything is valid until the store changes.
  */
 #ifndef DECREE_ETCD_WATCH_BATCH_H
 #define DECREE_ETCD_WATCH_BATCH_H
@@ -38,17 +40,17 @@ struct watch_batch {
     size_t seen_count; /* the changes that were examined */
     size_t seen_bytes; /* the size of the changes that any watcher gets */
     size_t hit_bytes;  /* like seen_bytes, but counted once for each watcher */
-    /* The owner sets this limit for seen_bytes. Between batches, the buffer `bytes` keeps a few
-     * times as much memory. */
+    /* The limit for seen_bytes, which the owner sets. The buffer `bytes` may keep a few times
+     * this much memory between batches. */
     size_t bytes_max;
     struct byte_buffer bytes;
     const struct watch_set *set; /* valid only while the batch is collected */
     uint32_t event; /* the number of the present change's event, while the batch is collected */
 };
 
-/* Fills the batch with the changes of the revisions `first` to `last`, as far as it has room. At
- * least one such change must exist. If memory runs out for a watcher's events, that watcher is
- * marked as missed, unless it is the first. */
+/* Fills the batch with the changes of the revisions `first` to `last`, as far as it has room.
+ * These revisions must have at least one change. If memory runs out for a watcher's events, that
+ * watcher's `missed` is set. */
 void watch_batch_collect(struct watch_batch *batch, const struct kv *kv,
                          const struct watch_set *set, int64_t first, int64_t last);
 

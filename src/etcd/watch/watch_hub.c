@@ -66,9 +66,9 @@ static int64_t choose_id(struct watch_stream *stream)
     return stream->next_id;
 }
 
-/* Returns the first revision that a new watch gets. It comes from the store, which may be ahead of
- * the other watches while it writes a large deletion. So a watch that begins now gets none of that
- * deletion's changes. */
+/* Returns the first revision that a new watch gets. By default that is the one after the store's
+ * revision, and not after the hub's. The two differ while the store is writing a large deletion.
+ * A watch that begins meanwhile gets none of that deletion's changes. */
 static int64_t first_revision(const struct watch_stream *stream,
                               const struct watch_request *request)
 {
@@ -258,8 +258,8 @@ static int send_written(struct watch_hub *hub, struct watch_stream *stream, stru
     return error;
 }
 
-/* Sends the watcher its events of the batch. After an error it continues at the first event that
- * was not sent. */
+/* Sends the watcher its events of the batch. After an error, the watcher will later resume at
+ * the first event that was not sent. */
 static int send_watcher_events(struct watch_hub *hub, struct watcher *watcher)
 {
     const struct watch_batch *batch = &hub->batch;
@@ -306,9 +306,10 @@ static void send_batch(struct watch_hub *hub, struct watcher *watcher)
         hub_fail_stream(watcher->stream, error);
 }
 
-/* Sends a watcher its events of the batch. If memory ran out for them, it gets them later, because
- * other watchers may have taken the memory. The first watcher of a batch had all memory to itself,
- * so its stream fails instead. */
+/* Sends a watcher its events of the batch. If memory ran out while they were collected, other
+ * watchers may have used it up, so this watcher gets the events later, from history. That would
+ * not help the batch's first watcher, which had all the memory to itself. Its stream fails
+ * instead. */
 static void serve_watcher(struct watch_hub *hub, struct watcher *watcher)
 {
     bool is_first = watcher == hub->batch.touched;
@@ -332,7 +333,8 @@ static void write_head(struct watch_hub *hub)
     response_header_write(&hub->head, &header);
 }
 
-/* Sends one batch of revisions, up to `last` at most, to the group's watchers that they concern. */
+/* Collects one batch of changes, up to revision `last` at most. Sends each watcher of the group
+ * the events that concern it. */
 static void serve_batch(struct watch_hub *hub, struct watch_group *group, int64_t last)
 {
     int64_t large = kv_next_large(hub_kv(hub), group->next, last);
@@ -352,8 +354,8 @@ static void serve_batch(struct watch_hub *hub, struct watch_group *group, int64_
     group->next = hub->batch.last + 1;
 }
 
-/* Has all streams check their rights if users or roles have changed. Every path that sends events
- * calls this first, with no command applied in between. */
+/* Makes all streams check their rights, if users or roles have changed. Call this before sending
+ * events, and apply no command in between. */
 static void hub_follow_rights(struct watch_hub *hub)
 {
     uint64_t version = rights_version(hub_kv(hub));
@@ -369,8 +371,9 @@ static void hub_follow_rights(struct watch_hub *hub)
     }
 }
 
-/* Handles a replacement of the store. Watches that were up to date may now lack many revisions, or
- * compacted ones, so they read from history like all others that are behind. */
+/* Handles a replacement of the store. The new store may be many revisions ahead, and may have
+ * compacted some of them. So the watches that were up to date now count as behind, and catch up
+ * from history. */
 static void hub_change_store(struct watch_hub *hub)
 {
     int64_t next = hub->synced.next;
@@ -399,8 +402,9 @@ void watch_hub_turn(struct watch_hub *hub)
     hub_follow_rights(hub);
     if (hub->store_changes != hub->backend->store_changes)
         hub_change_store(hub);
-    /* A group without watchers skips ahead. It must not while a revision with very many changes is
-     * being searched for it, because the end of that search sets its next revision. */
+    /* If the group has no watchers, skip to the current revision. Do not skip while
+     * watch_large.c is searching a large revision for this group, because that search sets
+     * synced.next when it ends. */
     if (hub->synced.set.watch_count == 0 && hub->synced.next <= revision &&
         hub->large.group != &hub->synced)
         hub->synced.next = revision + 1;
@@ -449,9 +453,10 @@ static void skip_compacted(struct watch_hub *hub)
     group->next = compacted;
 }
 
-/* Sends a batch of history to the watchers that are behind. They never pass those that are up to
- * date, which may wait at a revision with very many changes. The search through such a revision may
- * have brought them level already. */
+/* Sends a batch of history to the group `behind`. That group never overtakes the group `synced`,
+ * which may be waiting at a revision with very many changes. Once both have the same next
+ * revision, the watchers of `behind` join `synced`. That can also happen without a batch, after
+ * the search through a large revision. */
 static void read_history(struct watch_hub *hub)
 {
     if (hub->large.group == &hub->behind)
@@ -497,8 +502,8 @@ static bool send_progress(struct watch_hub *hub, struct watcher *watcher)
     return error != DECREE_FULL;
 }
 
-/* Sends progress notifications to a stream's watchers. The first watcher that finds no room comes
- * first the next time, so each gets its turn. */
+/* Sends progress notifications to a stream's watchers. If the stream runs out of room, the next
+ * round begins with the first watcher that was left out. So every watcher gets its turn. */
 static void notify_stream(struct watch_stream *stream)
 {
     struct list_link *unserved = NULL;

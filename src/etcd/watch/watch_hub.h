@@ -4,18 +4,19 @@
  *
  *     synced    has all changes; gets new ones after the turn in which they were made
  *     behind    began in the past, or fell back; reads history, a slice in each round of tasks
- *     waiting   is further back than those behind; reads history when these are through
+ *     waiting   needs older history than the watches that are behind; waits until those have caught up
  *     blocked   its client does not read; the hub keeps only the next revision that it gets
  *     large     gets a revision with very many changes, which takes many turns
  *
  *     new --> synced <--> blocked --> behind | waiting --> behind --> synced
  *
- * The hub queues no events. A watch whose client does not read gets them later, from history. If
- * that was compacted in the meantime, the watch is cancelled with the revision of the compaction.
- * So slow clients cost neither memory nor the writers' time. All watches behind read history
- * together, so ten thousand of them read it once.
+ * The hub queues no events, so slow clients cost no memory and do not delay writers. A watch whose
+ * client does not read gets its events later, from history. If that history was compacted meanwhile,
+ * the watch is cancelled with the revision of the compaction. All watches that are behind share one
+ * pass through the history, however many they are.
  *
- * A response has the revision of the last change that the watch was offered, never a later one.
+ * The revision in a response's header is the last one that the hub has examined for that watch, and
+ * never a later one.
  */
 #ifndef DECREE_ETCD_WATCH_HUB_H
 #define DECREE_ETCD_WATCH_HUB_H
@@ -73,8 +74,8 @@ void watch_hub_set_fragment_bytes(struct watch_hub *hub, size_t bytes);
  * applied, and before kv_tidy() frees what a compaction of that turn covers. */
 void watch_hub_turn(struct watch_hub *hub);
 
-/* Ends the sending of a revision with very many changes, which pins the store. Call this at
- * shutdown, when the tasks have stopped. */
+/* Stops sending a revision with very many changes, and so releases the pin on the store. Call
+ * this at shutdown, when the tasks have stopped. */
 void watch_hub_stop(struct watch_hub *hub);
 
 /* Frees the hub, which may be NULL. All streams must be closed. */

@@ -125,10 +125,10 @@ static inline struct response_header hub_header(const struct watch_hub *hub, int
                                     backend->ops->term(backend)};
 }
 
-/* Returns true if the watcher has got all events since the revision that it asked for, so that it
- * may get a progress notification. That holds for one that begins at the very next revision, where
- * Kubernetes expects such notifications. One that begins later gets none, because their revisions
- * would be older than the one that it asked for. */
+/* Returns true if the watcher is up to date, so that it may get a progress notification. A
+ * watcher that starts at the very next revision counts as up to date, because Kubernetes expects
+ * notifications for it. A watcher that starts later does not: a notification would have an older
+ * revision than the watcher has asked for. */
 static inline bool hub_is_current(const struct watch_hub *hub, const struct watcher *watcher)
 {
     return watcher->place == WATCHER_SYNCED && watcher->next <= hub_revision(hub) + 1;

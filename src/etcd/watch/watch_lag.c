@@ -4,8 +4,9 @@
 
 #include "watch_hub_inside.h"
 
-/* The search looks at only the first watchers of a list. One limit is for each stream's list of
- * blocked watchers, and the other for each of the hub's lists (places) of lagging ones. */
+/* The search looks only at the first watchers of each list. SEEN_OF_STREAM_MAX is the limit for
+ * a stream's list of blocked watchers. SEEN_OF_PLACE_MAX is the limit for each of the hub's
+ * lists of lagging watchers. */
 #define SEEN_OF_STREAM_MAX 2u
 #define SEEN_OF_PLACE_MAX 1024u
 
@@ -33,8 +34,8 @@ static void lag_offer(struct lag_search *search, const struct watcher *watcher, 
         .is_blocked = watcher->place == WATCHER_BLOCKED};
 }
 
-/* Examines the first watchers of a list. They advance with their group, so a watcher's own `next`
- * may be older than the group's. */
+/* Examines the first watchers of a list. `next` is the next revision of their group. A watcher's
+ * own `next` is not updated while its group advances, so the higher of the two counts. */
 static void lag_search_in(struct lag_search *search, const struct list_link *place, int64_t next,
                           size_t seen_max)
 {

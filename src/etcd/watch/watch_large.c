@@ -2,14 +2,15 @@
 /* watch_large.c -- sends watchers the revisions with very many changes, such as the deletion of a
  * million keys.
  *
- * All events of a revision belong into one response. So a batch cannot end within a revision, and a very
- * large one would block the loop. Instead, a group that reaches such a revision waits while the hub
- * searches for the affected watchers, a slice in each turn:
+ * All events of a revision belong into one response, so a batch (watch_batch.h) cannot end within a
+ * revision. A batch with a very large revision would block the event loop. Instead, a group of watchers
+ * that reaches such a revision waits there, and the hub does this, a slice in each turn:
  *
- *     group -- concerned --> large.watchers -- one after the other: events, a slice in each turn --> sent
- *           \-- all others go on with the next revision
+ * 1. It searches for the watchers that the revision concerns, and moves them to large.watchers. The
+ *    rest of the group then goes on with the next revision.
+ * 2. It collects and sends the events for each watcher in large.watchers, one watcher after the other.
  *
- * Changes are read from the store in place, so it is pinned meanwhile.
+ * The changes are read directly from the store, so the store is pinned meanwhile.
  */
 #include <assert.h>
 
@@ -63,8 +64,8 @@ static void take_concerned(void *context, struct watch *watch)
     if (!watcher_wants(watcher, search->change))
         return;
     hub_enter_large(search->hub, watcher);
-    watcher->large_place =
-        search->hub->large.slice_place; /* No change before this slice concerns the watcher. */
+    /* No change before this slice concerns the watcher. */
+    watcher->large_place = search->hub->large.slice_place;
 }
 
 static bool search_by_change(void *context, const struct kv_change *change)
@@ -184,7 +185,8 @@ static bool add_event(void *context, const struct kv_change *change)
     watch_event_write_whole(&hub->large.out, hub->large.kv, change, watcher->prev_kv);
     if (hub->large.out.size >= SPOOL_WORTH_BYTES)
         hub_spool_response(watcher->stream, &hub->large.out, GRPC_ROOM_BYTES, &hub->large.spool);
-    hub->large.served_all = watcher->range_end_size == 0; /* a revision changes a key once */
+    /* A watcher of a single key is done now, because a revision changes each key only once. */
+    hub->large.served_all = watcher->range_end_size == 0;
     return !hub->large.served_all;
 }
 

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* watch_service.c -- handles etcdserverpb.Watch, by connecting each gRPC stream to a stream of the watch
- * hub.
+/* watch_service.c -- handles etcdserverpb.Watch, by connecting each gRPC stream to a stream of
+ * the watch hub.
  *
  * A stream continues when its client has closed its side, because its watches still get events.
  *
- * A new watch needs a valid token and READ on its range. An open watch needs only the right: when its
- * user loses that, the whole stream ends.
+ * Creating a watch needs a valid token and the right to READ its range. An open watch needs only
+ * that right, so it outlives the token. When its user loses the right, the whole stream ends.
  *
- * A large response waits in a spool if the memory has no room for it, and the stream is full until then.
+ * If there is no memory for a large response, it waits in a spool. The stream counts as full
+ * until that response is sent.
  */
 #include "services.h"
 
@@ -157,7 +158,8 @@ static int watch_call_message(struct grpc_call *call, const uint8_t *message, si
     if (rights_barrier_has(call) || rights_postpone(call, verdict))
         return DECREE_FULL;
     rights_barrier_reset(call);
-    if (verdict != ETCD_OK) { /* clients match the whole text, as Go prints a status */
+    /* Format the refusal as Go prints a gRPC status, because clients match the whole text. */
+    if (verdict != ETCD_OK) {
         (void)snprintf(refusal, sizeof(refusal), "rpc error: code = %s desc = %s",
                        grpc_status_name(etcd_error_status(verdict)), etcd_error_text(verdict));
         request.refusal = refusal;
