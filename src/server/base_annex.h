@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* base_annex.h -- reads the files in which a restored data directory keeps the snapshot's ordered log and
- * registers. These two are called the annex of the snapshot.
+/* base_annex.h -- reads the files in which a restored data directory keeps the snapshot's ordered
+ * log and registers. These two are called the annex of the snapshot.
  *
  *     base.log         the bytes of machines/log/log_state.h
  *     base.registers   the bytes of member/cores/register_backup.h; the host reads them
  *
- * A file is missing if the snapshot has nothing for it. Each ends with a checksum of 8 bytes, and is truncated to that checksum
- * once base.snapshot has been shrunk. The checksums are a part of the cluster's token, so members that began differently refuse
- * each other.
+ * A file is missing if the snapshot has nothing for it. Each file ends with a checksum of 8 bytes.
+ * The checksums go into the cluster's token, so members that were restored from different data
+ * refuse each other. When a checkpoint has replaced the restored state, base.snapshot is shrunk, and
+ * each of these files is cut down to its checksum.
  *
  * Commit 86f3e2fc is the first that writes these files.
  */
@@ -33,9 +34,10 @@ struct annex_load { /* all zero at first */
     enum annex_stream stream; /* after an error, the stream that caused it */
 };
 
-/* annex_load_add() loads the next bytes of the ordered log or the registers. It serves as `take` of
- * struct annex_reader, with the struct annex_load as context. annex_load_end() checks that both are
- * complete. Errors: CORRUPT, VERSION, NOMEM. */
+/* annex_load_add() loads the next bytes of the ordered log or the registers. It can be used as
+ * the callback `take` of struct annex_reader, with a struct annex_load as the context.
+ * annex_load_end() checks that the log and the registers are complete. Errors: CORRUPT, VERSION,
+ * NOMEM. */
 int annex_load_add(void *context, enum annex_stream stream, struct kv_bytes bytes);
 int annex_load_end(struct annex_load *load);
 void annex_load_release(struct annex_load *load);

@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: MIT */
-/* base_image.h -- reads the file base.snapshot in a data directory that was restored from a snapshot. The store's records are
- * in slab files beside it, so the first start writes no value again.
+/* base_image.h -- reads the file base.snapshot in a data directory that was restored from a snapshot.
+ * The restore has put the store's records into slab files beside it, so the first start need not
+ * write the values again. The file has:
  *
  *     an image (image.h): a list of the slab files, or the records themselves if they are few
  *     8 bytes    checksum of the next 32 bytes: XXH3, seed 0, little-endian
  *     32 bytes   the SHA-256 of the snapshot that the store came from, which identifies the cluster (snapshot_file.h)
  *
- * Commit eadb766e is the first that writes this form. Until release 0.3.0, the file was that snapshot itself. Both forms end
- * with the same sum, so members with either form can share a cluster.
+ * Commit eadb766e is the first that writes this form. Until release 0.3.0, the file was that snapshot
+ * itself. Both forms end with the same SHA-256, so members with either form can share a cluster.
  *
- * A list stands for the member's first checkpoint. Its files may be freed as soon as a later one is durable, so it must not be
- * loaded after that.
+ * An image that lists slab files acts as the member's first checkpoint. These files may be deleted as
+ * soon as a later checkpoint is durable, so the image must not be loaded after that.
  */
 #ifndef DECREE_SERVER_BASE_IMAGE_H
 #define DECREE_SERVER_BASE_IMAGE_H

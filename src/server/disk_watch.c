@@ -13,8 +13,8 @@
 
 #define MS_NS UINT64_C(1000000)
 
-/* The disks are measured again when the member has received LOOK_BYTES, or after LOOK_MS if it has
- * received anything. */
+/* The disks are measured again when the member has received another LOOK_BYTES. If it has
+ * received less, but not nothing, they are measured after LOOK_MS. */
 #define LOOK_BYTES (UINT64_C(1) << 20)
 #define LOOK_MS 200u
 
@@ -27,15 +27,16 @@
 /* While disk space is short, the store looks at this interval for slab files to rewrite. */
 #define RETRY_NS (1000 * MS_NS)
 
-/* Deleting all keys needs room for their tombstones, which is estimated from a sample of keys. That
- * is skipped if the disk has this much room beyond twice the largest possible need. */
+/* The disk must keep room for the tombstones that deleting all keys would write. Their size is
+ * normally estimated from a sample of keys. No sample is taken if the free space exceeds twice
+ * the tombstones' largest possible size by this many bytes. */
 #define AMPLE_BYTES (UINT64_C(1) << 30)
 
 /* The average size of a tombstone is estimated again when 1/32 of the store may have changed. */
 #define SAMPLE_PART 32u
 
-/* This advice is part of the warning about a low disk. It is conditional, because deleting keys
- * does not help if other files have filled the disk. */
+/* This advice is part of the warning about a low disk. It is worded with "if", because deleting
+ * keys does not help when other files have filled the disk. */
 #define OWN_DATA_HINT "; if decree's own data fill it, you can instead delete keys "
 
 int disk_watch_init(struct disk_watch *watch, const char *data_dir, const char *journal_dir)
@@ -93,9 +94,9 @@ static bool look_is_due(const struct disk_watch *watch, uint64_t intake, uint64_
             grown != watch->look.facts.grown);
 }
 
-/* Creates the file `spare` (spare_file.h), or removes it if it exists. The first call only checks
- * whether an earlier start has left one. This runs on the thread that measures the data
- * directory. */
+/* Toggles the file `spare` (spare_file.h): creates it if it is missing, and removes it if it
+ * exists. The first call only finds out whether an earlier start has left the file. This runs on
+ * the thread that measures the data directory. */
 static void tend_spare_file(void *context)
 {
     struct disk_watch *watch = context;

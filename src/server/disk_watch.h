@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* disk_watch.h -- measures a member's free disk space for disk_guard.h, and carries out what that decides.
+/* disk_watch.h -- measures a member's free disk space for disk_guard.h, and carries out the
+ * guard's decisions.
  *
- * A measurement, called a look here, has two steps, because other threads do the measuring (space_meter.h). The first
- * notes what the member still has to write, and asks the meters. The second runs the guard when they have answered. Bytes
- * that are written between the steps may count twice. That is safe, because the member then assumes less room than it has.
+ * Other threads do the measuring (space_meter.h), so a measurement, or "look", has two steps.
+ * The first step notes how many bytes the member still has to write, and asks the threads to
+ * measure. The second step runs the guard when they have answered.
+ *
+ * Bytes that are written between the two steps may count twice, as still to write and as used
+ * space. That is safe, because the member then only assumes less room than it has.
  */
 #ifndef DECREE_SERVER_DISK_WATCH_H
 #define DECREE_SERVER_DISK_WATCH_H

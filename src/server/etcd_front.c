@@ -35,8 +35,8 @@ struct etcd_front {
     void *closed_context;
 };
 
-/* Derives the limit for connections from the limit for descriptors, unless it is set. Some
- * descriptors are kept for the node's files and its peers. */
+/* Sets the limit for client connections, unless it is set already. The limit is derived from the
+ * process's limit for descriptors, and leaves some of them for the node's files and its peers. */
 static void bound_connections(struct http2_limits *limits, uint32_t taken)
 {
     struct rlimit descriptors;
@@ -127,9 +127,9 @@ int etcd_front_open(struct etcd_front **ret_front, uv_loop_t *loop,
         http1_close(front->web.http1, 0, on_web_closed, front);
         return sentence_explain(error_text, error);
     }
-    /* The order matters, because the loop part that starts last runs first in each turn. So the
-     * node, which the owner opens later, begins each turn, and the ports write last, when the
-     * services have answered. */
+    /* The order of these calls matters, because loop parts run in the reverse order of their
+     * start. The gRPC and HTTP servers were started above, so in each turn they write last,
+     * after the services have answered. The owner opens the node later, so the node runs first. */
     task_loop_start(&front->task_loop, etcd_tasks(front->etcd), turn_services, front->etcd);
     system_ports_start(&front->system, loop, &front->task_loop.part);
     front_features_start(&front->features);

@@ -6,13 +6,13 @@
  *     etcd_front_listen(front, "127.0.0.1", 2379, NULL, &port);
  *     ... the loop runs ...
  *     etcd_front_close(front, 1000, closed, context);   accepts no more, lets open calls end
- *     ... closed() was called; then the node is closed, and completes with LOST what it still had ...
+ *     ... after closed(), the owner closes the node, which ends its open requests with LOST ...
  *     etcd_front_end_turns(front, ended, context);
  *     etcd_front_free(front);
  *
- * All calls are on the loop's thread. Responses are written once a turn, before the loop waits for
- * events. An owner that answers calls after that calls etcd_front_flush(). An owner that tidies the
- * store calls etcd_follow() first.
+ * All calls are on the loop's thread. Responses are written once in each turn, before the loop waits
+ * for events. If the owner completes requests later in the turn, it must call etcd_front_flush().
+ * The owner must also call etcd_follow() before it calls kv_tidy().
  */
 #ifndef DECREE_SERVER_ETCD_FRONT_H
 #define DECREE_SERVER_ETCD_FRONT_H
@@ -49,8 +49,8 @@ void etcd_front_flush(struct etcd_front *front);
 void etcd_front_close(struct etcd_front *front, uint32_t grace_ms, void (*closed)(void *context),
                       void *context);
 
-/* Stops running the services' tasks. Call this after etcd_front_close() has called closed(). Until
- * then, the owner's tasks that have outlasts_stop still run. */
+/* Stops running the services' tasks. Call this after etcd_front_close() has called closed(). Up
+ * to this call, tasks with outlasts_stop keep running, even though the front is closed. */
 void etcd_front_end_turns(struct etcd_front *front, void (*ended)(void *context), void *context);
 
 void etcd_front_free(struct etcd_front *front);

@@ -14,7 +14,8 @@ struct etcd_front_options {
      * options. */
     struct etcd_options etcd;
     const struct http2_limits *limits; /* copied; NULL: the defaults */
-    /* Clients of this process's other ports can use up to this many file descriptors. */
+    /* The number of file descriptors that must be left for the clients of this process's other
+     * ports. */
     uint32_t descriptors_taken;
     const struct page *console; /* borrowed; NULL: the console is off */
     const char *data_dir;       /* for the metrics and the features; borrowed, may be NULL */

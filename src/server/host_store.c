@@ -23,8 +23,8 @@
 #include "start.h"
 
 #define MIB (UINT64_C(1) << 20)
-/* Up to this many bytes of slabs stay in memory before they are written to files. That is more than
- * a restart usually replays, so the restart writes nothing. */
+/* Up to this many bytes of slabs stay in memory before they are written to files. A restart
+ * usually replays less than this from the journal, so it need not write any slab file. */
 #define HELD_BYTES_MAX (96 * MIB)
 /* These four limits go into struct slab_limits; slab_folder.h explains them. */
 #define SLAB_BYTES_MAX (512 * MIB)
@@ -91,9 +91,10 @@ static uint64_t file_bytes_for(const char *folder)
     return disk_guard_file_bytes(data_files_space(existing).bytes);
 }
 
-/* Returns true if punching a hole frees no space on the directory's file system. btrfs frees an
- * extent, which may be a whole file, only when no part of it is used. The test for copy-on-write
- * needs a new file, so the file system's name is checked first, which also works on a full disk. */
+/* Returns true if punching a hole into a file frees no space on the directory's file system.
+ * That is so with copy-on-write: btrfs frees an extent, which may be a whole file, only when no
+ * part of it is used. The name of the file system is checked first, because the general test for
+ * copy-on-write needs a new file, and so fails on a full disk. */
 static bool holes_free_nothing(const char *folder)
 {
     char existing[SLAB_FILES_PATH_BYTES], kind[KIND_BYTES];
@@ -103,8 +104,8 @@ static bool holes_free_nothing(const char *folder)
     return strcmp(kind, "btrfs") == 0 || slab_files_are_copied_on_write(existing);
 }
 
-/* Derives the limits for slabs from the memory budget. A temporary store may use all of that
- * budget, so its slabs move to files late. */
+/* Derives the limits for slabs from the memory budget. A temporary store may use the whole
+ * budget for slabs, so it keeps more of them in memory than a member's store does. */
 static struct slab_limits store_limits(const struct memory_budget *budget, const char *data_dir,
                                        enum host_store_use use)
 {
@@ -155,8 +156,8 @@ static bool flip_value(void *context, const struct kv_change *change)
     return false;
 }
 
-/* Applies a command with the fault that a failpoint has planned. To skip a command, it is cut to
- * its first byte, which only names its machine. */
+/* Applies a command with the fault that a failpoint has planned. A command is skipped by
+ * applying only its first byte, which names its machine and has no effect. */
 static void apply_with_harm(struct kv_backend *backend, const uint8_t *data, uint32_t size)
 {
     struct failpoints *failpoints = list_owner(backend, struct host_store, backend)->failpoints;
@@ -170,9 +171,9 @@ static void apply_with_harm(struct kv_backend *backend, const uint8_t *data, uin
         kv_changes(backend->stores.kv, next, next, flip_value, NULL);
 }
 
-/* Applies a command while the journal is replayed. The loop does not run then, so this frees
- * compacted history itself if memory is short. That is safe because no watch is open yet that would
- * need this history. */
+/* Applies a command while the journal is replayed. If memory is short, it first frees compacted
+ * history, which the loop would otherwise do, but the loop is not running yet. That is safe
+ * because no watch is open yet that would need this history. */
 static void apply_in_replay(struct kv_backend *backend, const uint8_t *data, uint32_t size)
 {
     const struct member_memory *memory = backend->base.memory;
@@ -311,8 +312,8 @@ int host_store_init(struct host_store *store, const char *data_dir, struct membe
     return error;
 }
 
-/* Slab files are deleted only under the data directory's lock. The journal has released that lock
- * by now, so another process may be using them. */
+/* If the slab files are to be deleted, this first locks the data directory again. The journal
+ * has already released its lock, so another process may be using the files by now. */
 void host_store_release(struct host_store *store)
 {
     int lock = -1;
@@ -330,8 +331,8 @@ void host_store_release(struct host_store *store)
     store->files = NULL;
 }
 
-/* This locks the data directory itself. The journal does so only later, but the first new slab file
- * already deletes those of earlier starts. */
+/* This locks the data directory while it loads, because writing the first new slab file deletes
+ * the slab files of earlier starts. The journal takes its own lock only later. */
 int host_store_load_base(struct host_store *store, char *error_text)
 {
     struct kv_stores *stores = &store->backend.stores;
@@ -395,8 +396,9 @@ static bool is_known_to_be_alone(const char *data_dir)
            standing.roster.count == 1 && !start_roster_is_guess(&standing.roster);
 }
 
-/* Ends the load of a checkpoint, and refuses it if a sole member would start with an incomplete
- * store. At this point the start has not changed the journal yet. */
+/* Ends the load of a checkpoint. It refuses the checkpoint if the store is incomplete and the
+ * member has no peer to repair it from. The refusal comes early enough that the start has not
+ * changed the journal yet. */
 static int load_end_or_refuse(void *context, void *load, bool accept)
 {
     struct host_store *store = list_owner(context, struct host_store, backend);
@@ -430,8 +432,9 @@ static bool votes_may_need_damage(const struct kv *kv, const struct engine *engi
     return false;
 }
 
-/* A sole member will decide every command that it has voted for. One of them may overwrite the
- * damaged value before another needs it, so only applying them shows whether the member can run. */
+/* A member without peers will decide every command that it has voted for. Whether one of these
+ * needs a damaged value can be found out only by applying them in order, because an earlier
+ * command may overwrite that value. */
 int host_store_try_votes(struct host_store *store, const struct engine *engine)
 {
     struct kv_backend *backend = &store->backend;

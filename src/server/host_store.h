@@ -66,12 +66,12 @@ int host_store_use_disks(struct host_store *store, const char *journal_dir, char
  * host_store_use_disks(). */
 uint64_t host_store_segment_bytes_max(const struct host_store *store);
 
-/* Returns the state machine to open the engine with. Without accepts_damage, a sole member refuses
- * to start from a checkpoint that leaves the store incomplete. */
+/* Returns the state machine to open the engine with. Unless accepts_damage is set, a member
+ * without peers refuses to start from a checkpoint that leaves the store incomplete. */
 struct decree_machine host_store_machine(struct host_store *store, bool accepts_damage);
 
-/* Explains a start that has failed with `error`. If a slab file was the cause, it says so in
- * error_text, and returns that file's error instead. */
+/* Call this when a start has failed with `error`. If a slab file was the cause, this describes
+ * that in error_text, and returns the slab file's error. Otherwise it returns `error`. */
 int host_store_explain(const struct host_store *store, int error, char *error_text);
 
 /* Checks the store after the start. Errors, with an explanation in error_text: CORRUPT, if the
@@ -88,14 +88,18 @@ int host_store_load_base(struct host_store *store, char *error_text);
 void host_store_attach(struct host_store *store, struct host *host, struct etcd *etcd,
                        struct kv_backend_rules rules);
 
-/* Does the periodic work of kv_backend.upkeep: it watches the memory, the disk, and bursts of
- * commands. */
+/* Does the periodic work for kv_backend.upkeep. It checks the memory and the free disk space,
+ * and tells the slab files whether a burst of commands is under way. Returns the milliseconds
+ * until the next call is due, or TASKS_NEVER. */
 uint64_t host_store_upkeep(struct host_store *store, uint64_t now_ns);
 
-/* Stops a sole member if an undecided write in its journal needs a damaged value. Call this once
- * the journal is read, in a start that accepts no damage. To find out, it may have to apply those
- * writes. If they succeed, it sets is_used_up and returns CLOSED, and the member must start again
- * without this check. */
+/* Stops a member without peers if an undecided write in its journal needs a damaged value. Call
+ * this after the journal is read, unless the start accepts damage.
+ *
+ * The check may have to apply the undecided writes, which leaves the store unusable. If they all
+ * succeed, it sets is_used_up and returns CLOSED. The member must then start again, and skip
+ * this check.
+ */
 int host_store_try_votes(struct host_store *store, const struct engine *engine);
 
 #endif

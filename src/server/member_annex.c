@@ -9,15 +9,16 @@
 #include "engine_cores.h"
 #include "register_backup.h"
 
-/* A snapshot waits this long for the peers to confirm that this member has all versions of the
- * registers. The shorter time applies if they probably cannot. */
+/* A snapshot waits up to CONFIRM_NS for the peers to confirm that this member has all versions
+ * of the registers. It waits only CONFIRM_IN_VAIN_NS if the peers are unlikely to give that
+ * confirmation. */
 #define CONFIRM_NS UINT64_C(5000000000)
 #define CONFIRM_IN_VAIN_NS UINT64_C(500000000)
 
 struct opened_annex {
     struct log_backend *backend;
-    /* A snapshot reads the log twice, so it has two saves. Their `save` is NULL if the log never
-     * had an item. */
+    /* A snapshot reads the ordered log twice, and has one save for each pass. In both, `save` is
+     * NULL if the log never had an item. */
     struct log_reading passes[2];
     size_t pass;
     /* This is NULL if the member had no node when the snapshot began. */

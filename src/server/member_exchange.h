@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* member_exchange.h -- implements machine_exchange.h for all machines of a server. The store has files of its own;
- * the other machines are saved whole, in checkpoints and in streams.
- */
+/* member_exchange.h -- implements machine_exchange.h for all state machines of a server. The
+ * store keeps its data in files of its own. The other machines have no files, so every
+ * checkpoint and every state transfer contains their whole state. */
 #ifndef DECREE_SERVER_MEMBER_EXCHANGE_H
 #define DECREE_SERVER_MEMBER_EXCHANGE_H
 
@@ -11,7 +11,9 @@
 
 struct member_exchange {
     const struct machines *all;
-    struct machines local;  /* like `all`, but the store begins a local checkpoint */
+    /* The same machines as `all`, except that saving the store makes a local checkpoint
+     * (machine_exchange.h). */
+    struct machines local;
     struct machines others; /* all machines but the store */
     struct joint_exchange joint;
 };

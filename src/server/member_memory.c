@@ -65,10 +65,16 @@ static void memory_shrink_stacks(void)
     (void)pthread_attr_destroy(&attributes);
 }
 
-/* Sets when malloc() returns memory to the kernel. A batch of large values takes some MiB for a few
- * milliseconds. By default glibc would return them after each batch, and the next one would pay for
- * new pages. Under a low limit that cost is accepted, because a hole in the heap counts as used.
- * Each further malloc arena reserves 64 MiB of addresses. */
+/* Tunes glibc's malloc() for the memory limit.
+ *
+ * A batch of large values takes some MiB for a few milliseconds. By default glibc would return
+ * that memory to the kernel after each batch, and the next batch would pay for new pages. So the
+ * thresholds are raised. Under a low limit they stay low, because free memory that the heap
+ * keeps counts against the limit.
+ *
+ * If memory or address space is tight, malloc() gets only one arena, because each further one
+ * reserves 64 MiB of addresses.
+ */
 static void memory_tune_malloc(const struct memory_limit *limit)
 {
 #ifdef M_TRIM_THRESHOLD
@@ -168,7 +174,8 @@ bool member_memory_change_limit(struct member_memory *memory, const struct memor
         return false;
     if (limit->bytes < memory->limit.bytes && spill_heap_memory_bytes(memory->stores) > budget.heap)
         return false;
-    /* The member must not refuse writes only because its buffers have their old sizes. */
+    /* If the state would fit only after the buffers were made smaller, the member must be opened
+     * anew. Otherwise it would refuse writes without need. */
     if (memory->state_bytes > budget.state &&
         memory->state_bytes <= memory_budget_divide(supply).state)
         return false;
@@ -204,9 +211,12 @@ static void memory_log_change(const struct member_memory *memory, uint64_t mappe
     member_event_tell(memory->logger, &(struct member_event){MEMBER_MEMORY_FULL, .text = effect});
 }
 
-/* Slabs in memory beyond their share of the budget count as state, because their files could not be
- * written. A member whose memory was full accepts writes again only when some room is free, so that
- * it does not switch back and forth with each command. */
+/* Slabs normally move to files. If more of them are in memory than their budget allows, their
+ * files could not be written, so the excess counts as state.
+ *
+ * After the memory was full, the member accepts writes again only when the state is somewhat
+ * below its limit. Otherwise it would switch back and forth with each command.
+ */
 void member_memory_follow(struct member_memory *memory, const struct kv_stats *stats)
 {
     const struct memory_budget *budget = &memory->budget;

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* member_memory.h -- derives a member's memory budget from its limit, and checks whether the state
- * still fits.
+/* member_memory.h -- derives a member's memory budget from its limit, and checks whether the
+ * state still fits.
  *
- * A member whose state exceeds its share of the budget refuses the writes of its own clients before they
- * are ordered. It applies all that other members order, because replicas must not differ; its stores then
- * continue in files (spill_heap.h). Only if that fails too is the member in danger, and stops the writes of
- * all members with the alarm NOSPACE.
+ * If the state exceeds its share of the budget, the member refuses the writes of its own clients
+ * instead of proposing them. It must still apply the writes that other members propose, because
+ * replicas must not differ. Its stores then overflow into files (spill_heap.h). If that is not
+ * enough either, the member is "in danger", and raises the alarm NOSPACE, which stops the writes
+ * of all members.
  */
 #ifndef DECREE_SERVER_MEMBER_MEMORY_H
 #define DECREE_SERVER_MEMBER_MEMORY_H
@@ -32,8 +33,9 @@ void member_memory_release(struct member_memory *memory); /* all zero is fine */
 /* Logs the memory limit, where it comes from, and the main parts of the budget. */
 void member_memory_log(const struct member_memory *memory);
 
-/* Adopts and logs a new limit. Returns false, and changes nothing, if the buffers or the stores are
- * too large for it. Only a member that is opened anew can then keep within that limit. */
+/* Adopts and logs a new limit. Returns false, and changes nothing, if the buffers or the stores
+ * are too large for that limit. The member must then be closed and opened again to keep within
+ * it. */
 bool member_memory_change_limit(struct member_memory *memory, const struct memory_limit *limit,
                                 size_t request_bytes_max);
 

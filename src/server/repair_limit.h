@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* repair_limit.h -- decides whether a server reopens its member after the engine has ended for a repair.
+/* repair_limit.h -- decides whether a server reopens its member after the engine has ended for a
+ * repair.
  *
- * A member with a faulty program or faulty memory would be repaired for ever, and each repair of a divergence
- * keeps a copy of its files. So the process ends if repairs follow each other closely.
+ * The process ends if several repairs follow each other closely. Without that limit, a member
+ * with a faulty program or faulty memory would be repaired for ever. That would also fill the
+ * disk, because each repair of a diverged member keeps a copy of its files.
  */
 #ifndef DECREE_SERVER_REPAIR_LIMIT_H
 #define DECREE_SERVER_REPAIR_LIMIT_H

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 /* serve.c -- opens all parts of a member, and runs its loop until serve_stop.c has closed them.
  *
- * The node and the client port share one loop. The node's turn applies commands and so completes
- * calls; their responses are written right after it, before the loop waits for events. One log has
- * the commands of two machines, the store and the ordered log. Every member keeps both, also if it
- * serves only one.
+ * The node and the client port share one loop. In each turn, the node applies commands, which
+ * completes clients' calls. The responses are written right afterwards, before the loop waits
+ * for events.
+ *
+ * The Paxos log has the commands of two state machines: the store and the ordered log. Every
+ * member keeps both machines, even if it serves only one of them to clients.
  */
 #include "serve.h"
 
@@ -95,8 +97,8 @@ static void on_member_roster(void *context)
 
 /* ---- starting ---- */
 
-/* Does the store's periodic work. It first counts the registers towards the quota, and both them
- * and the ordered log towards the member's memory. */
+/* Does the store's periodic work. Before that it updates two counts: the registers count towards
+ * the store's quota, and the registers and the ordered log count towards the member's memory. */
 static uint64_t member_upkeep(struct kv_backend *backend)
 {
     struct member *member = list_owner(backend, struct member, store.backend);
@@ -193,8 +195,9 @@ static struct kv_backend_rules member_rules(const struct serve_options *options)
                                      .election_ms = options->settings.election_ms};
 }
 
-/* Returns true if a joining member has published its client URLs. It gets its vote only then,
- * because clients must be able to learn them before the old members close their ports. */
+/* Returns true if a joining member has published its client URLs. The member becomes a voter
+ * only after that. So clients can learn the new URLs before the members that it replaces close
+ * their ports. */
 static bool member_has_published(void *context, const struct roster_member *joining)
 {
     struct member *member = context;
@@ -347,9 +350,10 @@ static int member_listen_when_checked(struct member *member, char *error_text)
     return member_listen(member, error_text);
 }
 
-/* After --accept-damaged-values, waits until a checkpoint records the losses. The operator gives
- * that flag only once, so the member is ready only when its next start can do without it. The wait
- * is limited, because it would take too long on a full disk. */
+/* After a start with --accept-damaged-values, this waits until a checkpoint has recorded the
+ * losses. The operator gives that flag only once, so the member should not report that it is
+ * ready while a restart would still need the flag. The wait has a limit, because a full disk may
+ * hold up the checkpoint. */
 static void member_await_accepted_damage(struct member *member)
 {
     uint64_t end_ns = uv_hrtime() + ACCEPTING_NS_MAX;
@@ -477,9 +481,9 @@ static int open_all(struct member *member, char *error_text)
     return sentence_explain(error_text, error);
 }
 
-/* Returns true if the restored state (base.snapshot) must not be loaded, because a checkpoint has
- * replaced it. If it is a list of slab files, it stays useless even if a repair has set that
- * checkpoint aside. */
+/* Returns true if the restored state (base.snapshot) must not be loaded, because a checkpoint
+ * has replaced it. A repair may have set that checkpoint aside since. If base.snapshot is only a
+ * list of slab files, it is useless even then, because these files may be gone. */
 static bool base_is_obsolete(const struct member *member)
 {
     const char *data_dir = member->options->data_dir;
@@ -530,9 +534,10 @@ static bool base_is_replaced(const char *data_dir)
             standing.doubt != 0);
 }
 
-/* Loads the restored state (base.snapshot) into the store. Its first new slab file would delete
- * those of earlier starts. That is postponed if the journal will be refused, because those files
- * may have the last copy of later writes. */
+/* Loads the restored state (base.snapshot) into the store. Normally the store deletes the slab
+ * files of earlier starts when it writes its first new one. If the journal is missing or
+ * incomplete, so that the start will be refused, that deletion is postponed. The old slab files
+ * may then have the last copy of writes since the restore. */
 static int member_load_base(struct member *member, char *error_text)
 {
     const struct serve_options *options = member->options;
@@ -681,7 +686,8 @@ static int serve_and_repair(const struct serve_options *options, struct process_
             return error;
         if (error != 0 && !repair_limit_allows(&limit))
             return sentence_fail(error_text, error, REPAIR_LIMIT_TEXT);
-        /* Do not recover again, because the new cluster may have other members by now. */
+        /* A restart must not repeat --force-new-cluster, because the new cluster may have more
+         * members by now. */
         present.settings.force_new_cluster = false;
         present.founding = NULL;
         renew_memory_limit(&present);

@@ -7,12 +7,15 @@
 #include "sentence.h"
 #include "serve_options.h"
 
-/* Opens everything, prints one line that begins with 'ready' on standard output, and serves until
- * SIGTERM or SIGINT. Then it accepts no more connections, lets open requests end, syncs the journal
- * and returns 0. A second signal ends the process at once; SIGHUP reads the TLS files and opens the audit log
- * again. It also returns 0 when the member is
- * removed. Returns a decree_error if it could not start, or if the other members refuse its data
- * folder; error_text, of SENTENCE_BYTES, explains it. */
+/* Opens everything, prints one line that begins with 'ready' on standard output, and serves
+ * until SIGTERM or SIGINT. Then it accepts no more connections, lets open requests end, syncs
+ * the journal and returns 0. A second signal ends the process at once. SIGHUP makes it read the
+ * TLS files again, and reopen the audit log.
+ *
+ * It also returns 0 when the member is removed. It returns a decree_error if it could not start,
+ * or if the other members refuse its data directory. error_text, of SENTENCE_BYTES, explains the
+ * error.
+ */
 int serve_run(const struct serve_options *options, char *error_text);
 
 #endif

@@ -35,11 +35,13 @@ void serve_follow_limit(struct member *member)
     limit = memory_limit_find("", first->option_bytes);
     if (limit.is_in_doubt || limit.bytes == member->memory.limit.bytes)
         return;
-    /* A virtual machine's memory can change all the time, and that is no reason to start again. */
+    /* Ignore a change of the machine's total memory. In a virtual machine it may change all the
+     * time. */
     if (limit.source == MEMORY_MACHINE &&
         strcmp(member->memory.limit.source, memory_source_name(MEMORY_MACHINE)) == 0)
         return;
-    /* Resource limits also count the threads' stacks, which only a new process can make smaller. */
+    /* Ignore a change of RLIMIT_DATA or RLIMIT_AS. These limits include the threads' stacks,
+     * which only a new process could make smaller. */
     if (limit.data_bytes != first->data_bytes || limit.address_bytes != first->address_bytes)
         return;
     if (member_memory_change_limit(&member->memory, &limit,

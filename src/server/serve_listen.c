@@ -79,8 +79,8 @@ static bool is_everywhere(const char *host)
     return strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0;
 }
 
-/* Listens on each address. Wildcards come last, so that 0.0.0.0 does not take the port of a later
- * IPv6 address. */
+/* Listens on each address, and on the wildcard addresses last. Even 0.0.0.0 takes its port for
+ * both IPv4 and IPv6 if it can, so it would block an IPv6 address that is opened after it. */
 static int listen_on_all(struct etcd_front *front, const struct serve_addresses *addresses,
                          struct tls_context *tls, listen_function *listen_at, uint16_t *ret_ports,
                          char *error_text)
@@ -123,8 +123,8 @@ uint32_t serve_more_peers(const struct serve_options *options,
     return (uint32_t)options->more_peers.count;
 }
 
-/* By default a member publishes the addresses that it listens on. A wildcard address is replaced by
- * the one at which the other members reach it. */
+/* Unless client URLs are configured, a member publishes the addresses that it listens on.
+ * Instead of a wildcard address, it publishes the host at which the other members reach it. */
 void serve_client_urls(const struct serve_options *options, const uint16_t *ports, char *urls)
 {
     const struct cluster_member *self = &options->cluster.members[options->self - 1];

@@ -20,7 +20,8 @@ struct page;
  * clients know. */
 struct serve_founding {
     uint64_t cluster_id, member_ids[DECREE_MEMBERS_MAX];
-    /* Is called after each turn of the node, until the founder is first restarted. */
+    /* Is called after each turn of the node, but no longer once the member has been opened
+     * again. */
     void (*after_turn)(void *context, struct host *host);
     void *context;
 };

@@ -57,7 +57,8 @@ struct member {
     char fate_text[SENTENCE_BYTES];
     bool begins_with_base; /* the data directory was restored from a snapshot */
     bool lacks_base;       /* A checkpoint has replaced the restored state. */
-    /* The cluster's token. For a restored cluster it also depends on the snapshot. */
+    /* The cluster's token. In a restored cluster, it is derived from the user's token and the
+     * snapshot's checksum. */
     char token[SNAPSHOT_TOKEN_BYTES];
 };
 
@@ -80,7 +81,8 @@ void serve_notify_manager(const struct member *member, const char *state);
 
 /* ---- serve_limit.c ---- */
 
-/* Call this after each turn. It may stop the member. */
+/* Checks whether the memory limit has changed. Call this after each turn. It stops the member if
+ * that must start again to fit a lower limit. */
 void serve_follow_limit(struct member *member);
 
 /* ---- serve_ready.c ---- */

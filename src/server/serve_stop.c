@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* serve_stop.c -- closes the parts of a member, after a signal or when its engine has ended.
+/* serve_stop.c -- closes the parts of a member, after a signal or when its engine has ended:
  *
- *     SIGTERM --> front: no more connections, open calls may end --> node: journal synced, open proposals
- *             LOST --> handles closed --> the loop is empty, serve_run() returns
+ *  1. The client port accepts no more connections, and open calls get some time to end.
+ *  2. The node syncs its journal, and ends its open proposals with LOST.
+ *  3. All other handles are closed. The loop is then empty, and serve_run() returns.
  *
- * A member that is removed closes its client port at once, so that clients move while their open calls
- * can still end. Its node keeps running until the others do not need it.
+ * A member that is removed from the cluster closes its client port at once. So its clients move to
+ * other members, while their open calls can still end. Its node keeps running until the other
+ * members no longer need it.
  */
 #include <assert.h>
 #include <signal.h>
@@ -35,12 +37,14 @@ static void close_handles(struct member *member)
     for (size_t i = 0; i < 2; i++)
         uv_close((uv_handle_t *)&member->signals[i], NULL);
     uv_close((uv_handle_t *)&member->hangup, NULL);
-    /* libuv has restored the default action, which would end the process. */
+    /* Closing the handle has restored the default action for SIGHUP, which would end the
+     * process. */
     signal(SIGHUP, SIG_IGN);
 }
 
-/* Closes the next part of the member, whose callback calls this again. The node comes first,
- * because it completes the requests that the ordered log's service waits for. */
+/* Closes the next open part of the member, and is called again when that part has closed. The
+ * node is closed before the ordered log's service, because the service waits for requests that
+ * only the node can complete. */
 static void member_close_next(void *context)
 {
     struct member *member = context;

@@ -73,8 +73,8 @@ int serve_tls_open(struct serve_tls *tls, const struct serve_tls_options *option
     struct tls_settings settings[] = {options->clients, options->peers};
     struct tls_policy *policies[] = {&tls->clients, &tls->peers};
     const bool is_spare[] = {options->clients_are_spare, options->peers_are_spare};
-    /* If only one of the two contexts generates a self-signed certificate, it opens last. So that
-     * certificate is written only after all given files have proved usable. */
+    /* If only one of the two contexts generates a self-signed certificate, that context is
+     * opened last. So no certificate is written until all given files have proved usable. */
     size_t first = options->clients.auto_folder != NULL && options->peers.auto_folder == NULL;
 
     *tls = (struct serve_tls){.clients.allows_plain = options->clients_allow_plain,

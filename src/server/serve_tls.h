@@ -13,8 +13,8 @@
 struct serve_tls_options {
     struct tls_settings clients, peers; /* their loggers are not used */
     bool clients_allow_plain, peers_allow_plain;
-    /* No URL for clients, or for peers, asks for TLS. Unusable files for that side then only cause
-     * a warning. */
+    /* These are set if no URL for clients, or no URL for peers, uses TLS. Unusable TLS files for
+     * that side then cause only a warning. */
     bool clients_are_spare, peers_are_spare;
 };
 

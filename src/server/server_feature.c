@@ -33,7 +33,7 @@ void process_features_on_sudden_end(const struct process_features *features, con
             server_features[i]->on_sudden_end(features->states[i], reason);
 }
 
-/* A later feature may log through an earlier one, so the later one closes first. */
+/* The features close in reverse order, because a later feature may log through an earlier one. */
 void process_features_close(struct process_features *features, const char *reason)
 {
     for (size_t i = SERVER_FEATURES_MAX; i-- > 0;)

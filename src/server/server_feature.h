@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* server_feature.h -- defines the hooks through which the server gives a feature its threads, files and
- * connections.
+/* server_feature.h -- defines the hooks through which the server gives a feature its threads,
+ * files and connections.
  *
- * src/features/feature_list.h names the features. A feature may have two states. The first lasts as long as the process serves,
- * also while a member is opened again for a repair. The second lasts as long as one client port (etcd_front.h).
+ * src/features/feature_list.h lists the features. A feature may keep data in two places. Its
+ * process state lasts as long as the process serves, even while the member is closed and opened
+ * again for a repair. Its front state lasts as long as one client port (etcd_front.h).
  */
 #ifndef DECREE_SERVER_SERVER_FEATURE_H
 #define DECREE_SERVER_SERVER_FEATURE_H
@@ -24,8 +25,9 @@ struct front_parts {
 };
 
 struct server_feature { /* Each function may be NULL. */
-    /* Creates the feature's state for the whole process, or returns NULL when out of memory. It may
-     * replace *logger with its own, which passes the lines on. */
+    /* Creates the feature's state for the whole process, or returns NULL when out of memory. The
+     * feature may replace *logger with a logger of its own, which must pass all lines on to the
+     * old one. */
     void *(*open)(const char *data_dir, const struct logger **logger);
     /* Is called when the member has locked its data directory, and again after each repair. */
     void (*on_folder_locked)(void *process);
@@ -36,8 +38,9 @@ struct server_feature { /* Each function may be NULL. */
 
     /* The size of the feature's state for a client port. That state is all zero at first. */
     size_t front_bytes;
-    /* Initializes the feature's state for a client port, and adds its functions to the options of
-     * the services. `process` is NULL for a client port without a member around it. */
+    /* Initializes the feature's state for a client port, and adds the feature's functions to the
+     * options of the services. `process` is the result of open(), or NULL if the client port
+     * runs without a member. */
     void (*front_init)(void *front, void *process, const struct front_parts *parts,
                        struct etcd_options *etcd);
     void (*front_start)(void *front);

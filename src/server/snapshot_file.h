@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* snapshot_file.h -- reads a native snapshot from a file, which holds the blobs of
- * Maintenance/Snapshot end to end:
+/* snapshot_file.h -- reads a native snapshot from a file. The file is the concatenation of the blobs
+ * that the call Maintenance/Snapshot has sent:
  *
  *     the bytes of snapshot.h, a multiple of 512
  *     their SHA-256, 32 bytes
  *
  * A restored data directory keeps the snapshot, or an image of it (base_image.h), as base.snapshot.
- * The member's store begins with that state, and the log continues from there. Members that began
- * differently must not work together, so the sum becomes a part of the cluster's token.
+ * The member's store begins with that state, and the log continues from there. Members that were
+ * restored from different snapshots must not work together, so the SHA-256 becomes a part of the
+ * cluster's token.
  */
 #ifndef DECREE_SERVER_SNAPSHOT_FILE_H
 #define DECREE_SERVER_SNAPSHOT_FILE_H

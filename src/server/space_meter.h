@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* space_meter.h -- measures the size and the free space of a directory's file system, without ever making its owner wait.
+/* space_meter.h -- measures the size and the free space of a directory's file system, without
+ * ever making its owner wait.
  *
- * statvfs() hangs when its disk hangs, so a thread of its own calls it. In libuv's pool, a hung call would take a thread
- * from the handshakes.
+ * statvfs() hangs when its disk hangs, so each meter calls it on a thread of its own. libuv's
+ * thread pool is not used, because a hung call would occupy a thread that the members'
+ * handshakes need.
  */
 #ifndef DECREE_SERVER_SPACE_METER_H
 #define DECREE_SERVER_SPACE_METER_H

@@ -47,7 +47,7 @@ void start_report_begin(struct start_report *report, uint32_t interval_ms)
     assert(interval_ms > 0);
     *report = (struct start_report){.interval_ns = interval_ms * UINT64_C(1000000)};
     if (uv_mutex_init(&report->mutex) != 0 || uv_cond_init(&report->ended) != 0)
-        abort(); /* neither allocates on Linux */
+        abort(); /* cannot happen on Linux, where neither call allocates */
     report->has_thread = getenv("NOTIFY_SOCKET") != NULL &&
                          pthread_getcpuclockid(pthread_self(), &report->clock) == 0 &&
                          uv_thread_create(&report->thread, start_report_run, report) == 0;

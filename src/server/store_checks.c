@@ -19,8 +19,9 @@ static uint64_t checks_digest(void *context)
     return digest == 0 ? 0 : (digest + ordered_log_digest(checks->log->items)) | 1;
 }
 
-/* Checks the next slice of the store for damage, or of the ordered log once the store is done. The
- * store is asked in every slice, because it may have found corrupt memory outside of its scrub. */
+/* Checks the next slice of the store for damage. Once the store is done, it checks the ordered
+ * log instead. Even then it calls kv_scrub() each time, without work, because the store may have
+ * noticed corrupt memory during its normal operation. */
 static struct scrub_slice checks_scrub(void *context, uint64_t work)
 {
     struct store_checks *checks = context;
@@ -74,8 +75,8 @@ static void checks_on_raised(void *argument, int error, decree_slot slot, void *
     checks->is_raising = false;
 }
 
-/* Proposes the alarm CORRUPT. As in etcd, it names no member if no majority shows which one is
- * wrong. */
+/* Proposes the alarm CORRUPT. The alarm names no member, because no majority shows which one is
+ * wrong. etcd does the same in that case. */
 static void checks_raise_alarm(struct store_checks *checks)
 {
     struct backend *backend = &checks->store->backend.base;

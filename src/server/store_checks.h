@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* store_checks.h -- supplies the checksums of a member's store and ordered log, which members
- * compare (engine_compare.h). It raises the alarm CORRUPT if they differ and no side has a
- * majority. */
+/* store_checks.h -- supplies the checksums of a member's store and ordered log, which the
+ * members compare (engine_compare.h). If the checksums differ and no majority of the members
+ * agrees on one, it raises the alarm CORRUPT. */
 #ifndef DECREE_SERVER_STORE_CHECKS_H
 #define DECREE_SERVER_STORE_CHECKS_H
 

@@ -60,8 +60,9 @@ static const char *password_crypt(const char *password, const char *setting,
 #endif
 }
 
-/* Hashes a password, with the salt of its known hash or a new one. That takes about 60 ms at bcrypt
- * cost 10, and twice as long for each further step of the cost. */
+/* Hashes a password. To check a password, it uses the salt of the known hash, and otherwise a
+ * new salt. Hashing takes about 60 ms at bcrypt cost 10, and twice as long for each further step
+ * of the cost. */
 static void password_work_run(void *argument)
 {
     struct password_work *work = argument;
@@ -173,8 +174,8 @@ int system_ports_check(const struct settings *settings, bool is_founding, char *
     char hash[PASSWORD_HASH_BYTES + 1];
     int error = read_token_option(&keys, settings->auth_token, NULL, error_text);
 
-    /* A short secret is refused only for a new cluster. One that has such a secret already must
-     * still start, and take new members. */
+    /* A short secret is refused only for a new cluster. An existing cluster that has such a
+     * secret must still be able to start, and to take new members. */
     if (error == 0 && keys.has_short_secret && is_founding)
         error = sentence_fail(
             error_text, DECREE_INVALID,

@@ -12,12 +12,13 @@
 #include "sentence.h"
 #include "utf8.h"
 
-/* At most this many bytes of lines wait to be written to the file. Refusals may fill only half of
- * that. */
+/* At most this many bytes of lines wait to be written to the file. Lines about refused requests
+ * may fill only half of that room. */
 #define WAITING_BYTES_MAX ((size_t)1 << 20)
 #define FIELD_BYTES_MAX AUTH_NAME_BYTES_MAX
-/* Without a file, the ordinary log gets at most PERIOD_LINES_MAX lines in each period. Refusals are
- * dropped once it has PERIOD_REFUSALS_MAX, so that room is left for changes. */
+/* Without an audit file, lines go to the ordinary log, and at most PERIOD_LINES_MAX of them in
+ * each period. A line about a refusal is dropped once the period has had PERIOD_REFUSALS_MAX
+ * lines. That leaves room for lines about changes. */
 #define PERIOD_MS 10000u
 #define PERIOD_LINES_MAX 200u
 #define PERIOD_REFUSALS_MAX 20u
@@ -126,8 +127,8 @@ static void audit_put_entry(struct audit_line *line, const struct audit_entry *e
 
 /* ---- the file ---- */
 
-/* Opens the audit file. With O_NONBLOCK, a pipe whose reader stalls loses lines instead of blocking
- * a thread. */
+/* Opens the audit file. The file may be a pipe, so O_NONBLOCK is set: if the pipe's reader
+ * stalls, lines are lost, but no thread blocks. */
 static int audit_open_file(const char *path)
 {
     return open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY | O_NONBLOCK, 0600);

@@ -4,10 +4,13 @@
  *     {"time":"2025-01-31T12:00:00.123Z","event":"user_add","outcome":"done","client":"10.0.0.9:40312",
  *      "caller":"root","user":"alice"}
  *
- * Empty fields are left out. A byte that is not UTF-8 is written as the character of the same number. Long fields are cut, and
- * end in "...". Lines wait in a bounded buffer, and libuv's pool writes them. The number of lines lost since the start is in all
- * later lines, as "dropped". Without a file, a limited number of lines go to the ordinary log. In both cases a part of the room
- * is reserved for changes that were made, so a flood of refusals cannot hide them.
+ * Empty fields are left out. A byte that is not valid UTF-8 is written as the Unicode character with
+ * that number. Long fields are cut, and end in "...".
+ *
+ * Lines wait in a bounded buffer, and libuv's thread pool writes them to the file. Without a file,
+ * they go to the ordinary log, at a limited rate. Once lines have been lost, every later line has
+ * the field "dropped", with their number since the start. A part of the buffer or the rate is
+ * reserved for changes that were made, so a flood of refusals cannot hide them.
  */
 #ifndef DECREE_SERVER_AUDIT_LOG_H
 #define DECREE_SERVER_AUDIT_LOG_H

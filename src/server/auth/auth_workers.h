@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* auth_workers.h -- runs threads of low priority that hash passwords or sign tokens, with a fair queue
- * for their jobs.
+/* auth_workers.h -- runs threads of low priority that hash passwords or sign tokens, with a fair
+ * queue for their jobs.
  *
- * The jobs of one client host form a lane. The queue is served in rounds, and a round has one job
- * of each lane. A full queue drops the job that would run last, so a host that floods it loses only
- * its own jobs. While the queue is long, a lane's newest job runs first, so a client behind the
- * same proxy need not wait for the whole flood.
+ * The queue is served in rounds, and each round has one job from each client host. A full queue
+ * drops the job that would run last, so a host that floods it loses only its own jobs. While the
+ * queue is long, a host's newest job runs before its older ones. So a client that shares a proxy
+ * with the flooding one need not wait for the whole flood.
  *
- * Threads start when they are first needed. All calls and callbacks except run are on the loop's thread.
+ * Threads start when they are first needed. All calls and callbacks, except a job's run(), are
+ * on the loop's thread.
  */
 #ifndef DECREE_SERVER_AUTH_WORKERS_H
 #define DECREE_SERVER_AUTH_WORKERS_H

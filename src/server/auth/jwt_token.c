@@ -210,9 +210,10 @@ bool jwt_token_has_form(struct kv_bytes text)
     return jwt_split(text, &parts);
 }
 
-/* Decodes one part of a token into ret_data, which has JWT_TOKEN_BYTES bytes. Returns the size, or
- * 0. Only the canonical base64 form is accepted, because the signature does not cover its own
- * encoding. */
+/* Decodes one part of a token into ret_data, which has room for JWT_TOKEN_BYTES. Returns the
+ * size, or 0 if the part is invalid. Only the canonical form of base64 is accepted. Otherwise
+ * one token would have several valid spellings, because the text of the signature is not itself
+ * signed. */
 static size_t jwt_decode(struct kv_bytes part, uint8_t *ret_data)
 {
     size_t size;
@@ -283,9 +284,9 @@ static bool jwt_audience_is_ours(const struct jwt_keys *keys, const json_t *audi
                                      : strcmp(name, "etcd") == 0 || strcmp(name, "decree") == 0;
 }
 
-/* Returns true if the token's audience allows this cluster, since an issuer may sign tokens for
- * other services with the same key. Clients get only etcd's usual error, so the log gets the cause,
- * once a minute. */
+/* Returns true if the token's audience allows this cluster. The check is needed because an
+ * issuer may sign tokens for other services with the same key. A refused client gets only etcd's
+ * usual error, so the real cause is logged, at most once a minute. */
 static bool jwt_is_meant_for_us(const struct jwt_keys *keys, const json_t *object,
                                 uint64_t now_seconds)
 {

@@ -13,9 +13,9 @@
 #define LINE_READ_BYTES (64u * 1024)
 
 struct line_server {
-    /* This keeps the loop awake while a connection has something to do. Its timer runs while a
-     * connection is finishing, or its client has stopped sending. The listener and each connection
-     * keep it open. */
+    /* The server's part of the loop. It keeps the loop awake while a connection has something to
+     * do. Its timer runs while any connection is finishing, or has a client that sends no more.
+     * The part stays open until the listener and all connections are closed. */
     struct loop_part part;
     uv_loop_t *loop;
     struct line_handler handler;

@@ -385,8 +385,8 @@ static void on_bytes_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buf
     line_server_note_dirty(connection->server, connection);
 }
 
-/* Returns true if the connection was reset. Ask this after the client's end of file, when no read
- * could show the reset. */
+/* Returns true if the connection was reset. This is needed after the client's end of file,
+ * because the server reads no more then, and so would not notice a reset. */
 static bool line_connection_is_gone(const struct line_connection *connection)
 {
     uv_os_fd_t descriptor;
@@ -520,8 +520,9 @@ void line_resume(struct line_connection *connection)
 
 /* ---- opening a connection ---- */
 
-/* Makes room for a new connection, by dropping the oldest one that has sent no request. Connections
- * that never finish a handshake must not keep clients out. */
+/* Returns true if there is room for a new connection. At the limit, it drops the oldest TLS
+ * connection that has sent no request. Otherwise connections that never finish their handshake
+ * could keep all clients out. */
 static bool line_server_make_room(struct line_server *server)
 {
     if (server->connection_count < server->limits.connections_max)
@@ -635,8 +636,8 @@ void line_server_flush(struct line_server *server)
     }
 }
 
-/* Closes connections whose clients do not read their last answers, or have gone while they wait for
- * one. */
+/* Closes two kinds of connections: finishing ones whose client does not read its last answers,
+ * and those whose client has gone while it was waiting for an answer. */
 static void check_waiting(void *context)
 {
     struct line_server *server = context;

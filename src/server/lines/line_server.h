@@ -3,19 +3,19 @@
  *
  *     bytes --> line(), counted()  -->  the handler  -->  line_write() --> bytes
  *
- * A line ends with a newline; a carriage return before it belongs to the end, as telnet sends it.
- * The bytes between two ends are handed over unchanged, zero bytes too. A handler that expects raw
- * bytes after a line asks for them in line(), with line_read_counted(). A last line without a
- * newline is dropped, since it may be cut off.
+ * A line ends with a newline, or with a carriage return and a newline, as telnet sends it. The
+ * handler gets all other bytes of the line unchanged, including zero bytes. If the handler expects
+ * raw bytes after a line, it calls line_read_counted() from line(). A last line without a newline is
+ * dropped, since it may be cut off.
  *
  * All memory is bounded. A line that is too long is skipped, and reported once. While a client does
- * not read its answers, its requests are not read. Connections may be idle for ever; TCP's
- * keep-alive finds clients that have vanished. Output is written once a turn of the loop, in one
- * system call for each connection, or earlier with line_server_flush().
+ * not read its answers, its requests are not read. Connections may be idle for ever; TCP's keep-alive
+ * finds clients that have vanished. Output is written once in each turn of the loop, with one system
+ * call for each connection. line_server_flush() writes it earlier.
  *
- * All calls and callbacks are on the loop's thread, which ignores or blocks SIGPIPE. The functions
- * for a connection may be called until closed() was called for it, also by the handler; they do
- * nothing once the connection is broken.
+ * All calls and callbacks are on the loop's thread, which must ignore or block SIGPIPE. A connection
+ * is valid until the handler's closed() was called for it. Until then its functions may be called,
+ * also from the handler. They do nothing once the connection is broken.
  */
 #ifndef DECREE_SERVER_LINE_SERVER_H
 #define DECREE_SERVER_LINE_SERVER_H

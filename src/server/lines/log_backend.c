@@ -64,8 +64,9 @@ static uint64_t lowest_needed(const struct log_backend *backend)
     return lowest;
 }
 
-/* Applies a command if its user has the right. Commands of the store and of the ordered log are
- * applied in one common order, so all members agree on that. */
+/* Applies a command if its user has the right to write. All members agree on whether the user
+ * has that right, because changes of users and commands of the ordered log are applied in one
+ * common order. */
 static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
 {
     struct log_backend *backend = context;

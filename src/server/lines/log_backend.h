@@ -20,8 +20,8 @@ struct log_backend {
     struct ordered_log *items;
     /* The saves of the log that are under way, for checkpoints, state transfers and snapshots. */
     struct list_link readings;
-    /* The limits for the log's size that this member wants. With 0 it accepts those of the other
-     * members. */
+    /* The limits for the log's size that this member proposes. If both are 0, it proposes none,
+     * and keeps those that other members have set. */
     struct log_limits limits;
     bool limits_due;                  /* `limits` must still be proposed */
     struct ordered_log_result result; /* the result of the last applied command */
@@ -43,8 +43,8 @@ void log_backend_release(struct log_backend *backend);
 void log_backend_attach(struct log_backend *backend, struct host *host);
 void log_backend_detach(struct log_backend *backend);
 
-/* A save of the ordered log that is under way. Several may run at once. Dropped items stay in
- * memory until each save has passed them. */
+/* A save of the ordered log that is under way. Several may run at once. Items that the log has
+ * dropped stay in memory until all saves have read them. */
 struct log_reading {
     struct list_link link;
     struct log_save *save; /* NULL: it has not begun, or has ended */
@@ -63,8 +63,9 @@ const char *log_backend_name(const struct log_backend *backend, decree_node_id i
 /* Forgets all items, before the journal is replayed again. Errors: NOMEM. */
 int log_backend_restart(struct log_backend *backend);
 
-/* Proposes this member's limits for the log's size, if that is due. Call it after each turn,
- * because a node that was just opened has no room for a proposal yet. */
+/* Proposes this member's limits for the log's size, unless that is done. Call it after each
+ * turn, because the first attempts may fail: a node that was just opened has no room for a
+ * proposal yet. */
 void log_backend_limit(struct log_backend *backend);
 
 /* Returns the current store with the users, or NULL. */

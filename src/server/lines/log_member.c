@@ -57,8 +57,8 @@ static void flush_service(void *context)
         log_service_flush(member->service);
 }
 
-/* Is called when the node has ended. The timer will close it, and reopen it if a restart repairs
- * it. */
+/* Is called when the node has ended. It sets the member's timer, which closes the node. If a
+ * restart can repair the node, it is then opened again. Otherwise the member stops. */
 static void log_member_on_fate(void *context, enum engine_fate fate, const char *text)
 {
     struct log_member *member = context;

@@ -29,18 +29,19 @@ struct log_member_options { /* borrowed until log_member_run() returns; 0 takes 
     const struct logger *logger;
 };
 
-/* Opens everything, prints one line that begins with 'ready' on standard output, and serves until
- * SIGTERM or SIGINT. Then it answers the requests under way, syncs the journal and returns 0. A
- * second signal ends the process at once. A member that is removed from its cluster returns 0 too.
- * With TLS, SIGHUP makes it read its certificates again.
+/* Opens everything, prints one line that begins with 'ready' on standard output, and serves
+ * until SIGTERM or SIGINT. Then it answers the requests under way, syncs the journal and returns
+ * 0. A second signal ends the process at once. It also returns 0 if the member is removed from
+ * its cluster. With TLS, SIGHUP makes it read its certificates again.
  *
- * While the journal cannot be written, requests wait. When a sync fails, nothing that was written
- * since the last one can be trusted: the node is closed, requests under way are answered with
- * 'ERROR lost', and the node is opened again from what the disk surely has, as often as it takes.
- * Connections stay open.
+ * While the journal cannot be written, requests wait. When a sync fails, nothing that was
+ * written since the previous sync can be trusted. So the node is closed, and requests under way
+ * are answered with 'ERROR lost'. The node is then opened again from what is known to be on the
+ * disk, and this is repeated until it succeeds. Connections stay open meanwhile.
  *
- * Returns a decree_error if it could not start, or IDENTITY if the cluster refuses its data directory;
- * error_text, of SENTENCE_BYTES, explains it. */
+ * Returns a decree_error if it could not start, or IDENTITY if the cluster refuses its data
+ * directory. error_text, of SENTENCE_BYTES, explains the error.
+ */
 int log_member_run(const struct log_member_options *options, char *error_text);
 
 #endif

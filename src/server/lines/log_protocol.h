@@ -14,8 +14,8 @@
 
 #define LOG_SENTENCE_BYTES 256u
 #define LOG_TOKEN_BYTES_MAX 8192u
-/* The limit for the size after "$". A larger one is taken for a mistake, so that many bytes are not
- * skipped. */
+/* The limit for the size after "$". A larger size is taken for a mistake. The server then ends
+ * the session, instead of trying to skip so many bytes. */
 #define LOG_COUNTED_BYTES_MAX (UINT32_C(1) << 30)
 
 /* Each row is X(name, word, arguments, help). HELP lists them in this order. */
@@ -69,8 +69,8 @@ struct log_complaint {
 };
 
 struct log_form { /* how a value is sent */
-    /* If this is set, `size` bytes follow the line. A size above LOG_COUNTED_BYTES_MAX means that
-     * their number is unknown. */
+    /* If this is set, the value follows the line as `size` raw bytes. A `size` above
+     * LOG_COUNTED_BYTES_MAX means that the client has given no usable size. */
     bool counted;
     /* If `counted` is not set, the value is in the line, and this points to it. */
     const uint8_t *data;

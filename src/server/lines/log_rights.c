@@ -3,9 +3,11 @@
  * request needs.
  *
  * A proposal is checked when it arrives, and again when it is applied (log_backend.c). All other
- * requests are checked whenever a part of their answer is written. Changes of users and new items are
- * in one common order, so even a member that lags writes no item that was decided after a right was
- * lost.
+ * requests are checked whenever a part of their answer is written.
+ *
+ * Changes of users and new items are applied in one common order. So a member that has an item
+ * also knows every earlier change of rights. Even if it lags, it never sends a user an item that
+ * was decided after that user lost the right.
  */
 #include "auth_state.h"
 #include "log_service_inside.h"
@@ -83,10 +85,11 @@ void log_rights_complain(struct log_complaint *complaint, enum log_verb verb, en
                      log_rights_needed(verb, error));
 }
 
-/* Returns true if a GET must wait for a linearizable read before its rights are checked. If a user
- * root exists, authentication may have been switched on without this member's knowledge. And a
- * member that is rebuilding its store may not know root yet. In all other cases the member answers
- * GET even without a majority. */
+/* Returns true if a GET must wait for a linearizable read before its rights are checked. The
+ * read ensures that this member knows whether authentication is on. Authentication can only be
+ * on if the user root exists. So the read is needed if root exists, or if the member is
+ * rebuilding its store and may not know root yet. In all other cases the member answers a GET
+ * even without a majority. */
 bool log_rights_need_read(const struct log_service *service)
 {
     static const struct kv_bytes root = {(const uint8_t *)"root", 4};

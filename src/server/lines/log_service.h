@@ -5,10 +5,12 @@
  *     lines --> session: a queue of requests --> proposals to the engine, at once
  *     lines <-- answers, in the order of the requests <-- what was decided
  *
- * A session is a connection. Its proposals and reads are under way at the same time; its answers
- * are written in the order of its requests. Everything is bounded: the requests of a session by
- * their number, its answers by the bytes that the client has not read, and proposals by the engine.
- * When the engine is full the sessions wait, and are served in turn.
+ * A session is one connection. Many of its proposals and reads may be under way at the same time,
+ * but its answers are written in the order of its requests.
+ *
+ * All memory is bounded. A session has a limit for its unanswered requests, and one for the bytes
+ * that its client has not read. The engine limits the proposals. When the engine is full, the
+ * sessions wait, and are served in turn.
  */
 #ifndef DECREE_SERVER_LOG_SERVICE_H
 #define DECREE_SERVER_LOG_SERVICE_H

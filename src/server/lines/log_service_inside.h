@@ -47,7 +47,8 @@ struct log_service {
 struct log_request {
     struct log_request *next;
     struct log_service *service;
-    /* The request's session, or NULL if that has ended. The completion then frees this request. */
+    /* The request's session, or NULL if the session has ended. In that case the request is freed
+     * when the engine completes it. */
     struct log_session *session;
     enum log_verb verb; /* NONE marks an invalid request, whose error text is in `sentence`. */
     bool asks_engine;
@@ -102,7 +103,8 @@ struct log_session {
     bool ended; /* the client sends no more */
     struct log_gather gather;
     struct caller caller;
-    /* The client has sent AUTH. Its certificate then names no user, even if the token was bad. */
+    /* The client has sent AUTH. From then on its certificate no longer determines the user, even
+     * if the token was bad. */
     bool sent_token;
 };
 
@@ -136,8 +138,8 @@ void log_session_advance(struct log_session *session);
  * room. */
 bool log_session_retry(struct log_session *session);
 
-/* Arranges that sessions which found no room in the engine are retried, when it has completed an
- * operation or after RETRY_MS. */
+/* Schedules a retry for the sessions that found no room in the engine. The retry happens when
+ * the engine has completed an operation, or after RETRY_MS. */
 void log_service_note_stalled(struct log_service *service);
 
 /* ---- log_rights.c ---- */
@@ -153,7 +155,7 @@ void log_rights_complain(struct log_complaint *complaint, enum log_verb verb, en
 /* Returns true if a GET must wait for a linearizable read before its rights are checked. */
 bool log_rights_need_read(const struct log_service *service);
 
-/* Returns true once after each change that may take a right away. */
+/* Returns true if a user may have lost a right since the last call. */
 bool log_rights_have_changed(struct log_service *service);
 
 /* Handles AUTH, and writes its answer. The session gets the token's user, or none if the token is

@@ -5,8 +5,8 @@
 #include <assert.h>
 #include <string.h>
 
-/* The page may connect to any host, because it calls all members, and members may join while it is
- * open. */
+/* The page's Content-Security-Policy. It allows connections to any host, because the page calls
+ * all members, and new ones may join while it is open. */
 #define CONSOLE_POLICY PAGE_POLICY "script-src 'self'; connect-src http: https:"
 
 void console_answer(const struct page *page, struct http_call *call)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* console.h -- serves the console's page at /console/ of the client port.
  *
- * Its files are the same in every cluster, so they need no user. The page reads all data through
- * the public API, with the rights of the user who logs in.
+ * The page's files are the same in every cluster, so they are served without authentication. The
+ * page reads all data through the public API, with the rights of the user who logs in.
  */
 #ifndef DECREE_SERVER_CONSOLE_H
 #define DECREE_SERVER_CONSOLE_H

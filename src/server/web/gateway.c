@@ -27,8 +27,8 @@ struct gateway_question {
     struct byte_buffer answer;  /* holds the response when the method is done */
     char hint[GRPC_HINT_BYTES]; /* the hint of an error; may be empty */
     struct gateway_pieces pieces;
-    /* The gRPC call, if it sends its answer in pieces. `call` then becomes NULL when the HTTP
-     * client has gone. */
+    /* The gRPC call, if it sends its answer in pieces. While this is set, the field `call`
+     * becomes NULL if the HTTP client goes away. */
     struct grpc_call *sender;
 };
 
@@ -159,8 +159,8 @@ static int on_piece(void *context, struct grpc_call *sender, const struct grpc_p
     return gateway_pieces_write(&question->pieces, question->gateway, question->call, piece);
 }
 
-/* Ends an answer that was sent in pieces. The HTTP status has been sent already, so after an error
- * only a broken connection can show that the answer is incomplete. */
+/* Ends an answer that was sent in pieces. After an error it breaks the connection. The HTTP
+ * status has been sent already, so there is no other way to show that the answer is incomplete. */
 static void end_pieces(struct gateway_question *question, enum grpc_status status)
 {
     if (question->call != NULL && status != GRPC_OK)

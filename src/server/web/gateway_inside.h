@@ -48,9 +48,9 @@ void gateway_pieces_release(struct gateway_pieces *pieces);
 #define GATEWAY_MESSAGE_BYTES_MAX ((size_t)1024 * 1024 * 1024)
 #define GATEWAY_LARGE_BYTES ((size_t)64 * 1024)
 
-/* Converts a large message to JSON on another thread, and answers the kept call later. Takes
- * ownership of `answer`, which contains the message. Returns false, and does nothing, if there is
- * no memory. */
+/* Converts a large message to JSON on another thread, and answers `call` when that is done.
+ * Takes ownership of `answer`, which contains the message. Returns false, and does nothing, if
+ * there is no memory. */
 bool gateway_answer_large(struct gateway *gateway, struct http_call *call,
                           const ProtobufCMessageDescriptor *output, struct byte_buffer *answer,
                           const uint8_t *message, size_t size);

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* gateway_large.c -- converts large answers on other threads. A million keys make a hundred megabytes of
- * JSON, which take a second.
+/* gateway_large.c -- converts large answers to JSON on other threads. For a million keys, the JSON has
+ * a hundred megabytes, and making it takes a second.
  *
  *     message --> a thread of libuv's pool: message to JSON --> the loop: chunks as the client reads
  *             --> a thread: frees the JSON
  *
- * The threads work on bytes that are their own, so they need no lock. A client may read as fast as chunks
- * are written, so each turn of the loop writes only some.
+ * The threads share no data with the loop while they work, so they need no lock. Each turn of the
+ * loop writes only a limited number of chunks. Otherwise a fast client could hold up the loop.
  */
 #include <assert.h>
 #include <stdlib.h>

@@ -21,7 +21,8 @@ static void gateway_convert_piece(struct gateway_pieces *pieces, struct gateway 
         byte_buffer_append(&pieces->text, "}\n", 2);
 }
 
-/* After FULL the caller passes the same piece again, so its JSON is kept until then. */
+/* If the write fails with FULL, the caller passes the same piece again later. The piece's JSON
+ * is kept meanwhile, so that it is not converted twice. */
 int gateway_pieces_write(struct gateway_pieces *pieces, struct gateway *gateway,
                          struct http_call *call, const struct grpc_piece *piece)
 {

@@ -8,9 +8,11 @@
  *     non_learner         this member has a vote
  *
  * /health makes only one check. It also fails while an alarm is set, unless the request has
- * exclude=NOSPACE or exclude=CORRUPT. A member that refuses writes for lack of disk or memory fails
- * it as under the alarm NOSPACE. That does not apply with serializable=true, because liveness
- * probes use that, and a restart frees no room.
+ * exclude=NOSPACE or exclude=CORRUPT for that alarm.
+ *
+ * If this member refuses writes for lack of disk or memory, /health treats that like the alarm
+ * NOSPACE. It does not with serializable=true, because liveness probes use that option. A failed
+ * probe would restart the member, and a restart frees no room.
  */
 #include "health.h"
 
@@ -28,8 +30,9 @@
 
 #define TEXT "text/plain; charset=utf-8"
 
-/* The read of a health check times out after this time. A member notices most problems within six
- * seconds, so a check that began just before that still fails within ten. */
+/* The read of a health check times out after this time. A member notices most problems by itself
+ * within six seconds, and checks then fail at once. A check that began just before that still
+ * fails within ten seconds of the problem. */
 #define READ_TIMEOUT_MS 4000u
 
 enum check { SERIALIZABLE_READ = 1, LINEARIZABLE_READ, DATA_CORRUPTION, NON_LEARNER };
@@ -257,10 +260,14 @@ static bool is_corrupt(const struct examination *examination)
     return false;
 }
 
-/* Returns the reason why a linearizable check must fail, or NULL if only a read can tell. Without a
- * leader, or while a checkpoint arrives, a read would only wait. A member whose commands are not
- * decided could read, but not write. For /health, a full disk is not tested here but treated as an
- * alarm, which a probe can exclude. */
+/* Returns the reason why a linearizable check must fail, or NULL if only a read can tell. The
+ * check fails at once without a leader, or while a checkpoint arrives, because a read would only
+ * wait. It also fails if the member's commands are not being decided, which a read would not
+ * show.
+ *
+ * A full disk is a reason too, except for /health. That treats a full disk as an alarm, which a
+ * probe can exclude.
+ */
 static const char *known_failure(const struct examination *examination)
 {
     struct backend *backend = examination->web->backend;
@@ -391,8 +398,8 @@ void health(struct http_call *call)
         go_on(examination);
 }
 
-/* Runs the checks of `all` that the sub-path selects, or else those that the query does not
- * exclude. */
+/* Runs the checks in the list `all` for a request to `path`. A request to path/NAME runs only
+ * that check. A request to `path` itself runs all checks that its query does not exclude. */
 static void examine(struct http_call *call, const char *path, const enum check *all,
                     struct health_tally *tallies)
 {

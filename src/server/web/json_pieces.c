@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* json_pieces.c -- converts a message to JSON while it arrives in pieces; see json_pieces.h. A
- * small field is unpacked as a message that has only this field, and its value is cut from that
- * message's JSON. */
+/* json_pieces.c -- converts a message to JSON while it arrives in pieces; see json_pieces.h.
+ *
+ * To convert a small field, this file unpacks it as if it were a whole message, and converts
+ * that message to JSON. It then copies the field's value out of the JSON.
+ */
 #include "json_pieces.h"
 
 #include <assert.h>
@@ -19,7 +21,7 @@
 struct json_level {
     const ProtobufCMessageDescriptor *descriptor;
     const ProtobufCFieldDescriptor *last; /* the field that was written last */
-    size_t left; /* The bytes of this message that follow the field that is being read. */
+    size_t left; /* how many bytes of this message remain after the current field */
 };
 
 struct field_head {
@@ -171,8 +173,9 @@ static void pieces_open_field(struct json_pieces *pieces, const struct field_hea
     pieces->bytes_left = head->body_size;
 }
 
-/* Converts a complete small field, by cutting its value from the JSON of a message with only this
- * field. That is {"name":VALUE} or {"name":[VALUE]}, or {} for a value that JSON leaves out. */
+/* Converts a complete small field. It makes the JSON of a message that has only this field, and
+ * copies the value out of it. That JSON is {"name":VALUE} or {"name":[VALUE]}, or {} for a value
+ * that JSON leaves out. */
 static void pieces_convert_field(struct json_pieces *pieces, const ProtobufCFieldDescriptor *field,
                                  struct arena *arena, struct byte_buffer *out)
 {

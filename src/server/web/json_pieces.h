@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* json_pieces.h -- converts a message to JSON while its bytes arrive in pieces. It is pure.
+/* json_pieces.h -- converts a Protocol Buffers message to JSON while its bytes arrive in pieces.
+ * It is pure.
  *
- * The JSON is that of protobuf_json_write(), with the fields in the order in which they arrive. Small fields
- * are gathered and converted whole. Large messages within the message, and large fields of bytes, are
- * converted as they pass. So a message of any size takes some KiB. The items of a list must follow each other.
+ * The JSON is that of protobuf_json_write(), with the fields in the order in which they arrive.
+ * Small fields are gathered and converted whole. Large nested messages and large `bytes` fields
+ * are converted as they arrive. So the conversion needs only a few KiB of memory, however large
+ * the message is.
+ *
+ * The items of a repeated field must arrive without other fields between them.
  */
 #ifndef DECREE_SERVER_JSON_PIECES_H
 #define DECREE_SERVER_JSON_PIECES_H

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* metrics.c -- writes the page /metrics; see metrics.h. One table has most metrics without labels:
- * name, type, help text and value. metrics_inside.h lists the files with the other families.
+/* metrics.c -- writes the page /metrics; see metrics.h. METRICS_TABLE lists most of the metrics
+ * that have no labels. metrics_inside.h names the files that write the other metrics.
  *
- * A metric that has etcd's name has etcd's type too: some counters are declared as gauges there,
- * because they may decrease when a member restarts.
+ * A metric that has etcd's name has etcd's type too. So some counters are declared as gauges, as
+ * etcd declares them, because they may decrease when a member restarts.
  */
 #include "metrics.h"
 
@@ -154,7 +154,7 @@ static void metrics_memory_put(const struct member_memory *memory, struct byte_b
 
 /* ---- certificates and handshakes, for the sides "client" and "peer" ---- */
 
-/* X(name, type, field of tls_status, whether 0 is a value, help) */
+/* X(name, type, field of tls_status, whether the metric is written even when it is 0, help) */
 /* clang-format off */
 #define TLS_METRICS(X) \
     X(certificate_expiry_timestamp_seconds, gauge, certificate_expiry, false, \

@@ -151,7 +151,7 @@ static void put_disk(const struct journal_metrics *journal, struct byte_buffer *
 
 /* ---- peers ---- */
 
-/* The metrics of another member. Its labels have the id that clients see. */
+/* The metrics of another member. The labels name that member by the id that clients see. */
 struct peer {
     char to[METRICS_LABELS_BYTES], from[METRICS_LABELS_BYTES], both[METRICS_LABELS_BYTES];
     const struct peer_traffic *traffic;

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* metrics_requests.c -- writes the durations of requests, under the names of etcd's histograms.
  *
- * All are derived from the durations that are recorded for each gRPC method anyway. The store has no clock, and reading one
- * for each command would slow every write down. So the time to apply a request includes the time to decide it.
+ * All histograms are derived from the durations that are recorded for each gRPC method anyway.
+ * The store does not time its commands: it has no clock, and reading a clock for each command
+ * would slow every write down. So the reported time to apply a request includes the time to
+ * decide it.
  */
 #include <stdio.h>
 
@@ -65,8 +67,8 @@ static void put_requests(const struct grpc_server *grpc, struct byte_buffer *out
     }
 }
 
-/* Writes the histograms of how long writes take. Ranges are not applied, and have a metric of their
- * own. */
+/* Writes the histograms of how long writes take. Range requests are left out, because they have
+ * a metric of their own. */
 static void put_applies(const struct grpc_server *grpc, struct byte_buffer *out)
 {
     static const char NAME[] = "etcd_server_apply_duration_seconds";

@@ -84,9 +84,9 @@ static const struct http_route METRICS_ROUTES[] = {
     {NULL, NULL, NULL},
 };
 
-/* Returns true if a gateway request must be refused because its certificate names a user. A browser
- * presents its certificate for the requests of any page. So the gateway takes no user from a
- * certificate, as in etcd. */
+/* Returns true if a gateway request must be refused because its client certificate names a user.
+ * As in etcd, the gateway never takes the user from a certificate. A browser presents its
+ * certificate whichever page makes the request, so any page could act as that user. */
 static bool web_refuses_common_name(const struct web *web, struct http_call *call)
 {
     const char *path = http_call_request(call)->path;

@@ -65,7 +65,8 @@ int web_listen_metrics(struct web *web, const char *host, uint16_t port,
 void web_serve(struct web *web, struct etcd *etcd, struct grpc_port *port,
                const struct system_ports *system);
 
-/* Frees the routes. Call this after web->http1 was closed, by itself or with the gRPC server. */
+/* Frees the routes. web->http1 must be closed first, either directly or together with the gRPC
+ * server. */
 void web_release(struct web *web);
 
 #endif
