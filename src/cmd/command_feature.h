@@ -27,13 +27,13 @@ struct command_hooks {
      * hook may write a snapshot in the folder `scratch`, and set *file to it. */
     int (*find_snapshot)(const char **file, const char *to, const char *scratch, char *sentence);
 
-    /* The hooks from here on belong together, and let a member start on the data directory of a
-     * stopped etcd. This one agrees on the new cluster with the members that replace the other etcd
-     * servers (the "heirs"), and writes this member's first state. */
+    /* The hooks from here on let a member start on the data directory of a stopped etcd. The
+     * members that replace the servers of one etcd cluster are called its "heirs". This hook
+     * agrees with the other heirs on the new cluster, and writes this member's first state. */
     int (*inherit)(const struct serve_options *options, const struct folder_layout *layout,
                    char *sentence);
-    /* This hook reads, for the first start, what inherit() has agreed with the other heirs. It sets
-     * folder->heirs, the cluster token in ret_token, and options->founding. */
+    /* At the first start, this hook reads what inherit() has agreed with the other heirs. It
+     * sets folder->heirs and options->founding, and writes the cluster token to ret_token. */
     int (*read_heirs)(struct serve_options *options, struct owner_folder *folder, char *ret_token,
                       char *sentence);
     /* Runs before each start of a member, and may refuse it. The caller keeps *ret_lock open while

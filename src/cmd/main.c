@@ -85,10 +85,9 @@ static int run_help(int argc, char **argv)
     return command == NULL ? reject_word(word) : command->run(words[2] != NULL ? 3 : 2, words);
 }
 
-/*
- * If a standard descriptor were closed, a socket would get its number, and libuv rejects that. So
- * /dev/null is opened there in the wrong direction, which fails as a closed descriptor does.
- */
+/* Opens /dev/null on each of stdin, stdout and stderr that is closed. Otherwise a socket would
+ * get that descriptor's number, which libuv rejects. It opens stdin for writing and the others
+ * for reading, so that using them still fails as if they were closed. */
 static void fill_standard_descriptors(void)
 {
     for (int descriptor = STDIN_FILENO; descriptor <= STDERR_FILENO; descriptor++)
@@ -96,8 +95,8 @@ static void fill_standard_descriptors(void)
             (void)!open("/dev/null", descriptor == STDIN_FILENO ? O_WRONLY : O_RDONLY);
 }
 
-/* Fails the process if stdout could not be written, even if it only had the help. This runs at
- * exit, because argp exits by itself after --help. */
+/* Makes the process fail if stdout could not be written. This is an atexit() handler, so that it
+ * also covers --help, after which argp exits by itself. */
 static void finish_output(void)
 {
     if (output_finish() != EXIT_OK)
@@ -125,8 +124,8 @@ static void exit_by_signal(int number)
     _exit(128 + number);
 }
 
-/* Lets SIGINT and SIGTERM end the first process of a container, which gets only those signals that
- * it has a handler for. */
+/* Installs handlers for SIGINT and SIGTERM if this is process 1, as in a container. The kernel
+ * delivers these signals to process 1 only if it has a handler. */
 static void take_signals_as_init(void)
 {
     if (getpid() != 1)
@@ -135,9 +134,10 @@ static void take_signals_as_init(void)
     signal(SIGTERM, exit_by_signal);
 }
 
-/* Returns true if the command line is that of an etcd server. etcd and etcdctl share flags, such as
- * --debug, but only a client has a command after them. With one dash, etcd's -data-dir looks like
- * -d with a value. */
+/* Returns true if the command line is meant for an etcd server. etcd and etcdctl share flags,
+ * such as --debug, so a command after the flags marks a client. That test needs the first flag
+ * to have two dashes: etcd's -data-dir would be misread as the client's -d, and its value as a
+ * command. */
 static bool main_is_server(int argc, char **argv)
 {
     int next = 1 + client_options_count(argc - 1, argv + 1);
@@ -181,8 +181,9 @@ static void skip_signal(int number)
     (void)number;
 }
 
-/* Catches SIGXFSZ, so that a write beyond `ulimit -f` fails with EFBIG. Unlike SIG_IGN, a handler
- * is not inherited by the users' programs. */
+/* Catches SIGXFSZ, so that a write beyond `ulimit -f` fails with EFBIG instead of ending the
+ * process. It uses a handler, because SIG_IGN would be inherited by the programs that decree
+ * starts for the user. */
 static void survive_file_size_limit(void)
 {
     if (signal(SIGXFSZ, skip_signal) == SIG_IGN)

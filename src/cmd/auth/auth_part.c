@@ -14,8 +14,8 @@
 #include "commands.h"
 #include "output_finish.h"
 
-/* Stores an argument of the command line. A surplus word is not printed, since it may be a
- * password. */
+/* Stores a positional argument of the command line. If there are too many, the error does not
+ * quote the extra one, since it may be a password. */
 static error_t auth_part_take_word(struct auth_task *task, char *word, struct argp_state *state)
 {
     if (task->word_count < task->part->word_count)

@@ -51,8 +51,8 @@ enum grpc_status auth_task_try(struct auth_task *task, const ProtobufCMessage *r
 /* Returns true for GRPC_OK. Otherwise it prints the last call's error, and sets the exit status. */
 bool auth_task_check(struct auth_task *task, enum grpc_status code);
 
-/* Makes a call, and prints its error, or its response in the chosen format. For the format "simple"
- * it prints no response, and returns true so that the caller prints it. */
+/* Makes a call, and prints its error or its response. Returns true if the caller must print the
+ * response itself, which is the case for the output format "simple". */
 bool auth_task_ask(struct auth_task *task, const ProtobufCMessage *request);
 
 /* Prints a mistake in the command line, and sets the exit status. */

@@ -11,8 +11,8 @@
 #include "message_json.h"
 #include "utf8.h"
 
-/* Returns true for a control character. `character` points to valid UTF-8. The last byte of a
- * control character is its code point. */
+/* Returns true if `character`, which is valid UTF-8, is a C0 or C1 control character or DEL. For
+ * all of these, the last byte equals the code point. */
 static bool is_control_character(const uint8_t *character)
 {
     return character[0] < ' ' || character[0] == 0x7f ||
@@ -145,8 +145,8 @@ static void auth_print_json(const ProtobufCMessage *response)
     free(json);
 }
 
-/* Prints one field in the format "fields". etcdctl has two blanks before a permission's type, and
- * all names of a list in one line. */
+/* Prints one field in the output format "fields". Like etcdctl, it puts two blanks before the
+ * value of PermType, and prints all names of a list on one line. */
 static void auth_print_field(void *context, const char *name, const char *value)
 {
     bool *is_in_list = context;

@@ -29,8 +29,9 @@ static enum grpc_status auth_grant_root(struct auth_task *task)
     return code;
 }
 
-/* Adds the user root, or changes its password. It does nothing while authentication is on: the
- * login has then proved the password, and a change would only end root's tokens. */
+/* Adds the user root with the login's password, or sets that password if root exists. It does
+ * nothing if authentication is already on. In that case the login has succeeded, so root has
+ * this password already, and setting it again would only invalidate root's tokens. */
 static enum grpc_status auth_add_root(struct auth_task *task, const struct client_login *login)
 {
     Etcdserverpb__AuthStatusRequest status = ETCDSERVERPB__AUTH_STATUS_REQUEST__INIT;

@@ -7,9 +7,9 @@
 #include "auth_print.h"
 #include "commands.h"
 
-/* Returns true if the server is decree, and otherwise prints an error. etcd would ignore a new
- * user's password hash, and set an empty password instead. The test uses the Members service, which
- * only decree has. */
+/* Returns true if the server is decree, and otherwise prints an error. Only decree may get a
+ * password hash, because etcd would ignore it for a new user, and set an empty password. The
+ * server counts as decree if it has the Members service. */
 static bool user_may_send_hash(struct auth_task *task)
 {
     Decree__V1__MembersReport *report = NULL;
@@ -68,8 +68,8 @@ static void user_delete(struct auth_task *task)
         auth_print("User % deleted\n", request.name, NULL);
 }
 
-/* Prints a role with its permissions. A user may hold the role root although no such role was
- * added. */
+/* Prints a role with its permissions. If the role root does not exist, it just prints the name,
+ * because a user may hold root without that role having been added. */
 static void user_print_role(struct auth_task *task, char *role)
 {
     Etcdserverpb__AuthRoleGetRequest request = ETCDSERVERPB__AUTH_ROLE_GET_REQUEST__INIT;

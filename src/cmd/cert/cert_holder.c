@@ -69,9 +69,9 @@ static bool holder_owns(const char *name, const X509 *certificate)
     return holder_name(certificate, found) && strcasecmp(found, name) == 0;
 }
 
-/* Fills `holder` from a certificate. Returns false if the certificate is not that of a client or of
- * a member's peer port. A member's server.pem is skipped, because it adds nothing to its
- * peer.pem. */
+/* Fills `holder` from the certificate of a client, or from a member's peer.pem. Returns false
+ * for any other certificate. That includes a member's server.pem, which has no information that
+ * its peer.pem lacks. */
 static bool holder_describe(X509 *certificate, struct cert_holder *holder)
 {
     uint32_t usage = X509_get_extended_key_usage(certificate);

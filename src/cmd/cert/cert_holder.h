@@ -2,9 +2,9 @@
 /* cert_holder.h -- issues, finds and revokes the certificates of one member or client, which is
  * called their "holder".
  *
- * A holder's certificates are listed in issued.pem or revoked.pem (cert_store.h). Its own files are
- * in a folder that tls_folder.h describes. That folder may be moved to the holder's machine,
- * because the two lists name all holders.
+ * A holder's certificates are listed in issued.pem or revoked.pem (cert_store.h). Its own files
+ * are in a folder that tls_folder.h describes. The user may move that folder to the holder's
+ * machine, because decree finds all holders through these two lists.
  */
 #ifndef DECREE_CMD_CERT_HOLDER_H
 #define DECREE_CMD_CERT_HOLDER_H

@@ -196,8 +196,8 @@ static int init_issue(struct cert_store *store, const char *name, const char *ho
     return error;
 }
 
-/* Deletes the CAs and the folders after a failure. This command has made them all, because
- * init_open() found none of them, and the lock has been held since. */
+/* Deletes the CAs and the holders' folders after a failure. That cannot delete older files:
+ * init_open() found none of these, and the store has been locked since. */
 static void init_undo(struct cert_store *store, const struct cluster_spec *cluster)
 {
     size_t used = strlen(store->error_text);

@@ -102,8 +102,8 @@ static bool issue_find_exactly(const STACK_OF(X509) *record, const char *name,
     return cert_holder_find(record, name, found) && strcmp(found->name, name) == 0;
 }
 
-/* For --renew, takes the settings that were not given from the name's present certificate. A
- * revoked name is not renewed, so a periodic job cannot let it in again. */
+/* For --renew, copies the settings that the user has not given from the name's present
+ * certificate. It refuses a revoked name, so that a periodic renewal cannot undo a revocation. */
 static int issue_inherit(struct cert_store *store, struct cert_arguments *arguments)
 {
     struct cert_holder *holder = &arguments->holder, old;

@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 /* cert_rotate.c -- decree cert rotate: replaces the CAs in three stages.
  *
- *     ca-keys.pem:  old --trust--> old, new --reissue--> new, old --drop--> new
+ *     stage      ca-keys.pem afterwards
+ *     trust      old, new        the old CAs sign, and both are trusted
+ *     reissue    new, old        the new CAs sign, and both are trusted
+ *     drop       new
  *
- * Members can connect to each other while their certificate files are one stage apart. The user
- * names the stage, so a repeated command never advances; it finishes an interrupted run. Each stage
- * first checks that all folders have passed the stage before. */
+ * Two members can connect as long as their certificate files differ by at most one stage. The user
+ * names the stage, so repeating a command never starts the next stage; it only finishes an interrupted
+ * run. Each stage first checks that all folders have passed the stage before.
+ */
 #include <string.h>
 
 #include "cert_arguments.h"
@@ -39,8 +43,8 @@ static bool rotate_signs_with_new(const struct cert_store *store)
                                           tls_certificate_start(store->cas[CERT_SIDES].certificate);
 }
 
-/* Fails if this file of a member or client has no certificate that `ca` has signed. A file that was
- * moved away passes. */
+/* Checks that this file of a member or client contains a certificate that `ca` has signed. A
+ * missing file is no error, because the user may have moved it to its machine. */
 static int rotate_check_file(struct cert_store *store, const char *name, const char *file,
                              const struct tls_pair *ca, const char *stage)
 {

@@ -54,15 +54,15 @@ void cert_store_discard(const struct cert_store *store);
 /* Frees the store, and unlocks its folder. Call this after a failed open too. */
 void cert_store_release(struct cert_store *store);
 
-/* Appends a new client CA and a new peer CA, in memory only. Their validity starts later than that
- * of the present ones. */
+/* Appends a new client CA and a new peer CA, in memory only. They get a later start of validity
+ * than the present CAs, which is how a rotation tells new from old. */
 int cert_store_add_cas(struct cert_store *store, int64_t lifetime_seconds);
 
 int cert_store_save_cas(struct cert_store *store);
 int cert_store_save_records(struct cert_store *store);
 
-/* The first writes the trusted CAs for clients or for peers to `path`. The second writes the
- * revocation lists of all CAs. */
+/* cert_store_export_cas() writes the trusted CAs of one side, clients or peers, to `path`.
+ * cert_store_export_crls() writes the revocation lists of all CAs. */
 int cert_store_export_cas(struct cert_store *store, size_t side, const char *path);
 int cert_store_export_crls(struct cert_store *store, const char *path);
 

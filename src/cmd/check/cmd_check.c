@@ -111,8 +111,9 @@ static bool check_write_key(struct check_writer *writer, uint64_t number)
     return code == GRPC_OK;
 }
 
-/* This is the thread of a writer. One error already fails the check. So a writer gives up after a
- * few in a row, because a silent server would cost a timeout for each key. */
+/* The thread of a writer. It gives up after a few errors in a row, because a silent server would
+ * otherwise cost a timeout for each key. Giving up does not change the verdict, since a single
+ * error already fails the check. */
 static void *check_write(void *context)
 {
     struct check_writer *writer = context;

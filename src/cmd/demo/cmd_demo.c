@@ -151,10 +151,11 @@ static void demo_screen_show(struct demo_screen *screen, const struct demo_clust
 
 /* ---- kept clusters ---- */
 
-/* This part ends the clusters that `decree demo --keep` left running.
+/* This part ends the clusters that `decree demo --keep` left running. It uses these files in
+ * TMPDIR/decree-demo-XXXXXX:
  *
- *     TMPDIR/decree-demo-XXXXXX/kept      the demonstration ended well, and its cluster was left
- *                              /n1.pid    proves which process is n1; see pid_file.h
+ *     kept      marks that the demo has passed, and has left its cluster running
+ *     n1.pid    identifies the process of n1, and likewise for the other nodes; see pid_file.h
  */
 
 #define MARK "kept"

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* base_file.c -- writes the first store of a new data folder; see base_file.h. The caller's thread
- * fills one portion of the snapshot while another thread computes the SHA-256 of the one before. */
+/* base_file.c -- writes the first store of a new data folder; see base_file.h. The store's
+ * snapshot is hashed in portions: the caller's thread fills one portion while another thread
+ * adds the previous one to the SHA-256. */
 #include "base_file.h"
 
 #include <errno.h>
@@ -40,8 +41,8 @@ struct base_file {
     struct late_syncs late_syncs;
     struct kv *kv;                  /* NULL until the store is complete */
     struct snapshot_loader *loader; /* NULL: no bytes have been added */
-    /* This keeps the store's own callback for events of its slab files, while this file replaces
-     * it. */
+    /* The store's original callback for events of its slab files. note_event() takes its place,
+     * and passes the events on to it. */
     void (*report)(void *context, const struct slab_event *event);
     /* This is the errno if writing the last slab file has failed. */
     int disk_error;
@@ -55,8 +56,8 @@ struct base_file {
     struct portion portions[PORTIONS];
 };
 
-/* This is the base that is being written, for the signal handler and the store's callbacks. A
- * process writes one base at a time. */
+/* The base_file that is being written. It is global so that the signal handler and the store's
+ * callbacks can find it. A process writes only one at a time. */
 static struct base_file *volatile unfinished;
 
 /* ---- slab files ---- */
@@ -109,8 +110,8 @@ static void remove_slab_files(struct removal removal)
     (void)fs_system()->ops->list(fs_system(), removal.folder, remove_unless_kept, &removal);
 }
 
-/* base.snapshot is first renamed to base.snapshot.part, which marks the slab files as unfinished
- * until they are gone. */
+/* Renames base.snapshot to base.snapshot.part and empties it, and only then deletes the slab
+ * files. So if this is interrupted, the remaining slab files are marked as unfinished. */
 void base_file_empty(const char *folder)
 {
     char whole[FS_PATH_MAX], part[FS_PATH_MAX];
@@ -143,7 +144,8 @@ static int finish_syncs(struct base_file *file)
     return error == 0 ? 0 : fail_on_disk(file, "write a slab file", error);
 }
 
-/* Explains a failure of the store. A file that cannot be read may be one whose write has failed. */
+/* Finds out why the store has failed, and returns that error with its text. It checks for failed
+ * writes and syncs first, because they also make later reads of the file fail. */
 static int fail_in_store(struct base_file *file)
 {
     int error = file->disk_error != 0 ? fail_on_disk(file, "write a slab file", file->disk_error)
@@ -160,7 +162,8 @@ static void note_event(void *context, const struct slab_event *event)
 {
     if (event->kind == SLAB_WRITE_FAILED || event->kind == SLAB_WRITES_AGAIN)
         unfinished->disk_error = event->error;
-    /* Report a failed sync instead of damage, because the kernel drops what it has failed to write. */
+    /* A slab file looks damaged. If its sync has failed, report that as the cause, because the
+     * kernel discards the data that it could not write. */
     if (event->kind == SLAB_TABLE_NEEDED && finish_syncs(unfinished) != 0) {
         remove_own_slab_files(unfinished);
         sudden_end(exit_status(DECREE_IO), "%s", unfinished->sentence);
@@ -168,8 +171,9 @@ static void note_event(void *context, const struct slab_event *event)
     unfinished->report(context, event);
 }
 
-/* Ends the process when the store is out of memory. If writing a slab file has failed before, that
- * error is reported as the likely cause, because the store then grows in memory. */
+/* Ends the process when the store is out of memory. If a write of a slab file has failed before,
+ * it reports that error as the likely cause, because a store that cannot write its slabs keeps
+ * them in memory. */
 static void end_without_room(void *context, size_t size)
 {
     struct base_file *file = unfinished;
@@ -198,9 +202,13 @@ static void *sum_portions(void *argument)
     }
 }
 
-/* Creates base.snapshot.part, which lists the slab files. If an earlier attempt has left it empty,
- * that attempt's slab files are deleted: they are useless without a list, and their space may be
- * needed. The files of a complete list stay until this base is complete. */
+/* Creates base.snapshot.part, which marks the folder as unfinished, and will later list the slab
+ * files.
+ *
+ * An earlier attempt may have left that file. If it is empty, that attempt's slab files are
+ * deleted now: they are useless without a list, and their space may be needed. Otherwise they
+ * stay until the new base is complete.
+ */
 static int mark_folder(const struct base_file *file)
 {
     struct fs *fs = fs_system();
@@ -394,8 +402,9 @@ int base_file_sum(struct base_file *file, uint8_t ret_sum[static SHA256_BYTES], 
 
 /* ---- the list of slab files ---- */
 
-/* Runs a pending compaction to its end. Otherwise the member would have to finish it, and keep the
- * compacted files until then. A store that has skipped its index has no compacted records. */
+/* Runs a pending compaction to its end. Otherwise the member would have to finish it, and keep
+ * the compacted files until then. A store that was built without its index needs no such step,
+ * because it has no compacted records. */
 static void finish_compaction(struct kv *kv)
 {
     while (kv_is_complete(kv) && !kv_is_tidy(kv)) {
@@ -407,8 +416,8 @@ static void finish_compaction(struct kv *kv)
     }
 }
 
-/* Writes the store's image to the buffer. If the image is a list of slab files, its writer returns
- * nothing until these are durable. */
+/* Writes the store's image to the buffer. The image may be just a list of slab files. In that
+ * case, this waits until those files are durable. */
 static int make_image(struct base_file *file, struct byte_buffer *image)
 {
     struct image_writer *writer = image_should_be_list(file->kv) ? image_writer_new_list(file->kv)
@@ -513,8 +522,8 @@ int base_file_name(const char *folder, char *sentence)
     return error == 0 ? 0 : sentence_fail(sentence, error, "%s", failure.text);
 }
 
-/* Deletes the unfinished slab files, and ends the process. _exit() is needed for the first process
- * of a container, which ignores the signal that it raises. */
+/* Deletes the unfinished slab files, and ends the process by raising the signal again. The
+ * _exit() is for process 1 of a container, on which that raise() has no effect. */
 static void end_by_signal(int number)
 {
     if (unfinished != NULL)

@@ -5,10 +5,12 @@
  *                      -> base_file_add() ...     -/
  *                      -> base_file_copy_store()  -/
  *
- * The base consists of slab files, and of the file base.snapshot, which lists them (base_image.h). The values go to slab files
- * while the store is built, so they are written once. The list is named base.snapshot.part at first. That name exists whenever
- * slab files do, and stays after a failure, so that no member takes the folder for a new one. After a failure, the slab files
- * are deleted. Errors, with a sentence: IO, NOMEM.
+ * The base consists of slab files, and of the file base.snapshot, which lists them (base_image.h). The values go to
+ * slab files while the store is built, so they are written only once.
+ *
+ * The list is named base.snapshot.part until the base is complete. That file is created before any slab file. After a
+ * failure, the slab files are deleted, but base.snapshot.part stays, so that no member mistakes the folder for a new
+ * one. Errors, with a sentence: IO, NOMEM.
  */
 #ifndef DECREE_CMD_BASE_FILE_H
 #define DECREE_CMD_BASE_FILE_H
@@ -26,30 +28,27 @@ struct base_file;
 int base_file_open(struct base_file **ret_file, const char *folder,
                    const struct memory_limit *limit, const struct logger *logger, char *sentence);
 
-/* Returns the options for a store that writes its slab files to the folder. The caller frees that
- * store before the file is closed, or passes its ownership on with base_file_take_store(). */
+/* Returns the options for a store that writes its slab files to the folder. The caller must
+ * either free that store before base_file_close(), or hand it over with base_file_take_store(). */
 const struct kv_options *base_file_options(const struct base_file *file);
 void base_file_take_store(struct base_file *file, struct kv *kv);
 
-/* Returns the memory that is reserved for that store's index. The store may skip its index
- * (kv_build.h), and use this memory otherwise. */
+/* Returns how many bytes of memory are reserved for the index of the new store. A store that is
+ * built without its index (kv_build.h) may use them for other purposes. */
 uint64_t base_file_index_bytes(const struct base_file *file);
 
-/*
- * These build the store from the bytes of a snapshot, without its SHA-256. The first function
- * announces how many bytes will come, for the progress report. The second can also return CORRUPT.
- */
+/* These build the store from the bytes of a snapshot, without its SHA-256. base_file_expect()
+ * announces how many bytes will come, for the progress report. base_file_add() takes the next
+ * bytes, and can also fail with CORRUPT. */
 void base_file_expect(struct base_file *file, const char *work, uint64_t bytes);
 int base_file_add(struct base_file *file, const uint8_t *data, size_t size);
 
 /* Builds the store as a copy of one that has its files elsewhere. */
 int base_file_copy_store(struct base_file *file, const struct kv *kv);
 
-/*
- * Computes the SHA-256 of the store's snapshot, and the size of snapshot and sum together.
- * ret_bytes may be NULL. A caller that already knows the sum can skip this step. It can also return
- * CORRUPT.
- */
+/* Computes the SHA-256 of the store's snapshot. *ret_bytes gets the size of the snapshot
+ * including that SHA-256; ret_bytes may be NULL. This function can also fail with CORRUPT. A
+ * caller that already knows the SHA-256 need not call it. */
 int base_file_sum(struct base_file *file, uint8_t ret_sum[static SHA256_BYTES],
                   uint64_t *ret_bytes);
 

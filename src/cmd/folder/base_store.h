@@ -8,10 +8,8 @@
 struct base_store {
     struct member_memory memory;
     struct host_store store;
-    /*
-     * Create the store with these options. They end the process when neither memory nor the disk
-     * has room.
-     */
+    /* Create the store with these options. Such a store ends the process when it has no room
+     * left in memory or on disk. */
     struct kv_options options;
 };
 

@@ -19,8 +19,8 @@
 #define AHEAD_BYTES_MIN ((size_t)4 << 10)
 #define AHEAD_BYTES_MAX ((size_t)128 << 10)
 #define EXPECTED_BYTES ((off_t)32 << 10)
-/* Cached pages are dropped in units of this size, because Linux drops a large page only if
- * posix_fadvise() covers all of it. */
+/* Cached pages are dropped in units of this size. Linux may cache a file in large pages, and
+ * drops such a page only if posix_fadvise() covers all of it. */
 #define DROPPED_BYTES (UINT64_C(4) << 20)
 /* Reads still count as sequential if they skip this many bytes, because the database's branch pages
  * may lie between its leaves. */
@@ -103,9 +103,9 @@ int etcd_file_see(struct etcd_file *file, uint64_t at, size_t size, const uint8_
     return error;
 }
 
-/* Drops the pages that were read sequentially from the page cache. The slab files that are being
- * written will be read again soon, so they should get that memory. In a virtual machine, memory
- * that was just in use is also faster than fresh memory. */
+/* Tracks sequential reads, and drops the pages that they have passed from the page cache. That
+ * leaves the cache to the slab files that are being written, which will be read again soon. In a
+ * virtual machine, reusing memory is also faster than touching new memory. */
 static void drop_read_pages(struct etcd_file *file, uint64_t at, size_t size)
 {
     uint64_t end;

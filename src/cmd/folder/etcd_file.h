@@ -22,9 +22,9 @@ struct etcd_file { /* all zero while it is closed */
     uint8_t *window;
     uint64_t window_at;
     size_t window_size, window_room, ahead;
-    /* The owner sets this if each page is read only once. Pages that etcd_file_port() has read
-     * sequentially are then dropped from the page cache, up to this offset. Another thread may
-     * raise the offset. */
+    /* If this is set, pages below the offset *needless_end are dropped from the page cache once
+     * etcd_file_port() has read them sequentially. The owner sets it if each page is read only
+     * once. Another thread may raise the offset. */
     const atomic_uint_fast64_t *needless_end;
     /* This range of the file has been read sequentially, and is still in the page cache. */
     uint64_t run_begin, run_end;

@@ -109,8 +109,8 @@ static int read_position(struct etcd_folder *folder)
     return etcd_folder_explain(folder, &folder->database, error, bolt.reason, bolt.at);
 }
 
-/* Opens INDEX.snap.db in place of db, if etcd has stopped after it received that snapshot, but
- * before the snapshot replaced its database. */
+/* Opens INDEX.snap.db instead of db if that is the newer database. This happens if etcd had
+ * received a snapshot from its leader, but stopped before it replaced db with it. */
 static int follow_snapshot(struct etcd_folder *folder)
 {
     uint64_t index = etcd_wal_snapshot(&folder->wal), applied = folder->position.index;
@@ -170,8 +170,8 @@ static int read_log(struct etcd_folder *folder)
     return etcd_folder_explain(folder, &folder->log_file, error, wal->reason, wal->at);
 }
 
-/* Fails unless the log reaches the database's last entry and continues from there. Without those
- * entries, nobody can tell whether the database has all writes. */
+/* Checks that etcd's log reaches the last entry that the database has applied, and has no gap
+ * after it. Otherwise nobody can tell whether the database has all writes. */
 static int check_log_meets_database(const struct etcd_folder *folder)
 {
     const struct etcd_wal *wal = &folder->wal;

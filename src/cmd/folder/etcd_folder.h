@@ -46,10 +46,9 @@ void etcd_folder_close(struct etcd_folder *folder);
 
 struct etcd_payloads etcd_folder_payloads(struct etcd_folder *folder);
 
-/*
- * Counts the writes in etcd's log that its database lacks. `kv` must have been filled from that
- * database. If it has skipped its index, it gets one when that is needed. Errors: IO, NOMEM.
- */
+/* Counts the writes in etcd's log that its database lacks. `kv` must have been filled from that
+ * database. If `kv` was built without its index, this function builds the index when it needs
+ * it. Errors: IO, NOMEM. */
 int etcd_folder_count_missing(struct etcd_folder *folder, struct kv *kv,
                               struct etcd_tail *ret_tail);
 

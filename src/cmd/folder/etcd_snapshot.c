@@ -92,10 +92,13 @@ static bool sum_follows_pages(struct etcd_file *file, const struct bolt *bolt)
     return first != 0 && first != bolt->page_count;
 }
 
-/* Looks for the SHA-256 after the database, and sets has_sum and sum_at. A database has whole
- * sectors, and the SHA-256 follows them. A transfer may have appended more bytes, such as a line
- * end or padding, and these must not hide it. A database that a member takes over was never
- * transferred, so it has no such bytes. */
+/* Looks for the SHA-256 after the database, and sets has_sum and sum_at. The database's size is
+ * a multiple of SECTOR_BYTES, and the SHA-256 follows directly.
+ *
+ * A download or a copy may have appended more bytes, such as a line end or padding, so the
+ * search tolerates these. It does not when a member takes over etcd's own database, because that
+ * file was never copied.
+ */
 static int sum_find(struct etcd_snapshot *snapshot, const struct bolt *bolt)
 {
     struct etcd_file *file = &snapshot->file;
@@ -205,7 +208,8 @@ static int explain(const struct etcd_snapshot *snapshot, int error)
     return error == DECREE_NOMEM ? sentence_explain(file->sentence, error) : error;
 }
 
-/* The tables of keys are used at random places, which is much faster in huge pages. */
+/* Resizes a table of keys, and asks for huge pages, in which the random accesses to such a table
+ * are much faster. */
 static void *resize_in_heap(void *heap, void *block, size_t size)
 {
     uint8_t *resized = spill_heap_resize(heap, block, size);
@@ -216,8 +220,9 @@ static void *resize_in_heap(void *heap, void *block, size_t size)
     return resized;
 }
 
-/* Reads the database into kv, or only checks it if kv is NULL. A check needs memory only to count
- * the keys. Beyond a quarter of the memory limit, it continues in temporary files. */
+/* Reads the database into kv, or only checks it if kv is NULL. A check needs memory only for the
+ * table with which it counts the keys. If that table outgrows a quarter of the memory limit, it
+ * spills to temporary files. */
 static int read_database(struct etcd_snapshot *snapshot, struct bolt_file port, struct kv *kv)
 {
     const char *temporary = getenv("TMPDIR");
@@ -246,7 +251,8 @@ static int read_open_file(struct etcd_snapshot *snapshot, struct kv *kv)
     bool checks_sum;
     int error;
 
-    /* A running etcd holds an exclusive lock, and changes pages under a reader. */
+    /* Refuse the database of a running etcd, which holds this lock and could change pages while
+     * they are read. */
     if (!etcd_file_lock(file))
         return sentence_fail(
             file->sentence, DECREE_IO,

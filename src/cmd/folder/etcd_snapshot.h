@@ -13,7 +13,9 @@
 struct etcd_snapshot {
     const char *path;
     bool skips_sum; /* a wrong SHA-256 is no error */
-    /* These two are passed on as the fields of the same names in struct etcd_database_options. */
+    /* Both are options for the load; see struct etcd_database_options. leaves_values keeps large
+     * values out of the store. skipping_bytes, unless 0, is the memory for building the store
+     * without its index. */
     bool leaves_values;
     uint64_t skipping_bytes;
     /* A member that takes over the database sets this logger. It is NULL when a command reads the

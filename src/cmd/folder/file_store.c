@@ -11,8 +11,9 @@
 #include "etcd_snapshot.h"
 #include "given_snapshot.h"
 
-/* Chooses the folder for the store's values: the one that has the file `near`, or else a temporary
- * one. It avoids /dev, the folder of /dev/stdout, because files there take memory. */
+/* Chooses the folder for the store's values. That is the folder of the file `near`, or a
+ * temporary folder if it is not writable. If `near` is /dev/stdout, a temporary folder is used
+ * too, because files in /dev take memory. */
 static void file_store_choose_folder(struct file_store *store, const char *near)
 {
     const char *temporary = environment_setting("TMPDIR"), *folder;

@@ -96,10 +96,13 @@ static int stop_at_remains(void *context, const char *name)
     return 1;
 }
 
-/* Returns true if the folder has only leftovers of a member, and writes the name of one to
- * ret_name. A folder with one of the main files does not count, because the start itself finds what
- * is missing. Slab files beside base.snapshot or its .part file belong to that base, unless the
- * file "events" shows that a member has run. */
+/* Returns true if a member has used the folder, but all its main files are gone, and writes the
+ * name of a remaining file to ret_name. The main files are the identity, the members and the
+ * journal's segments. If any of them exists, the start itself reports what is missing.
+ *
+ * A folder with base.snapshot or base.snapshot.part counts as freshly restored, and so gives
+ * false, unless the file "events" shows that a member has run in it.
+ */
 static bool has_only_remains(const char *folder, char ret_name[static FS_NAME_MAX])
 {
     bool has_base = folder_has(folder, SNAPSHOT_BASE_NAME) ||
@@ -111,8 +114,8 @@ static bool has_only_remains(const char *folder, char ret_name[static FS_NAME_MA
            fs_system()->ops->list(fs_system(), folder, stop_at_remains, ret_name) > 0;
 }
 
-/* Returns true if member/snap/db may have data of etcd. A blank database, as a failed first start
- * of etcd leaves it, does not count. One that cannot be read counts. */
+/* Returns true if member/snap/db may have data of etcd, which includes a database that cannot be
+ * read. Returns false for a blank database, as a failed first start of etcd leaves it. */
 static bool has_etcd_database(const char *member)
 {
     struct path path = path_in(member, "snap/db");
@@ -160,8 +163,8 @@ static void name_paths(struct folder_layout *layout)
     (void)snprintf(layout->journal, LAYOUT_PATH_BYTES, "%.*s/decree", most, layout->wal_dir);
 }
 
-/* Chooses the layout of a folder that has only leftover files of a member. It goes by where they
- * lie, so that the start finds them. */
+/* Chooses the layout of a folder that has only leftover files of a member. It picks the layout
+ * that has these files in its home folder, so that the start notices them. */
 static void follow_remains(struct folder_layout *layout)
 {
     char name[FS_NAME_MAX];
@@ -193,8 +196,8 @@ void folder_layout_find(struct folder_layout *layout, const char *given, const c
         layout->kind = LAYOUT_FLAT;
     if (has_state(layout->member) && note_state(layout, layout->member))
         layout->kind = LAYOUT_NESTED;
-    /* Earlier releases have ignored --wal-dir, so a log of etcd there counts only if the folder has
-     * no other data. */
+    /* A log of etcd in --wal-dir counts only if the folder has no other data. Earlier releases
+     * ignored --wal-dir, so a member's folder may legitimately have such a log beside it. */
     layout->has_etcd |= layout->first == NULL && folder_has_ending(layout->etcd_log, ".wal");
     if ((is_taken || layout->has_etcd) &&
         note_state(layout, is_taken ? layout->taken : layout->etcd_state))
@@ -298,8 +301,7 @@ static int make_file(const char *top, const char *folder, const char *name, cons
     return error == 0 ? 0 : sentence_fail(sentence, error, "%s", failure.text);
 }
 
-/* A folder that was taken over from etcd gets member/wal and member/snap/db only when etcd's own
- * files are gone. */
+/* It does nothing while the folder still has etcd's own files, which have the same names. */
 int folder_layout_mark(struct folder_layout *layout, char *sentence)
 {
     int error;
@@ -342,8 +344,8 @@ static int lock_journal(struct folder_layout *layout, char *sentence)
                                        strerror(-result));
 }
 
-/* The journal's folder is locked as long as the process runs, because a copy of the data folder
- * must not write to the same journal. */
+/* With --wal-dir, this also locks the journal's folder until the process ends. Otherwise a
+ * member that runs on a copy of the data folder could write to the same journal. */
 int folder_layout_open_journal(struct folder_layout *layout, struct fs **ret_fs, char *sentence)
 {
     struct start_refusal refusal = {.folder = layout->given, .detail = layout->journal};

@@ -1,16 +1,18 @@
 /* SPDX-License-Identifier: MIT */
 /* folder_layout.h -- where a member keeps its files in the folder DATA that its user names.
  *
- *     DATA/identity, ...                  flat: a folder that was made with decree's own options, or by an earlier release
- *     DATA/member/identity, ...           nested: one that was made under etcd's name or with its flags, because runbooks remove
- *                                         and move DATA/member
- *     DATA/member/decree/identity, ...    taken over: beside etcd's member/snap and member/wal
+ * There are three layouts:
  *
- * A nested folder also has an empty member/wal, and a placeholder as member/snap/db. Start scripts take a folder without them for
- * an empty one. And etcd fails on the placeholder, where it would otherwise serve an empty store.
+ *     flat          DATA/identity, ...                 made with decree's own options, or by an earlier release
+ *     nested        DATA/member/identity, ...          made when decree runs under the name etcd, or with etcd's flags
+ *     taken over    DATA/member/decree/identity, ...   beside etcd's member/snap and member/wal
  *
- * With --wal-dir, a folder that is not flat has its journal in WAL_DIR/decree. The file "journal-dir" then has that path, and a
- * newline. A start looks only at its existence: a member without the flag would miss its journal.
+ * The nested layout exists because runbooks for etcd remove or move DATA/member. It also has an empty folder member/wal,
+ * and a placeholder file member/snap/db, because start scripts for etcd consider a folder without them empty. The
+ * placeholder also makes a real etcd fail on this folder, instead of serving an empty store.
+ *
+ * With --wal-dir, the journal is in WAL_DIR/decree, except in the flat layout. The file "journal-dir" then holds that path
+ * and a newline. A start checks only whether this file exists, to notice that the flag --wal-dir is missing.
  *
  * Commit b77d9452 is the first that writes these files.
  */
@@ -20,8 +22,8 @@
 #include "fs_split.h"
 #include "start_plan.h"
 
-/* This is the size of a buffer for a path. A longer path is cut, but is then still so long that the
- * journal refuses it. */
+/* The size of a buffer for a path. A longer path is truncated. That is safe, because the
+ * truncated path is still too long for the journal, which refuses it. */
 #define LAYOUT_PATH_BYTES (FS_PATH_MAX + 32u)
 #define JOURNAL_DIR_NAME "journal-dir"
 #define TAKEOVER_RECORD_NAME "takeover"
@@ -47,10 +49,8 @@ struct folder_layout {
     int journal_lock;
 };
 
-/*
- * Finds the folder's layout, and changes no file. `nests` says that a new folder gets the nested
- * layout. The struct must not be copied.
- */
+/* Finds the folder's layout, and changes no file. If `nests` is true, a new folder gets the
+ * nested layout. The struct points into itself, so it must not be copied. */
 void folder_layout_find(struct folder_layout *layout, const char *given, const char *wal_dir,
                         bool nests);
 
@@ -65,10 +65,8 @@ int folder_layout_mark(struct folder_layout *layout, char *sentence);
 /* Undoes folder_layout_mark() if the folder has no data, as after a start that has failed. */
 void folder_layout_unmark(const struct folder_layout *layout);
 
-/*
- * Returns the file system for the journal in *ret_fs, or NULL for the usual one. It is valid as
- * long as the layout. Errors, with a sentence: IO, LOCKED, IDENTITY.
- */
+/* Sets *ret_fs to the file system that the journal must use, or to NULL for the usual one. That
+ * file system is valid as long as `layout` is. Errors, with a sentence: IO, LOCKED, IDENTITY. */
 int folder_layout_open_journal(struct folder_layout *layout, struct fs **ret_fs, char *sentence);
 
 /* Returns true if the journal is in another folder than the member's other files (--wal-dir). */

@@ -59,9 +59,9 @@ static int find_journal(struct folder_remains *remains, const struct folder_layo
     return 0;
 }
 
-/* Invents an identity for a folder whose file "identity" is missing or damaged. The journal's
- * checksums depend on the folder's incarnation, so that is taken from the first segment's header.
- * Without a segment, any number will do. */
+/* Makes up an identity for a folder whose file "identity" is missing or damaged. The identity's
+ * incarnation must be right, because the journal's checksums depend on it. So it is taken from
+ * the header of the first segment. If there is no segment, any number will do. */
 static int make_up_identity(const struct directory *directory, struct identity *ret_identity)
 {
     struct segment_header header = {.incarnation = 0};
@@ -170,8 +170,9 @@ static int compare_commands(const void *left, const void *right)
                                       : compare_slots(left, right);
 }
 
-/* Empties the commands that the Paxos core would skip. The core applies a command only once, and
- * not after a command from a later start of the same origin (paxos/requests.h). */
+/* Removes the value from each vote whose command the Paxos core would skip (paxos/requests.h).
+ * The core skips a command that it has already applied. It also skips one if it has applied a
+ * command from a later incarnation of the same origin. */
 static void drop_skipped_commands(struct decree_pvalue *votes, size_t count)
 {
     decree_slot first_of_later = UINT64_MAX, first = UINT64_MAX;
@@ -260,9 +261,10 @@ static size_t join_pieces(uint8_t *file, size_t file_size)
     return size;
 }
 
-/* Finds the slot of a checkpoint that may be damaged. The slot is stored twice: in the Paxos core's
- * part, under a checksum of its own, and in the part "DLOC" before it. Either is proof enough. The
- * names of the earlier parts may be damaged, so each possible offset is tried. */
+/* Finds the slot of a checkpoint that may be damaged. The slot is stored in the Paxos core's
+ * part, and also in the part "DLOC" before it, if there is one. It is accepted if both copies
+ * agree, or if the checksum of the core's part is right. The parts before the core's are
+ * optional, and their names may be damaged, so each possible offset is tried. */
 static void find_slot(struct folder_remains *remains, const uint8_t *contents, size_t size)
 {
     static const size_t places[] = {SUM_BYTES + MARK_BYTES, MARK_BYTES, SUM_BYTES, 0};
@@ -285,9 +287,12 @@ static void find_slot(struct folder_remains *remains, const uint8_t *contents, s
     }
 }
 
-/* Appends the store's bytes from a checkpoint to `saved`. They come in portions, and the size
- * before each is left out (machines.h). After a damaged size the later ones cannot be found. The
- * rest is then copied as it is, and the store's chunks between two sizes stay whole. */
+/* Appends the store's bytes from a checkpoint to `saved`. In the checkpoint they are split into
+ * portions, each preceded by its size (machines.h); this function removes the sizes.
+ *
+ * If a size is damaged, the later sizes cannot be found, so the rest is copied as it is. That
+ * spoils only those chunks of the store that have a size in their middle.
+ */
 static void join_portions(struct byte_buffer *saved, const uint8_t *at, const uint8_t *end)
 {
     while ((size_t)(end - at) > PORTION_HEAD_BYTES) {
@@ -343,7 +348,8 @@ static int read_base(struct folder_remains *remains, const struct directory *dir
     int error = directory_read(directory, SNAPSHOT_BASE_NAME, SIZE_MAX, &saved->data, &saved->size);
 
     remains->is_base = remains->knows_slot = error == 0;
-    /* If the first bytes are damaged, the end of the file still tells a snapshot from an image. */
+    /* base.snapshot holds a snapshot or an image. Check its end too, in case its first bytes are
+     * damaged. */
     remains->is_snapshot = error == 0 && base_image_form(directory->path) == BASE_IS_OTHER &&
                            !base_image_has_tail(saved->data, saved->size);
     saved->size -= (size_t)min_u64(saved->size,
@@ -351,8 +357,8 @@ static int read_base(struct folder_remains *remains, const struct directory *dir
     return error;
 }
 
-/* Reads the saved store from the latest checkpoint. Without a checkpoint, the history begins with
- * the base or with an empty store. */
+/* Reads the saved store from the latest checkpoint, or else from base.snapshot. If the folder
+ * has neither, and the journal begins with slot 1, it notes that the store begins empty. */
 static int read_saved(struct folder_remains *remains, const struct directory *directory)
 {
     bool has_base = folder_has(directory->path, SNAPSHOT_BASE_NAME);

@@ -138,8 +138,9 @@ static void repeat_command(struct kv_backend *backend, const struct decree_pvalu
 }
 
 /* Applies the journal's commands to the salvaged store. If the slot of the saved store is not
- * known, commands that it already has are applied again. That does no harm to plain writes, because
- * all later writes are repeated too. The keys of all other writes are logged as doubtful. */
+ * known, some commands may be applied a second time. That does no harm to plain writes, because
+ * all later writes are repeated too. For any other kind of write, the keys are logged as
+ * possibly wrong. */
 static void repeat_commands(const struct folder_remains *remains, struct kv_backend *backend)
 {
     struct lost_commands lost = {remains, backend->stores.logger, remains->slot + 1};
@@ -198,9 +199,9 @@ static bool save_store(const struct kv *kv, struct byte_buffer *saved)
     return is_sound;
 }
 
-/* Salvages the slab files too, if they have later revisions than the store. That happens when the
- * checkpoint that names them is lost, because base.snapshot and the beginning of the journal may be
- * much older. */
+/* Salvages the slab files too, if they have later revisions than the store so far. This happens
+ * if the checkpoint that names these files is lost. The store was then built only from
+ * base.snapshot and the beginning of the journal, which may be much older than the slab files. */
 static int add_later_files(struct folder_salvage *work, char *sentence)
 {
     struct kv_backend *backend = &work->store.store.backend;

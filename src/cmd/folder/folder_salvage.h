@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* folder_salvage.h -- builds a store from the undamaged parts of a data folder that no recovery can
- * use. It changes no file there.
+/* folder_salvage.h -- builds a store from the undamaged parts of a data folder that is too
+ * damaged for a recovery. It changes no file there.
  *
- * It salvages the saved store (kv_salvage.h), and applies the journal's commands to it (kv_doubts.h). Each loss, and each key that
- * may be wrong, gets a line on standard error.
+ * It salvages the saved store (kv_salvage.h), and applies the journal's commands to it
+ * (kv_doubts.h). Each loss, and each key that may be wrong, gets a line on standard error.
  */
 #ifndef DECREE_CMD_FOLDER_SALVAGE_H
 #define DECREE_CMD_FOLDER_SALVAGE_H

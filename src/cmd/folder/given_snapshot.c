@@ -24,8 +24,8 @@ struct image_reading {
     uint8_t portion[PORTION_BYTES];
 };
 
-/* Loads the store that a base.snapshot describes. Its slab files are beside the file itself, not
- * beside a link to it. */
+/* Loads the store that a base.snapshot describes. If the path is a symbolic link, the slab files
+ * are looked for in the folder of its target. */
 static int open_store(struct image_reading *reading, uint8_t ret_sum[static SHA256_BYTES])
 {
     const struct memory_limit limit = memory_limit_find("", 0);

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* given_snapshot.h -- reads a file that the user has given to a command as a native snapshot.
+/* given_snapshot.h -- reads a file that the user has passed to a command as a native snapshot.
  *
- * The file may also be the base.snapshot of a new data folder, which only lists slab files
- * (base_image.h). Its store is then loaded from the slab files beside it, and yields the bytes of
- * the snapshot that it was made from. No file of that folder changes.
+ * The user may also pass the base.snapshot of a new data folder, which only lists slab files
+ * (base_image.h). The store is then loaded from these slab files, and turned back into the
+ * snapshot that it was restored from. No file of that folder changes.
  */
 #ifndef DECREE_CMD_GIVEN_SNAPSHOT_H
 #define DECREE_CMD_GIVEN_SNAPSHOT_H

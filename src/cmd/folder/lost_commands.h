@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* lost_commands.h -- logs the event write_lost for each command that a damaged journal lacks.
  *
- * A line has the keys or the kind of the command, if its damaged bytes can still be read. It always
- * has the revision that the store had before the command. */
+ * Each log line has the revision that the store had before the command. If the damaged bytes of
+ * the command can still be read, the line also has its keys or its kind.
+ */
 #ifndef DECREE_CMD_LOST_COMMANDS_H
 #define DECREE_CMD_LOST_COMMANDS_H
 

@@ -53,8 +53,9 @@ struct recovery_trial {
 
 /* ---- the server's state machine; judge() looks at its failures afterwards ---- */
 
-/* Notes a damaged slab in trial->damage. A read error is preferred to other damage, because no flag
- * lets a start accept it. */
+/* Notes a damaged slab in trial->damage. If there are several, it prefers one with a read error.
+ * That is the worse case: RECOVERY_DESPITE_DAMAGE lets a start accept other damage, but not a
+ * read error. */
 static void note_damaged_table(struct recovery_trial *trial)
 {
     const struct kv *kv = trial->store.backend.stores.kv;
@@ -76,7 +77,8 @@ static int note_slab_file(void *context, const char *name)
     return 0;
 }
 
-/* Removes the files that the checkpoint or the base names from the list of unused slab files. */
+/* Takes the slab files that the checkpoint or the base uses off `spares`, the list of unused
+ * slab files. */
 static void drop_named_files(struct recovery_spares *spares, const struct slab_folder *folder)
 {
     const struct slab_file *file = NULL;
@@ -134,7 +136,8 @@ static int trial_load_end(void *context, void *load, bool accept)
     struct recovery_trial *trial = context;
     int error = trial->server.load_end(trial->server.context, load, accept);
 
-    /* After damage in the journal, the start reads the checkpoint again, and drops that second load. */
+    /* Ignore a load that is not accepted. After damage in the journal, the start reads the
+     * checkpoint a second time, and discards that copy. */
     if (!accept)
         return 0;
     trial->load_error = trial->next_error != 0 ? trial->next_error : error;
@@ -196,8 +199,8 @@ static int open_machines(struct recovery_trial *trial)
     return error;
 }
 
-/* Returns true if too little of the journal is left for a recovery. The new cluster would then have
- * an empty or an early state, although files of a later state exist. */
+/* Returns true if too little of the journal is left for a recovery. A recovery would then give
+ * an empty or an early state, although the folder's files show that a later state has existed. */
 static bool is_without_log(const struct recovery_trial *trial)
 {
     const struct engine_recovery *log = &trial->recovery.log;
@@ -211,8 +214,9 @@ static bool is_without_log(const struct recovery_trial *trial)
 }
 
 /* Returns the error with which the server's start would fail, or 0. A bad base.snapshot does not
- * matter if there is a checkpoint. A checkpoint that does not load counts as another program's,
- * unless it has slab files beside it. */
+ * matter if there is a checkpoint. A checkpoint that does not load is an error only if the
+ * folder has slab files. Without them, the checkpoint is assumed to belong to another program
+ * that uses the library. */
 static int judge(const struct recovery_trial *trial, char *error_text)
 {
     const char *data_dir = trial->options->data_dir;
@@ -302,8 +306,8 @@ static int run_once(const struct recovery_trial_options *options, struct fs *fs,
         error = try_recovery(trial, fs, error_text);
     if (error == 0 && remains != NULL)
         lost_commands_log_rest(&trial->lost, kv_revision(trial->store.backend.stores.kv));
-    /* Without a whole checkpoint, the recovery itself sets the slab files aside, together with the
-     * damaged checkpoint. */
+    /* If the checkpoint is damaged, leave the slab files to the recovery, which sets them aside
+     * together with that checkpoint. */
     if (!trial->has_checkpoint && folder_has_ending(options->data_dir, CHECKPOINT_ENDING))
         spares->count = 0;
     *log = trial->recovery.log;
@@ -314,9 +318,9 @@ static int run_once(const struct recovery_trial_options *options, struct fs *fs,
     return error;
 }
 
-/* Tries the recovery a second time, and logs the lost commands and their effects. It needs the
- * first trial to find the gap in the journal, because a state machine cannot tell a missing slot
- * from an empty one. */
+/* Tries the recovery a second time, to log the lost commands and their effects. This needs two
+ * trials, because the state machine must know beforehand where the journal's gap begins. By
+ * itself, it cannot tell a missing slot from a slot without a command. */
 static int list_losses(const struct recovery_trial_options *options, struct fs *fs,
                        struct engine_recovery *log, struct recovery_spares *spares,
                        char *error_text)
@@ -334,9 +338,9 @@ static int list_losses(const struct recovery_trial_options *options, struct fs *
     return error;
 }
 
-/* Sets aside the slab files that no checkpoint names. The next start would delete them, and they
- * may have the last copy of writes that the journal has lost. The recovery keeps all files that are
- * set aside. */
+/* Sets aside the slab files that no checkpoint names, so that the recovery keeps them. Otherwise
+ * the next start would delete them, although they may have the last copy of writes that the
+ * journal has lost. */
 static int set_spares_aside(const struct recovery_spares *spares, const char *data_dir,
                             char *error_text)
 {

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /* recovery_trial.h -- finds out whether a server would start after the recovery of its folder.
  *
- * A recovery itself knows no state machine (host_recover()). The trial also loads the base, the checkpoint and the tables of the slab
- * files, and applies the journal to that store. If the journal has gaps, it logs the lost commands (lost_commands.h), and the keys of
- * the later writes that may have other results now (kv_doubts.h).
+ * The recovery itself, host_recover(), does not look at the state machine. A trial does: it
+ * loads the base, the checkpoint and the tables of the slab files, and applies the journal to
+ * that store. If the journal has gaps, the trial logs the lost commands (lost_commands.h). It
+ * also logs the keys of later writes whose results may differ now (kv_doubts.h).
  *
- * Only a trial that has passed changes something: in a damaged folder, it sets aside the slab files that no checkpoint names.
+ * A trial changes no file, with one exception. If it passes and the folder is damaged, it sets
+ * aside the slab files that no checkpoint names.
  */
 #ifndef DECREE_CMD_RECOVERY_TRIAL_H
 #define DECREE_CMD_RECOVERY_TRIAL_H
@@ -22,9 +24,10 @@ struct recovery_trial_options { /* all borrowed */
     const struct logger *logger;
 };
 
-/* Tries the recovery, to see whether a server would start afterwards. A folder without a valid
- * identity passes, because nothing recovers it. So does the folder of another program than the
- * server. Errors, with a text of SENTENCE_BYTES: as host_recover(), and as snapshot_base_load(). */
+/* Tries the recovery, to see whether a server would start afterwards. Two kinds of folder pass
+ * without being judged: one without a valid identity, for which no recovery will run, and one
+ * that belongs to another program than the server. Errors, with a text of SENTENCE_BYTES: those
+ * of host_recover() and of snapshot_base_load(). */
 int recovery_trial_run(const struct recovery_trial_options *options, char *error_text);
 
 #define RECOVERY_DESPITE_DAMAGE "--force-new-cluster --accept-damaged-values"

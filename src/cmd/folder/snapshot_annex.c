@@ -32,8 +32,9 @@ static int read_input(void *context, uint64_t at, uint8_t *data, size_t size)
     return got == (ssize_t)size ? 0 : fail_input(work, got < 0 ? (int)got : 0);
 }
 
-/* Opens the snapshot, and passes decree's own buckets to the reader. It writes no error text for
- * NOMEM, nor for errors of the reader's `take`; the caller must do that. */
+/* Opens the snapshot, and passes decree's own buckets to the reader. After NOMEM, or an error
+ * from the reader's `take`, the caller must write the error text. For other errors, this
+ * function writes it. */
 static int walk_input(struct annex_work *work, struct annex_reader *reader)
 {
     struct bolt_file file = {.context = work, .read = read_input};

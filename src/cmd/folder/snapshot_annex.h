@@ -19,11 +19,9 @@ struct snapshot_annex {
     bool has_run_in_etcd;
 };
 
-/*
- * Checks decree's own buckets in the file, and counts their contents. If `kv` is not NULL, it is
- * the store from the same file, and gets the alarms and the remaining times of its leases. Errors:
- * IO, NOMEM, CORRUPT, VERSION.
- */
+/* Checks decree's own buckets in the file, and counts their contents. `kv` is NULL, or the store
+ * that was loaded from the same file. That store then gets the alarms and the leases' remaining
+ * times from these buckets. Errors: IO, NOMEM, CORRUPT, VERSION. */
 int snapshot_annex_read(const char *path, struct kv *kv, struct snapshot_annex *ret_annex,
                         char *sentence);
 

@@ -35,8 +35,8 @@ static bool target_is_open_as(const char *path, int file)
            named.st_ino == opened.st_ino;
 }
 
-/* Creates FILE.part. A FILE.part from an earlier run is deleted and created again, since other
- * users may be able to read it. */
+/* Creates FILE.part. If an earlier run has left that file, it is deleted instead of reused,
+ * because its permissions may let other users read it. */
 static int target_open_part(struct snapshot_target *target)
 {
     struct stat left;
@@ -49,8 +49,8 @@ static int target_open_part(struct snapshot_target *target)
     return target->file >= 0 ? EXIT_OK : target_fail_by(target, target->part, errno);
 }
 
-/* Opens a pipe or a device. Standard output is duplicated instead of opened again, because it may
- * be a socket, or another user's pipe. */
+/* Opens a pipe or a device. For standard output it duplicates the descriptor, because opening
+ * the path would fail for a socket, or for another user's pipe. */
 static int target_open_stream(struct snapshot_target *target)
 {
     target->file = target->is_stdout ? fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0)

@@ -122,8 +122,9 @@ static enum grpc_status compact_newest(struct client *client,
     return code == GRPC_OK || code == GRPC_OUT_OF_RANGE ? disarm_no_space(client) : code;
 }
 
-/* Makes a revision after `compacted`, by a put and a deletion. A full store accepts only one put
- * after a compaction. If another client has made that put, its revision serves as well. */
+/* Advances the store beyond the revision `compacted`, by putting a key and deleting it again. A
+ * full store accepts only one put after a compaction, and another client may have made that put
+ * first. That is fine, because it has advanced the revision too. */
 static enum grpc_status make_revision_after(struct client *client, int64_t compacted)
 {
     Etcdserverpb__PutRequest put = ETCDSERVERPB__PUT_REQUEST__INIT;
@@ -137,14 +138,15 @@ static enum grpc_status make_revision_after(struct client *client, int64_t compa
         code = read_revision(client, &revision);
         if (code != GRPC_OK || revision > compacted)
             return code;
-        /* Repeat the put, because the read has replaced the text of its error. */
+        /* Repeat the put to get its error text back, which the read has overwritten. */
         code = client_request_only(client, &put.base);
     }
     return code == GRPC_OK ? client_request_only(client, &deletion.base) : code;
 }
 
-/* Runs `decree compact --all`. A compaction keeps the deletions of its own revision, so it takes a
- * further revision and a second compaction to free them. */
+/* Runs `decree compact --all`. A compaction at revision R does not free the keys that were
+ * deleted at R itself. So this function compacts, creates a further revision, and compacts
+ * again. */
 static int compact_all(struct compact_arguments *arguments)
 {
     Etcdserverpb__CompactionRequest *request = &arguments->request;

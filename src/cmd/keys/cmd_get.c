@@ -29,7 +29,7 @@ static const struct argp_option options[] = {
      "alone, which is faster, but may be out of date",
      2},
     {"stream", OPTION_STREAM, 0, OPTION_HIDDEN, NULL,
-     2}, /* etcdctl 3.7 has it; the output is the same */
+     2}, /* accepted for scripts for etcdctl 3.7; it does not change the output */
     {0, 0, 0, 0, "Parts to print:", 3},
     {"keys-only", FIELD_KEY(key_request, get.keys_only), 0, 0, "Only the keys", 3},
     {"count-only", FIELD_KEY(key_request, get.count_only), 0, 0, "Only the number of keys", 3},

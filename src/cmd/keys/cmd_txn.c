@@ -361,8 +361,9 @@ static const char *txn_read_part(struct txn_lines *txn, enum txn_part part,
                : NULL;
 }
 
-/* Checks that no text follows the transaction's last part, the requests for a failure. Such text
- * shows that a stray empty line has moved requests to the wrong part. */
+/* Checks that no text follows the third and last part of the transaction, which has the requests
+ * for a failed compare. Empty lines separate the parts. So further text means that a stray empty
+ * line has shifted requests into the wrong part. */
 static const char *txn_read_rest(struct text_lines *lines)
 {
     for (const char *line = txn_next_line(lines); line != NULL; line = txn_next_line(lines))

@@ -80,9 +80,9 @@ static void key_command_print_simple(const struct key_command *command,
     }
 }
 
-/* Prints the response of a put, get or del, which it wraps as one operation of a txn. That works
- * because each kind has the same number in the unions of requests and responses, and all messages
- * of a union share one address. */
+/* Prints the response of a put, get or del. It wraps the response in a ResponseOp, so that it
+ * can share code with `decree txn`. One assignment serves all three kinds: RequestOp and
+ * ResponseOp number their cases alike, and all members of the union have the same address. */
 static void key_command_print(const void *context, const ProtobufCMessage *message)
 {
     const struct key_command *command = context;

@@ -64,10 +64,12 @@ static const char doc[] =
 
 /* ---- printing ---- */
 
-/* This holds a lease's ID as text.
+/* The functions below print what etcdctl prints. For leases, etcdctl's JSON differs from the
+ * API's messages: the header's fields are at the top level, and the other fields have different
+ * names.
  *
- * The functions below print what etcdctl prints. etcdctl's JSON for leases differs from the API's
- * messages: the header's fields are mixed with the others, which have different names. */
+ * This struct holds a lease's ID as text.
+ */
 
 struct lease_text {
     char digits[18];
@@ -262,8 +264,9 @@ static int on_renewal(const struct lease_arguments *arguments,
     return *ret_ms == 0 ? tell_gone(arguments) : status;
 }
 
-/* Renews the lease again and again. If a server does not answer, the next one is asked, as long as
- * the lease may still exist. Before the first renewal, each server is asked once. */
+/* Renews the lease again and again. If a server does not answer, it keeps trying the other
+ * servers for as long as the lease may still exist. But until the first renewal has succeeded,
+ * it tries each server only once. */
 static int keep_alive(const struct lease_arguments *arguments, struct client *client)
 {
     Etcdserverpb__LeaseKeepAliveResponse *response;

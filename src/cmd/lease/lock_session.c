@@ -43,8 +43,8 @@ static void lock_session_on_signal(struct lock_session *session, int number)
     }
 }
 
-/* Returns true if the server has refused the user. A login with a password that has changed fails
- * as INVALID_ARGUMENT. */
+/* Returns true if the server has refused the user. INVALID_ARGUMENT counts too, because a login
+ * fails with that code after the password was changed. */
 static bool lock_session_is_denied(enum grpc_status code)
 {
     return code == GRPC_PERMISSION_DENIED || code == GRPC_UNAUTHENTICATED ||
@@ -84,7 +84,8 @@ static void lock_session_pause(struct lock_session *session, uint64_t until_ms)
     }
 }
 
-/* Renews the lease until it is lost, and returns the last attempt's outcome. No attempt outlasts the lease. */
+/* Renews the lease until it is lost, and returns the last attempt's outcome. The timeout of an
+ * attempt never reaches beyond the lease's expiry. */
 static enum grpc_status lock_session_renew(struct lock_session *session)
 {
     uint64_t third_ms = (uint64_t)session->seconds * 1000 / 3;
@@ -116,8 +117,9 @@ static void lock_session_keep(void *argument)
         lock_session_pause(session, now_ms() + LOCK_WAIT_MS);
 }
 
-/* Blocks the signals that lock_session_pause() waits for. Call it first, so that libuv's threads
- * inherit the mask. A signal that was ignored, as in the background of a script, is handled too. */
+/* Blocks the signals that lock_session_pause() waits for. Call it before libuv starts any
+ * threads, so that they inherit the mask. It also resets signals that the process has inherited
+ * as ignored, as a background job of a script does. */
 static void take_signals(struct lock_session *session)
 {
     static const int numbers[] = {SIGINT, SIGTERM, SIGHUP};
@@ -195,8 +197,8 @@ static void lock_session_print_pairs(const void *context, const ProtobufCMessage
             output_pair(response->kvs[i], settings->hex);
 }
 
-/* `held` is set before the key is printed, because a script that reads the key may send a signal at
- * once. */
+/* `held` is set first, because a script may send a signal as soon as it has read the key. That
+ * signal must release the lock, and not count as an interrupted wait. */
 int lock_session_print(struct lock_session *session)
 {
     Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;

@@ -79,7 +79,7 @@ static void alarm_print(const struct client_settings *settings,
             alarm_print_line(response.alarms[i], settings->native || !etcdctl_is_name());
 }
 
-/* Disarms each of the listed alarms. The response still lists them afterwards. */
+/* Disarms each alarm in `list`. It leaves `list` unchanged. */
 static enum grpc_status disarm(struct client *client, const Etcdserverpb__AlarmResponse *list)
 {
     enum grpc_status code = GRPC_OK;

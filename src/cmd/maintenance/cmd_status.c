@@ -187,8 +187,8 @@ static int status_run(const char *command, bool native, int argc, char **argv)
     const struct client_settings *client = &arguments.each.client;
 
     command_line_parse(&argp, command, argc, argv, &arguments);
-    /* Scripts count the rows and columns that release 0.2.0 prints. So a pipe gets the table with
-     * the members' names only with --names. */
+    /* Show the table with the members' names only on a terminal, or with --names. Other output
+     * must keep the rows and columns of release 0.2.0, on which scripts rely. */
     if (client->format == OUTPUT_DEFAULT && command_hooks().show_status != NULL &&
         (arguments.names || (native && client->native && isatty(STDOUT_FILENO))))
         return command_hooks().show_status(&arguments.each);

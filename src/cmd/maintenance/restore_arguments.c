@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* restore_arguments.c -- see restore_arguments.h. The words are divided between two parsers, because servers and
- * clients have options of the same name. */
+/* restore_arguments.c -- see restore_arguments.h. The words of the command line are divided
+ * between the parser for clients and that of `decree serve`. One parser cannot take both,
+ * because they have options of the same name. */
 #include "restore_arguments.h"
 
 #include <stdlib.h>

@@ -2,16 +2,19 @@
 /* snapshot_restore.c -- decree snapshot restore: makes a data directory whose member begins with
  * the data of a snapshot.
  *
- *     DIR/base.snapshot   the list of the store (base_image.h), and the sum of its snapshot
+ *     DIR/base.snapshot   the list of the store's slab files (base_image.h), and the snapshot's SHA-256
  *     DIR/NUMBER.slabs    the records of that store
- *     DIR/identity, ...   an empty journal of the cluster that this sum makes
- *     DIR/founders        its members. Without a list of them, the first start makes the journal
+ *     DIR/identity, ...   an empty journal, for a new cluster that this SHA-256 identifies
+ *     DIR/founders        the members of that cluster
+ *
+ * If the command line lists no members, the first start makes the journal instead.
  *
  * An empty base.snapshot.part is made before the snapshot is read, and is renamed to base.snapshot
- * last. So an interrupted restore can always be recognised. If the snapshot is refused, that mark
- * is removed again, but the files of an earlier, interrupted restore stay as they are.
+ * last. So an interrupted restore can always be recognised. If the snapshot is refused, this run
+ * removes its base.snapshot.part again. It leaves the files of an earlier, interrupted restore alone.
  *
- * The options are those of `decree serve`, because the restored directory must name the same cluster as the member's start.
+ * The command takes the options of `decree serve`, because it must write the same cluster into the
+ * directory that the member is later started with.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -52,13 +55,15 @@ struct restoring {
     /* The next two fields are never freed, because freeing millions of keys takes seconds. */
     struct base_file *base;
     struct kv *salvaged;
-    /* This is the data directory, or else its nearest parent that existed. */
+    /* The data directory if it existed before the restore, and otherwise its nearest existing
+     * parent. */
     char spill_folder[FS_PATH_MAX];
     /* This run has made base.snapshot.part, and written nothing else. */
     bool may_unmark;
     /* An earlier run has left base.snapshot.part. */
     bool was_interrupted;
-    /* The restore fixes the cluster's members. If this is false, the first start does. */
+    /* The command line lists the cluster's members. If this is false, the first start must list
+     * them. */
     bool names_cluster;
     struct serve_settings settings;
     struct fs *fs;
@@ -73,9 +78,9 @@ static const char *data_dir(const struct restoring *restoring)
 
 /* ---- writing the base ---- */
 
-/* Returns true if the base has exactly the snapshot's contents, so that the snapshot's sum
- * identifies the cluster. Such a base keeps the old cluster's members too, which each start
- * removes. */
+/* Returns true if the base gets exactly the snapshot's contents. The snapshot's SHA-256 can then
+ * identify the new cluster, and need not be computed again. Such a base still contains the old
+ * cluster's list of members; each start removes that list when it loads the base. */
 static bool is_exact_copy(const struct restoring *restoring)
 {
     return restoring->bump == 0 && !restoring->is_of_etcd && !restoring->salvages;
@@ -94,7 +99,8 @@ static int write_base(struct restoring *restoring, const struct kv *kv,
 
 /* ---- the directory ---- */
 
-/* Prefixes the path, so that each part of it before a slash is a valid path too. */
+/* Puts "./" before a relative path, and a second "/" before an absolute one. The caller can then
+ * cut the path at a slash to get a parent, even the working directory or the root. */
 static void anchor_path(const char *path, char ret_path[FS_PATH_MAX])
 {
     (void)snprintf(ret_path, FS_PATH_MAX, "%s%s", path[0] == '/' ? "/" : "./", path);
@@ -107,8 +113,8 @@ static bool is_one_of(const char *name, const char *const *names)
     return *names != NULL;
 }
 
-/* This callback of a directory listing stops at a file that is not harmless. The context is a
- * NULL-terminated list of further harmless names. */
+/* A callback for a directory listing. It stops the listing at the first file that makes the
+ * folder count as not empty. `context` is a NULL-terminated list of further names to ignore. */
 static int stop_at_other_name(void *context, const char *name)
 {
     static const char *const harmless[] = {".", "..", "lost+found", (BASE_PART_NAME), NULL};
@@ -116,8 +122,9 @@ static int stop_at_other_name(void *context, const char *name)
     return !is_one_of(name, harmless) && !is_one_of(name, context);
 }
 
-/* Returns true for a file that an interrupted restore may have left, since it is written before the
- * base gets its name. A member that has started also has the file "members". */
+/* Returns true for a file that an interrupted restore may have left. These are the files that a
+ * restore writes before it renames base.snapshot.part. The file "members" is not among them, so
+ * the folder of a member that has started is never taken for such leftovers. */
 static bool is_leftover(const char *name)
 {
     static const char *const names[] = {LOCK_NAME,     IDENTITY_NAME,        IDENTITY_NAME ".new",
@@ -160,8 +167,8 @@ static bool was_interrupted(const struct folder_layout *layout)
            folder_has(layout->home, BASE_PART_NAME);
 }
 
-/* Returns true if the folder has files that are not harmless. `allowed` is a NULL-terminated list
- * of harmless names in addition to the usual ones. */
+/* Returns true if the folder is not empty. It ignores names such as lost+found, and those in the
+ * NULL-terminated list `allowed`. */
 static bool has_other_files(const struct restoring *restoring, const char *folder,
                             const char **allowed, bool allows_leftovers)
 {
@@ -434,8 +441,8 @@ static int restore_with(struct restoring *restoring, const struct kv_options *op
     if (error == 0) {
         if (!is_exact_copy(restoring))
             kv_begin_cluster(kv, restoring->bump);
-        if (restoring->bump > 0 &&
-            restoring->is_of_etcd) /* so that the hashes are those of etcd's restore */
+        /* Imitate etcd's restore here, so that the store's hashes come out the same. */
+        if (restoring->bump > 0 && restoring->is_of_etcd)
             kv_build_keyless(kv, kv_revision(kv));
         error = make_data(restoring, kv, &summary);
     }
@@ -463,7 +470,8 @@ static int restore(struct restoring *restoring, int64_t *ret_revision)
     member_memory_prepare_process(limit);
     base_file_mind_signals(true);
     error = base_file_open(&restoring->base, data_dir(restoring), limit, NULL, restoring->sentence);
-    /* A bumped revision compacts the store, which needs the index. */
+    /* Build the store without its index if possible. --bump-revision rules that out, because it
+     * compacts the store, and a compaction needs the index. */
     if (error == 0 && restoring->bump == 0)
         restoring->etcd.skipping_bytes = base_file_index_bytes(restoring->base);
     if (error == 0)
@@ -473,8 +481,8 @@ static int restore(struct restoring *restoring, int64_t *ret_revision)
     return error;
 }
 
-/* Refuses unsafe quorums. The start would refuse them too, but by then the journal would have bound
- * the member to them. */
+/* Refuses unsafe quorum sizes. The member's start would refuse them too, but that is too late:
+ * the restore would already have recorded them in the journal. */
 static int check_quorums(struct restoring *restoring)
 {
     const struct serve_options *options = &restoring->settings.options;

@@ -189,9 +189,13 @@ static int save_once(struct saving *saving, const struct save_arguments *argumen
     return status;
 }
 
-/* Saves the snapshot. With --rotate, a full disk makes it delete old snapshots and try again. Each
- * attempt writes the file from its beginning, because a network file system may report a lack of
- * space for earlier writes. Each attempt at least doubles the room, so few are needed. */
+/* Saves the snapshot. With --rotate, if the disk is full, it deletes old snapshots and tries
+ * again. Each time it frees at least as much as the failed attempt had written, so few attempts
+ * are needed.
+ *
+ * An attempt cannot resume the last one, but starts from the beginning. On a network file
+ * system, the error may concern earlier writes, so the bytes written so far may be incomplete.
+ */
 static int save(struct saving *saving, const struct save_arguments *arguments)
 {
     int status = save_once(saving, arguments);
@@ -209,8 +213,9 @@ static int save(struct saving *saving, const struct save_arguments *arguments)
                 status, "decree: the newest snapshot stays, so the disk needs room for two\n");
         status = save_once(saving, arguments);
     }
+    /* After a save to a pipe, keep the old snapshots: no new file replaces them. */
     if (status != EXIT_OK || saving->target.part[0] == '\0')
-        return status; /* a pipe leaves no snapshot that could replace the old ones */
+        return status;
     return snapshot_series_trim(arguments->file, arguments->pattern, arguments->kept_count);
 }
 
@@ -235,8 +240,9 @@ static int64_t ask_revision(const struct client_settings *settings)
     return revision;
 }
 
-/* Saves the snapshot from the fallback server with the highest revision. A load balancer has no
- * servers while their cluster lacks a quorum, which is when a backup is needed most. */
+/* Saves the snapshot from the fallback server that has the highest revision. The fallback exists
+ * because the usual endpoint may be a load balancer. That stops routing to a cluster without a
+ * quorum, just when a backup is needed most. */
 static int save_from_fallback(struct saving *saving, const struct save_arguments *arguments)
 {
     struct save_arguments other = *arguments;

@@ -1,15 +1,17 @@
 /* SPDX-License-Identifier: MIT */
 /* snapshot_series.h -- deletes old snapshots, for `decree snapshot save --rotate`.
  *
- * It looks at the files beside the new snapshot whose names match a pattern. One is deleted only when enough others replace it.
- * These are read first, and must be sound. They must have a later date and at least its revision, so that neither a wrong clock
- * nor an emptied cluster displaces the good ones.
+ * It looks at the files in the new snapshot's folder whose names match a pattern. A snapshot is
+ * deleted only if enough newer ones exist. These are read first, and must be undamaged. "Newer"
+ * means both a later date and at least the same revision, so that neither a wrong clock nor an
+ * emptied cluster displaces the good snapshots.
  *
  * Only a plain file with the size of a whole snapshot counts, so that other files stay.
  * NAME stays, and does not count, while a file NAME.keep exists.
  * NAME.part is deleted when no save has written to it for ten minutes.
  *
- * Both functions print what they delete on stderr, and return 0, or an exit status after an error text.
+ * Both functions print what they delete on stderr. They return 0, or print an error and return
+ * an exit status.
  */
 #ifndef DECREE_CMD_SNAPSHOT_SERIES_H
 #define DECREE_CMD_SNAPSHOT_SERIES_H

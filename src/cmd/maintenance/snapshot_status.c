@@ -67,7 +67,8 @@ static error_t snapshot_status_parse_option(int key, char *argument, struct argp
 struct status_row {
     uint32_t hash;
     int64_t revision, compacted;
-    /* This may be above `revision`, because a compaction may have removed the last change. */
+    /* The store's own revision. `revision` is only that of the last change in the file, which is
+     * lower if a compaction has removed later changes. */
     int64_t store_revision;
     uint64_t keys, bytes, leases, alarms;
     char sha256[2 * SHA256_BYTES + 1];         /* empty for a bare database */

@@ -84,8 +84,8 @@ static error_t recover_parse_option(int key, char *argument, struct argp_state *
     }
 }
 
-/* Lists the other members of the old cluster. A member and its replacement have one name or one
- * address, and count once. */
+/* Lists the other members of the old cluster. If a member was being replaced, it and its
+ * replacement are listed as one, because they share a name or an address. */
 static void recover_find_former(struct recover *recover)
 {
     const struct roster *before = &recover->result.before;
@@ -298,8 +298,8 @@ static int recover_note_inner(void *context, const char *name)
     return 0;
 }
 
-/* If the folder contains exactly one data directory, suggests that one. Among several, only the
- * operator can choose the survivor. */
+/* If `folder` contains exactly one data directory, this suggests it to the user. If there are
+ * several, it suggests none, because only the operator can choose the survivor. */
 static void recover_name_inner(const char *folder)
 {
     struct inner_search search = {.outer = folder};

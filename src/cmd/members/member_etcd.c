@@ -218,7 +218,8 @@ static int add_with_name(const struct member_arguments *arguments, struct client
     enum grpc_status code;
     int status;
 
-    if (arguments->list == NULL) /* earlier releases take no scheme here */
+    /* Strip "http://", which servers of earlier releases do not accept here. */
+    if (arguments->list == NULL)
         snprintf(entry, sizeof(entry), "%s=%s", arguments->member,
                  url_without_http(arguments->urls[0]));
     request.member = arguments->list != NULL ? arguments->list : entry;
@@ -278,9 +279,9 @@ static int member_choose(const Decree__V1__MembersReport *report, const char *te
     return EXIT_OK;
 }
 
-/* Finds the id of the member that `text` names. It asks for decree's report on the members, which
- * must be up to date only for a name. An etcd server has no such report, so only an id works there.
- * The caller frees the report. */
+/* Finds the id of the member that `text` names, by name or by id. It fetches decree's report on
+ * the members, with a linearizable read if `text` is a name. An etcd server has no such report,
+ * so there `text` must be an id. The caller frees *ret_report. */
 static int member_look_up(struct client *client, const char *text, uint64_t *ret_id,
                           Decree__V1__MembersReport **ret_report)
 {

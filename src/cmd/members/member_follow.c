@@ -2,9 +2,10 @@
 /* member_follow.c -- shows the progress of a change of members (a "plan") until the members are
  * stable.
  *
- * The reports come from one server at a time. A plan may remove all servers that the user has
- * named, so the addresses in the reports are added to them. A server that knows no leader, or has
- * an older report than the last server, may be cut off. The next one is then asked.
+ * The reports on the members come from one server at a time. The command moves to the next
+ * server if the present one may be cut off: it knows no leader, or its report is older than the
+ * previous server's. The command also learns further servers from the reports, because a plan
+ * may remove all servers that the user has named.
  */
 #include <inttypes.h>
 #include <signal.h>
@@ -244,7 +245,7 @@ static int follow_end_early(const struct follow *follow)
             "decree member: no known member answers; name the new ones with --endpoints\n");
     member_print_pending(stderr, follow->latest);
     if (follow_signal != 0)
-        raise(follow_signal); /* so that a shell ends its script too */
+        raise(follow_signal); /* die by the signal, so that a calling shell script stops too */
     return EXIT_UNAVAILABLE;
 }
 
@@ -269,8 +270,8 @@ int member_follow(const struct member_arguments *arguments, const struct client 
     follow_learn_servers(&follow, plan);
     sigaction(SIGINT, &action, NULL);
     sigaction(SIGTERM, &action, NULL);
-    /* Show the plan, which has the commands that start the new members, only after the stream of
-     * reports is open. Then the stream misses nothing. */
+    /* Open the stream of reports before showing the plan. The plan has the commands that start
+     * the new members, so the operator could otherwise start them before the stream sees it. */
     follow_servers(&follow);
     if (!follow.has_shown)
         follow_show(&follow, plan);

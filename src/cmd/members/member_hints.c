@@ -6,9 +6,9 @@
 
 #include "cert_holder.h"
 
-/* Returns the member's name for a `decree cert` command, or the placeholder NAME if no certificate
- * can have it. Names of certificates have stricter rules, and may differ from those of the
- * members. */
+/* Returns the name to show in a suggested `decree cert` command. That is the member's name, or
+ * the placeholder NAME if it is not valid for a certificate. Certificates have stricter rules
+ * for names, and need not be named after their members. */
 static const char *member_hint_cert_name(const char *name)
 {
     return cert_name_fault(name, true) == NULL ? name : "NAME";
@@ -43,7 +43,8 @@ void member_hint_revoke(const Decree__V1__MembersReport *report, uint64_t id)
 
     if (member == NULL || !cluster_name_is_valid(member->name) || !report_has_tls(report))
         return;
-    /* A revocation would also lock out a successor of the same name. */
+    /* Suggest no revocation if the member's replacement has the same name, because that would
+     * lock it out too. */
     for (size_t i = 0; i < report->n_members; i++)
         if (report->members[i] != member && strcmp(report->members[i]->name, member->name) == 0)
             return;

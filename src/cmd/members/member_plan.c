@@ -60,7 +60,7 @@ static bool set_is_planned(const struct member_arguments *arguments,
 
         if (member == NULL || !member_will_vote(member))
             return false;
-        /* A name without an address means the older of two members with that name. */
+        /* If two members share the name, an entry without an address refers to the older one. */
         if (arguments->spec.members[i].port == 0 && report_find(report, member->name) != member)
             return false;
     }
@@ -99,8 +99,8 @@ static int plan_set(struct member_arguments *arguments, struct client *client,
 
 /* ---- replace ---- */
 
-/* Asks the member itself whether it runs, because the other members count a stopped one as running
- * for an election timeout. */
+/* Returns true if the member runs. It asks the member directly, because the others still report
+ * a stopped member as running for one election timeout. */
 static bool replace_finds_running(struct client_settings settings,
                                   const Decree__V1__MemberReport *member)
 {
@@ -143,8 +143,8 @@ static int plan_replace(struct member_arguments *arguments, struct client *clien
 
     if (arguments->list == NULL && old != NULL) {
         snprintf(entry->name, sizeof(entry->name), "%s", old->name);
-        arguments->no_wait =
-            !arguments->wait; /* the operator needs the terminal to start the member */
+        /* By default return at once, so that the operator can start the new member. */
+        arguments->no_wait = !arguments->wait;
     }
     if (entry->name[0] != '\0')
         successor = plan_find_staying(report, entry);

@@ -27,8 +27,8 @@
  *     Range at revision R, page by page  -->  one put for each key
  *     Watch from R + 1                   -->  one txn for each revision
  *
- * A write with an unknown outcome ends the mirror. If it were repeated, its first copy could arrive after a later
- * change, and undo that.
+ * If the outcome of a write is unknown, the mirror stops instead of repeating it. The first attempt might
+ * still be under way, arrive after a later change, and undo that change.
  */
 
 struct mirror_options {
@@ -84,8 +84,9 @@ static bool mirror_check(struct mirror *mirror, const struct client *client, enu
 
 /* ---- writing ---- */
 
-/* Checks the connection to the destination with a read. Unlike a write, a read is safe to repeat,
- * so a connection that has ended gets replaced. The user needs no right to the key. */
+/* Makes a read at the destination, to check the connection before a write. If the connection has
+ * ended, the client reconnects and repeats the read, which it could not do for a write.
+ * PERMISSION_DENIED counts as success, so the user needs no right to read. */
 static enum grpc_status mirror_reach(struct mirror *mirror)
 {
     Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
@@ -252,8 +253,8 @@ static void mirror_on_created(void *context)
             atomic_load(mirror->count), mirror->next_revision);
 }
 
-/* Copies the events of a watch response to the destination. A response never ends inside a
- * revision. */
+/* Copies the events of a watch response to the destination. The events of one revision are never
+ * split between two responses. */
 static bool mirror_on_events(void *context, const Etcdserverpb__WatchResponse *response)
 {
     struct mirror *mirror = context;

@@ -148,8 +148,9 @@ static bool access_bool(int index, bool value, struct argp_state *state)
 
 /* ---- TLS ---- */
 
-/* Returns the file that an option such as --cacert names, or NULL. That overrides the folder of
- * --certs, unless --certs comes from a source of higher priority. */
+/* Returns the file that an option such as --cacert names, or NULL. Such a file overrides the one
+ * in the folder of --certs. But it is ignored if --certs has the higher priority; see enum
+ * access_source. */
 static const char *access_file(int index)
 {
     const struct access_value *folder = &given.values[ACCESS_CERTS], *file = &given.values[index];
@@ -201,9 +202,12 @@ bool client_access_common_name(char ret_name[static TLS_NAME_BYTES])
     return index >= 0;
 }
 
-/* Returns the password, from its own option or from --user NAME:PASSWORD. With NAME:PASSWORD, a
- * password from a source of lower priority is ignored, because servers would otherwise log the
- * whole word as a user's name. */
+/* Returns the password: from --password, from --user NAME:PASSWORD, or from a prompt.
+ *
+ * If a separate password is used, the whole value of --user is the name. So with NAME:PASSWORD,
+ * a separate password of lower priority is ignored. Otherwise the password would become part of
+ * the user's name, which servers log.
+ */
 static const char *access_find_password(struct argp_state *state)
 {
     const struct access_value *password = &given.values[ACCESS_PASSWORD];

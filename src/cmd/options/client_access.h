@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 /* client_access.h -- the options for TLS and the user, which all client commands have.
  *
- * A value comes from the command line, else from a variable DECREE_*, else from ETCDCTL_*. The commands' --help
- * hides these options; `decree help connection` explains them.
+ * A value comes from the command line, else from a variable DECREE_*, else from ETCDCTL_*. The
+ * commands' --help hides these options; `decree help connection` explains them.
  *
- * A process has one set of them, which comes from the first command line that it parses. The
- * password prompt is the last step of that parsing. So it appears once, and before a command reads
- * its input, blocks signals or starts threads.
+ * The values are global to the process, and come from the first command line that it parses. The
+ * password prompt is the last step of that parsing. So the prompt appears only once, and before
+ * a command reads its input, blocks signals or starts threads.
  */
 #ifndef DECREE_CMD_CLIENT_ACCESS_H
 #define DECREE_CMD_CLIENT_ACCESS_H
@@ -23,7 +23,7 @@ struct client_access {
     bool is_unused; /* A command that asks no server sets this before the parsing. */
     bool is_settled;
     bool wants_tls;         /* An endpoint without a scheme uses TLS. */
-    bool only_skips_verify; /* No option but --insecure-skip-tls-verify asks for TLS. */
+    bool only_skips_verify; /* --insecure-skip-tls-verify is the only option that implies TLS. */
     struct tls_settings tls;
     struct client_login *login; /* NULL: there is no user */
     const char *token;          /* replaces the login; NULL: there is none */

@@ -54,10 +54,13 @@ int client_endpoints(const struct client_settings *settings, struct endpoints *r
                                                               : bad_endpoints(text, reason);
 }
 
-/* Returns true if the servers speak plain HTTP. With --insecure-skip-tls-verify alone, etcdctl 3.5
- * uses no TLS and 3.6 does, and scripts exist for both. So this asks the servers, and the first
- * that answers decides, once for the process. An impostor gains nothing by that, since any
- * certificate would pass. */
+/* Returns true if the servers speak plain HTTP. It probes them once per process, and the first
+ * that answers decides.
+ *
+ * This is for --insecure-skip-tls-verify without other TLS options. etcdctl 3.5 then uses no TLS
+ * and 3.6 does, and scripts exist for both. The probe costs no security: with that option, an
+ * impostor could just as well present any certificate.
+ */
 static bool servers_are_plain(const struct endpoints *servers)
 {
     enum { UNASKED, PLAIN, NOT_PLAIN };
@@ -121,9 +124,9 @@ static int client_open_tls(const struct client_settings *settings, const struct 
     return command_fail(EXIT_USAGE, "decree: %s\n", error_text);
 }
 
-/* Returns how long to wait for a server that does not listen yet. etcdctl waits for any server.
- * decree waits only for the default endpoint, where `decree serve &` may have started one just
- * now. */
+/* Returns how long to wait for a server that does not listen yet. Under the name etcdctl, the
+ * program always waits. Otherwise it waits only for the default endpoint, because the user may
+ * have run `decree serve &` just before. */
 static uint64_t client_await_ms(const struct client_settings *settings)
 {
     if (etcdctl_is_name())
@@ -162,8 +165,9 @@ int client_connect(const struct client_settings *settings, struct client **ret_c
     return command_fail(EXIT_FAILED, "decree: cannot make a client: %s\n", reason);
 }
 
-/* Asks the server of a failed call for its status, and prints its errors, such as members that it
- * cannot reach. The timeout is a second, which is enough for a server that answers at all. */
+/* Explains why a call got no answer. It asks the same server for its status, and prints the
+ * errors in it, such as members that the server cannot reach. It waits only a second, which is
+ * enough if the server answers at all. */
 static void explain_silence(const struct client *silent)
 {
     const char *endpoint = client_endpoint(silent);
@@ -180,8 +184,8 @@ static void explain_silence(const struct client *silent)
     client_free(client);
 }
 
-/* Returns true if the server has refused the request for its size. That is either the store's
- * limit, or gRPC's own, which is half a MiB higher. */
+/* Returns true if the server has refused the request as too large. The request may have exceeded
+ * the store's limit, or gRPC's limit, which is half a MiB higher. */
 static bool is_too_large(const struct client *client, enum grpc_status code)
 {
     static const char of_store[] = "request is too large", of_grpc[] = "received message larger";

@@ -57,8 +57,9 @@ enum {
 #define RARE_HIDDEN(option, key, argument, flags, help) \
     RARE_SHOWN(option, key, argument, (flags) | OPTION_HIDDEN, NULL)
 
-/* These options have an environment variable. The rows are in the order of the bits of
- * client_settings.given. client_connection.c reads the variables for endpoints. */
+/* The options that can also be set by an environment variable. Row i corresponds to bit i of
+ * client_settings.given. --endpoints is not here, because client_connection.c reads its
+ * variables. */
 static const struct {
     int key;
     const char *name;
@@ -121,8 +122,9 @@ static enum output_format client_parse_format(const char *text, const char *what
                       what, text);
 }
 
-/* Parses a time option, and returns milliseconds, at most a day. A day also stands for no limit.
- * The value 0 means no limit, except for a command's timeout. */
+/* Parses a time option, and returns milliseconds, at most a day. A value of 0 or less means no
+ * limit, and is returned as a day. For --timeout, such a value is an error, except under the
+ * name etcdutl. */
 static uint64_t client_parse_time(int key, const char *text, const char *what,
                                   struct argp_state *state)
 {
@@ -145,9 +147,9 @@ static uint64_t client_parse_bytes(const char *text, const char *what, struct ar
     return bytes > 0 ? (uint64_t)bytes : 0;
 }
 
-/* Returns the list of endpoints after another --endpoints. Under the name etcdctl, several
- * --endpoints add up. Otherwise a later list replaces an earlier one, which may name another
- * cluster. */
+/* Handles one --endpoints option, and returns the resulting list. Under the name etcdctl, the
+ * lists of several such options are joined. Otherwise the last list replaces the earlier ones,
+ * because they may name different clusters. */
 static const char *client_add_endpoints(const struct client_settings *settings, const char *text,
                                         struct argp_state *state)
 {

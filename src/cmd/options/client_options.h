@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* client_options.h -- the options of all commands that ask a server: where it is, how long to wait,
- * and how to print the answer.
+/* client_options.h -- the options of all commands that ask a server: where it is, how long to
+ * wait, and how to print the answer.
  *
- * A command names client_options_argp as child of its own parser and gives a struct client_settings as the
- * child's input; see command_line_default().
+ * To get these options, a command makes client_options_argp a child of its own argp parser. The
+ * child's input is a struct client_settings; see command_line_default().
  */
 #ifndef DECREE_CMD_CLIENT_OPTIONS_H
 #define DECREE_CMD_CLIENT_OPTIONS_H
@@ -32,10 +32,9 @@ struct client_settings { /* A field is NULL or 0 if its option is not given. */
     unsigned given;
     struct srv_query discovery;
     struct client_access access;
-    /*
-     * The command may set this to servers that it has chosen, such as members from a list. Clients
-     * connect to these instead, and `endpoints` still decides whether they must use TLS.
-     */
+    /* Servers that the command itself has chosen, such as members from a list; may be NULL. If
+     * this is set, clients connect to these servers instead of `endpoints`. But `endpoints`
+     * still decides whether they must use TLS. */
     const char *chosen;
 };
 
@@ -43,10 +42,9 @@ extern const struct argp client_options_argp;
 /* These are the argp children of a command that needs only client_options_argp. */
 extern const struct argp_child client_options_alone[];
 
-/*
- * Switches keepalive pings on, with default times where none are given. Pings are off by default,
- * because a stalled server would end a write before its timeout.
- */
+/* Switches keepalive pings on, with default times where none are given. Pings are off by
+ * default, because an unanswered ping ends the connection. A briefly stalled server would then
+ * fail a write whose timeout has not run out. */
 void client_options_use_pings(struct client_settings *settings);
 
 /* Prints `decree help connection`. */
@@ -55,10 +53,8 @@ void client_options_print_help(FILE *stream);
 /* Returns how many words at the front of argv are common client options and their values. */
 int client_options_count(int argc, char **argv);
 
-/*
- * Refuses the format protobuf for an output that is no message of the API. Prints an error, and
- * returns the exit status.
- */
+/* Prints an error for `--write-out protobuf`, and returns the exit status. A command calls this
+ * if its output is not a message of the API. */
 int client_options_refuse_protobuf(void);
 
 #endif

@@ -17,8 +17,8 @@
 /* The script's line that is being parsed, or NULL. Only the main thread parses. */
 static const struct command_line_place *place;
 
-/* argp has no hook for its errors. So under the name etcdctl argp writes them to this buffer, and
- * they are printed at the exit. */
+/* Under the name etcdctl, argp writes its errors to this buffer, and they are printed with a
+ * prefix when the process exits. argp has no hook that could add the prefix directly. */
 static struct {
     FILE *stream;
     char *text;

@@ -16,8 +16,9 @@
 void command_line_parse(const struct argp *argp, const char *command, int argc, char **argv,
                         void *input);
 
-/* Works like command_line_parse(), with flags for argp. A client command also accepts etcdctl's
- * forms of flags (go_flags.h). With ARGP_IN_ORDER, its options end at the second argument. */
+/* Works like command_line_parse(), and passes `flags` to argp. A client command also accepts
+ * etcdctl's forms of options (go_flags.h). If `flags` has ARGP_IN_ORDER, such a command takes no
+ * options from its second argument on, because these words belong to another program. */
 void command_line_parse_as(const struct argp *argp, unsigned flags, const char *command, int argc,
                            char **argv, void *input);
 
@@ -33,12 +34,14 @@ struct command_line_place {
 void command_line_parse_at(const struct argp *argp, const struct command_line_place *at,
                            const char *command, int argc, char **argv, void *input);
 
-/* Makes the argp key for an option that only sets a field of its parser's input, `struct tag`. Such an option needs no
- * case in the parser:
+/* Makes the argp key for an option that only sets `field` in its parser's input, which is a `struct tag`.
+ * Such an option needs no case in the parser, because command_line_default() handles it:
  *
  *     {"keys", FIELD_KEY(lease_arguments, keys), 0, 0, "Also print the keys", 1},
  *
- * The key holds the field's offset and its type, which decides how the value is read. An int is protobuf's bool. */
+ * The key encodes the field's offset and its type. The type decides how the option's value is parsed.
+ * A field of type int is treated as a bool, because protobuf-c stores bools as int.
+ */
 /* clang-format off */
 #define FIELD_KEY(tag, field)                    \
     (_Generic(((struct tag *)NULL)->field,       \
@@ -59,8 +62,9 @@ enum field_type { FIELD_BOOL = 1, FIELD_PROTOBUF_BOOL, FIELD_TEXT, FIELD_GO_NUMB
 error_t command_line_default(const struct argp_option *options, int key, const char *text,
                              struct argp_state *state);
 
-/* Pass this to command_line_fail() for a flag that cannot be parsed. It stands for etcdctl's exit
- * status, which depends on where the flag is. */
+/* Pass this to command_line_fail() as `as_etcdctl` for a flag that cannot be parsed. It selects
+ * etcdctl's exit status for that case, which differs between the command line and a line of a
+ * script. */
 #define COMMAND_LINE_BAD_FLAG (-1)
 
 /*
@@ -70,17 +74,17 @@ error_t command_line_default(const struct argp_option *options, int key, const c
 __attribute__((format(printf, 3, 4))) _Noreturn void command_line_fail(
     const struct argp_state *state, int as_etcdctl, const char *format, ...);
 
-/*
- * Refuses a surplus argument that etcdctl would ignore. Under the name etcdctl, it only warns and
- * returns.
- */
+/* Handles a surplus argument. Normally that is an error, which ends the process. Under the name
+ * etcdctl, it only warns and returns, because etcdctl ignores such arguments. */
 void command_line_surplus(const char *argument, const struct argp_state *state);
 
-/* Makes the texts of argp_error() and argp_failure() begin with the prefix of command_error(). A
- * parser calls this at ARGP_KEY_INIT. Those two functions must then end the process. */
+/* Under the name etcdctl, makes the texts of argp_error() and argp_failure() begin with the
+ * prefix of command_error(). A parser calls this at ARGP_KEY_INIT. The texts are printed only
+ * when the process exits, so every call of these two functions must end the process. */
 void command_line_catch_errors(struct argp_state *state);
 
-/* Returns an option's number as Go reads it, such as -1, 0x10 or 1_000. Only under the name etcdctl is 010 octal. */
+/* Parses an option's number in Go's syntax, such as -1, 0x10 or 1_000. A leading zero, as in
+ * 010, means octal only under the name etcdctl. */
 int64_t command_line_go_number(const char *text, const char *what, struct argp_state *state);
 
 int64_t command_line_lease(const char *text, struct argp_state *state);

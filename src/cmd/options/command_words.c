@@ -53,8 +53,8 @@ bool command_word_move_forward(const char *const *words, int argc, char **argv)
     return true;
 }
 
-/* Only these commands of etcdctl may be abbreviated, so that decree's further commands make no
- * abbreviation ambiguous. */
+/* The commands that may be abbreviated. They are only those that etcdctl has, so that decree's
+ * additional commands cannot make an abbreviation ambiguous. */
 static const char *const etcdctl_words[] = {
     "alarm",    "auth",        "check",    "compaction",  "completion", "defrag",
     "del",      "elect",       "endpoint", "get",         "help",       "lease",

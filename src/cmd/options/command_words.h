@@ -11,9 +11,10 @@
  * The list ends with NULL. */
 int command_word_find(const char *const *words, const char *word);
 
-/* Moves the first word that is neither a flag nor a flag's value to argv[0]. The command's own flags are not known
- * yet, so the word after a flag counts as its value unless it is in `words`. Returns false if there is no such
- * word. */
+/* Moves the command's word to argv[0], or returns false if there is none. It is the first word
+ * that is neither a flag nor a flag's value. It is not known yet which flags take a value,
+ * because that depends on the command. So the word after a flag is taken for its value, unless
+ * it is in `words`. */
 bool command_word_move_forward(const char *const *words, int argc, char **argv);
 
 /* Returns the command of etcdctl that the word abbreviates, or else the word. */
@@ -26,11 +27,9 @@ bool command_asks_for_help(const char *word);
 
 #define COMMAND_PARTS_MAX 16u
 
-/*
- * Returns the index of the subcommand ("part") that the line names, and moves its word to argv[1].
- * Otherwise it prints the help, or which parts there are, and ends the process. The list ends with
- * NULL.
- */
+/* Finds the subcommand ("part") in the command line, moves its word to argv[1], and returns its
+ * index in `words`, which ends with NULL. If the line names no subcommand, this prints the help
+ * or the list of subcommands, and ends the process. */
 int command_choose_part(const char *command, const char *const *words, const char *help, int argc,
                         char **argv);
 

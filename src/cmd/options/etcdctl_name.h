@@ -17,8 +17,8 @@
 
 #define ETCDCTL_VERSIONS "3.5.16\nAPI version: 3.5\n"
 
-/* These return true if the program was started under that name. The first is true for etcdutl too,
- * which has the habits and exit statuses of etcdctl. */
+/* These return true if the program was started under that name. etcdctl_is_name() is also true
+ * under the name etcdutl, because that tool has the same conventions and exit statuses. */
 bool etcdctl_is_name(void);
 bool etcdutl_is_name(void);
 

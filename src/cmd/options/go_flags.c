@@ -224,8 +224,8 @@ static void go_flags_write(struct go_flags *flags, bool arguments)
     }
 }
 
-/* The rewritten line has the flags first, because with POSIXLY_CORRECT argp treats a flag after an
- * argument as another argument. */
+/* The rewritten line has all flags before the arguments. Otherwise, if POSIXLY_CORRECT is set,
+ * argp would treat a flag after an argument as another argument. */
 bool go_flags_rewrite(struct go_flags *flags, int argc, char **argv)
 {
     size_t room = 2;

@@ -15,7 +15,8 @@
 enum go_dashes {
     GO_DASHES_NONE = 0,
     GO_DASHES_SIGNS, /* Words that cannot name a flag are arguments, such as -1, --- and "--a b". */
-    /* In addition, a word with one dash is an argument, such as -abc, unless --abc names a flag. */
+    /* Like GO_DASHES_SIGNS, but a word such as -abc is an argument too, unless there is a flag
+     * --abc. */
     GO_DASHES_WORDS
 };
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* line_words.c -- splits a line into words; see line_words.h. An escape is never shorter than its
- * bytes, so words are decoded in place. */
+/* line_words.c -- splits a line into words; see line_words.h. Words are decoded in place, which
+ * works because an escape sequence is never shorter than the bytes that it stands for. */
 #include "line_words.h"
 
 #include <ctype.h>

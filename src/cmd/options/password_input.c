@@ -101,8 +101,9 @@ static void prompt_end(int when)
     (void)!write(terminal.descriptor, "\n", 1);
 }
 
-/* Restores the terminal, and lets the signal take its effect. The flush keeps a half-typed password
- * from reaching the shell. raise() returns only when a stopped process continues. */
+/* Handles a signal during the prompt. It restores the terminal, and discards pending input, so
+ * that a half-typed password does not reach the shell. It then raises the signal with its
+ * default action. If that only stops the process, the prompt resumes when the process continues. */
 static void prompt_on_signal(int number)
 {
     struct sigaction standard = {.sa_handler = SIG_DFL}, own;

@@ -41,8 +41,9 @@ static void range_parse_argument(struct range_arguments *range, const char *argu
         command_line_fail(state, ETCDCTL_EXIT_ARGUMENTS, "too many arguments: '%s'", argument);
 }
 
-/* Returns true if the word looks like an option whose -- a web page has turned into a long dash. As
- * the end of a range, such a word would cover nearly all keys. */
+/* Returns true if the word begins with a typographic dash, into which web pages often turn the
+ * -- of an option. Such a word is refused as the end of a range, because that range would cover
+ * nearly all keys. */
 static bool range_is_typeset_option(const char *word)
 {
     const struct text_lookalike *dash = text_lookalike_at(word);

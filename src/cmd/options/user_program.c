@@ -9,8 +9,8 @@
 #include "etcdctl_name.h"
 #include "output_finish.h"
 
-/* Starts the program. Under the name etcdctl its stdin is /dev/null, because a loop such as `while
- * read` relies on that. */
+/* Starts the program. Under the name etcdctl, the program's stdin is /dev/null. Scripts rely on
+ * that: in a `while read` loop, the program would otherwise consume the loop's input. */
 static int user_program_spawn(char **program, char **environment,
                               const posix_spawnattr_t *attributes, pid_t *ret_pid)
 {

@@ -42,7 +42,8 @@ static int end_quietly(void)
 
 int output_finish(void)
 {
-    static bool is_reported; /* main.c calls this again at the exit */
+    /* prevents a second error text when main.c calls this function at exit */
+    static bool is_reported;
     int error;
 
     errno = 0;

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* output_finish.h -- flushes standard output at the end of a command, and handles its errors.
  *
- * A reader that leaves early, such as head, is no error: the command ends silently, by SIGPIPE
- * unless its parent ignores that. Any other answer that cannot be written is a failure.
+ * It is no error if the reader, such as `head`, closes the pipe early. The command then ends
+ * silently: by SIGPIPE, or with success if it was started with SIGPIPE ignored. Any other
+ * failure to write makes the command fail.
  */
 #ifndef DECREE_CMD_OUTPUT_FINISH_H
 #define DECREE_CMD_OUTPUT_FINISH_H
@@ -18,13 +19,11 @@ int output_finish(void);
  */
 bool output_reader_has_left(void);
 
-/*
- * Makes writes to a closed connection fail, instead of ending the process by SIGPIPE.
- * output_finish() still ends it by that signal if the reader of stdout has left.
- */
+/* Ignores SIGPIPE, so that a write to a closed connection fails instead of ending the process.
+ * If the reader of stdout leaves, output_finish() still ends the process by SIGPIPE. */
 void output_keep_sigpipe(void);
 
-/* Returns true if SIGPIPE would have ended the process before output_keep_sigpipe(). */
+/* Returns true if output_keep_sigpipe() has changed SIGPIPE from its default action to ignored. */
 bool output_keeps_sigpipe(void);
 
 #endif

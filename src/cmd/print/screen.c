@@ -55,7 +55,8 @@ void screen_begin(void)
     (void)tcsetattr(STDIN_FILENO, TCSANOW, &direct);
 }
 
-/* Each line is erased before it is written, because erasing after a full line would take its last character. */
+/* Each line is erased before it is written. Erasing the rest of the line afterwards would delete
+ * the last character of a line that fills the screen's width. */
 void screen_draw(const char *lines)
 {
     struct screen_size size = screen_size();

@@ -138,8 +138,8 @@ static void on_sudden_end(void *context, const char *sentence)
     log_end(outputs, sentence);
 }
 
-/* Returns true if this start founds a new cluster. A member with --auto-join does not count,
- * because it learns that only from the others. */
+/* Returns true if this start founds a new cluster. It returns false with --auto-join, because
+ * such a member finds out only later, from the other replicas, whether it founds one. */
 static bool is_founding(const struct serve_options *options)
 {
     return !options->join && options->replicas.count == 0 &&
@@ -157,9 +157,13 @@ static void warn_of_openssl(const struct logger *logger)
                  "reason=\"%.800s\" effect=\"logins and snapshots fail\"", sentence);
 }
 
-/* Appends the advice to salvage the folder, if the start was refused for damaged or missing files.
- * The refusals' own texts lack it, because they are shared with the library, which cannot salvage.
- * A base that is lost or has a wrong sum looks like that of another cluster. */
+/* Appends the advice to salvage the folder, if the start was refused for damaged or missing
+ * files. The advice is added here, because the refusal's own text is shared with the library,
+ * which cannot salvage.
+ *
+ * Some IDENTITY errors count too, because a base.snapshot that is lost or has a wrong checksum
+ * makes the folder look like that of another cluster.
+ */
 static int advise_salvage(const struct folder_layout *layout, int error, char *sentence)
 {
     bool lacks_files = error == DECREE_IDENTITY &&
@@ -174,8 +178,9 @@ static int advise_salvage(const struct folder_layout *layout, int error, char *s
     return error;
 }
 
-/* Replaces the remedy in a refusal's text if a trial shows that it would fail. A start stops at the
- * first damage, so it may name a remedy that other damage defeats. */
+/* Corrects the remedy that a refusal's text suggests, if a trial recovery shows that it would
+ * fail. That can happen because a start stops at the first damage, and does not see further
+ * damage. */
 static void correct_remedy(const struct serve_options *options, char *sentence)
 {
     char *recover = strstr(sentence, ", or run `decree recover --data ");

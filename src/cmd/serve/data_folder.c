@@ -74,8 +74,8 @@ static void folder_members_add(struct folder_members *members, const struct rost
     member->is_https = roster_contact_is_https(contact);
 }
 
-/* The member's own name is read from the file "identity". The roster may lack that name, or the
- * whole member if it was removed. */
+/* The member's own name is taken from the file "identity", not from the roster. The roster may
+ * have no name for this member, and does not list it at all after a removal. */
 bool data_folder_read_members(const char *folder, struct folder_members *members)
 {
     struct standing standing;

@@ -30,10 +30,10 @@ bool data_folder_awaits_members(const char *folder);
  * start reports the latter. */
 bool data_folder_read_members(const char *folder, struct folder_members *members);
 
-/* Helps a user who has started the member from another working directory. If the member's data
- * folder is empty, this looks for another folder with data of the same member, and logs where that
- * is. It searches the folders beside it, and those of the same name in the directories above and in
- * $HOME. */
+/* Helps a user who has started the member from the wrong working directory. If the member's data
+ * folder is empty, this looks for another folder with data of the same member, and logs its
+ * path. It checks the data folder's siblings. It also checks for a folder of the same name in
+ * the directories above, and in $HOME. */
 void data_folder_log_other(const struct serve_options *options);
 
 /* Returns true if the data belong to a cluster that was founded with this token. */

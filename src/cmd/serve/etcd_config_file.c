@@ -31,8 +31,8 @@ struct yaml_text {
     char *error_text;  /* holds SENTENCE_BYTES */
 };
 
-/* These limit the size of a YAML document, because libyaml's time grows with the square of the
- * depth, and of the number of anchors. */
+/* These limit the size of a YAML document, because libyaml's time is quadratic in the depth and
+ * in the number of anchors. */
 #define DEPTH_MAX 16
 #define EVENTS_MAX 10000u
 
@@ -48,8 +48,8 @@ static const struct text_lookalike *yaml_text_lookalike(const struct yaml_text *
     return text_lookalike_in_line(text_file_line(text->bytes, mark.line + 1));
 }
 
-/* Writes "PATH, line N: ..." and returns INVALID. If that line has a character that only looks like
- * ASCII, the text names it. */
+/* Writes "PATH, line N: ..." and returns INVALID. If that line has a character that merely
+ * resembles an ASCII one, such as a typographic quote, the error text points it out. */
 __attribute__((format(printf, 3, 4))) static int yaml_text_fail(const struct yaml_text *text,
                                                                 yaml_mark_t mark,
                                                                 const char *format, ...)
@@ -148,8 +148,9 @@ static int check_shape(struct yaml_shape *shape, const struct yaml_text *text)
     return error;
 }
 
-/* Loads the first document, which the caller frees with yaml_document_delete(). *ret_unread_line is
- * the first line with a value of a later document, or 0. Errors: INVALID, NOMEM. */
+/* Loads the first YAML document, which the caller frees with yaml_document_delete(). If a
+ * further document has a value, *ret_unread_line is set to that value's line, and otherwise to
+ * 0. Errors: INVALID, NOMEM. */
 static int yaml_text_load(const struct yaml_text *text, yaml_document_t *ret_document,
                           size_t *ret_unread_line)
 {

@@ -23,8 +23,8 @@ static void lines_tell_serving(const struct etcd_lines *lines)
         has_plain = has_plain || clients->list[i].has_plain;
     }
     log_info(logger, EVENT, "msg=\"published local member to cluster through raft\"");
-    if (lines->outputs->format ==
-        LOG_FORMAT_ETCD) /* the event `serving` has these words under another key */
+    /* The event `serving` has these words too, but not under etcd's key "msg". */
+    if (lines->outputs->format == LOG_FORMAT_ETCD)
         log_info(logger, EVENT, "msg=\"ready to serve client requests\"");
     log_info(logger, EVENT, "msg=\"now serving peer/client/metrics\"");
     if (has_tls)
@@ -34,9 +34,9 @@ static void lines_tell_serving(const struct etcd_lines *lines)
                  "msg=\"serving client traffic insecurely; this is strongly discouraged!\"");
 }
 
-/* Notes a peer that says it belongs to another cluster. One such peer may itself have the wrong
- * data. So "cluster ID mismatch" is logged only when so many peers refuse that no majority is
- * left. */
+/* Notes a peer that says it belongs to another cluster, and logs "cluster ID mismatch" once so
+ * many peers say so that the rest is no majority. A single such peer is not enough, because that
+ * peer may be the one with the wrong data. */
 static void lines_note_refusal(struct etcd_lines *lines, const char *details)
 {
     uint32_t count = lines->options->cluster.count;
@@ -91,8 +91,8 @@ void etcd_lines_init(struct etcd_lines *lines, const struct log_outputs *outputs
         .options = options};
 }
 
-/* Returns true if the folder has a database of etcd. A script must not delete that: it may be the
- * only data, or the newer ones. */
+/* Returns true if the folder has a database of etcd. A start script must then not be told to
+ * delete the folder, because that database may be the only copy of the data, or the newest one. */
 static bool folder_has_etcd(const char *folder)
 {
     char path[PATH_MAX];

@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_lines.h -- adds the sentences of etcd's log that start scripts wait for, as events of their own.
+/* etcd_lines.h -- logs the sentences of etcd's log that start scripts wait for, as additional events.
  *
- * Bitnami's script starts a member that has data, and reads its log until one of these comes:
+ * Bitnami's script starts a member that has data, and reads its log until one of these lines comes:
  *
- *     established TCP streaming connection with remote peer       it keeps the data
- *     the member has been permanently removed from the cluster    it deletes the data, and adds the member again
+ *     line                                                        what the script does
+ *     established TCP streaming connection with remote peer       keeps the data
+ *     the member has been permanently removed from the cluster    deletes the data, and adds the member again
  *     "error":"cluster ID mismatch"                               likewise
  *     "level":"fatal"                                             likewise
  *
- * Peers accept the connections of a removed member too, so the first line is logged only when the
- * member serves. The last two are logged only if deleting the data is the remedy. The event
- * `removed` already contains the second.
+ * The line "established ..." is logged only once the member serves clients. A connection alone proves
+ * nothing, because peers also accept one from a removed member. The line about the removal is already part
+ * of the event `removed`. The other two are logged only if deleting the data is the right remedy.
  */
 #ifndef DECREE_CMD_ETCD_LINES_H
 #define DECREE_CMD_ETCD_LINES_H

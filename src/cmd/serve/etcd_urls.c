@@ -223,8 +223,8 @@ struct member_entries { /* each is "name=URL" */
     } list[DECREE_MEMBERS_MAX];
 };
 
-/* Adds a further URL to a member. One that is malformed or does not fit is left out without an
- * error, because earlier releases have ignored it. */
+/* Adds a further URL to a member. A URL that is malformed or does not fit is left out. That is
+ * no error, because earlier releases ignored further URLs, and the same flags must keep working. */
 static void member_entry_add_url(struct member_entry *entry, const char *url)
 {
     size_t used = strlen(entry->more_urls);

@@ -27,11 +27,10 @@ int addresses_parse(const char *text, struct serve_addresses *ret_addresses, cha
 int etcd_cluster_parse(const char *label, const char *text, struct cluster_spec *ret_cluster,
                        char *sentence);
 
-/*
- * Works like etcd_cluster_parse() for the list that `etcdctl member add` prints. Members that have
- * not started get a name. *ret_is_exact is false if several URLs have no name, because they may
- * belong to one member.
- */
+/* Works like etcd_cluster_parse() for the list that `etcdctl member add` prints. In that list,
+ * members that have not started have no name, so this makes one up for each of their URLs. If
+ * there are several such URLs, they may really belong to one member, and *ret_is_exact is set to
+ * false. */
 int etcd_cluster_parse_printed(const char *label, const char *text,
                                struct cluster_spec *ret_cluster, bool *ret_is_exact,
                                char *sentence);

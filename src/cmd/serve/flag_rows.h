@@ -2,13 +2,13 @@
 /* flag_rows.h -- the table of the flags of `decree serve`. It has a row for each setting of setting_table.h,
  * and then one for each flag of etcd 3.4 to 3.7 that has no effect or is refused.
  *
- * A row has up to three names. Each name is a flag with a value of its own, and the first one that is given
- * counts:
+ * A row has up to three names. Each name is a separate flag, with its own value. If several are given, the
+ * first in this order counts:
  *
- *     own     --heartbeat-ms               only on the command line, and it is checked at once
- *     etcd    --max-learners               also ETCD_MAX_LEARNERS, and max-learners in the configuration file;
- *                                          Go's rules apply to it, and an empty value is none
- *     older   --experimental-max-learners  likewise, but --help does not list it
+ *     own     --heartbeat-ms               decree's name. It is used on the command line, and checked at once.
+ *     etcd    --max-learners               etcd's name. It also works as ETCD_MAX_LEARNERS, and as max-learners in the
+ *                                          configuration file. Its value has Go's syntax; an empty one counts as not given.
+ *     older   --experimental-max-learners  An earlier name in etcd. It works the same way, but --help does not list it.
  */
 #ifndef DECREE_CMD_FLAG_ROWS_H
 #define DECREE_CMD_FLAG_ROWS_H
@@ -51,16 +51,19 @@ enum flag_group { /* These are the sections of --help. The group 0 means GROUP_E
                   GROUP_ETCD
 };
 
-enum flag_sharing { /* The value 0 means that each member has its own setting. */
-                    /* The founders must agree on the setting, because it is part of the cluster's
+/* Says whether the members must share a setting. 0 means that each member may have its own
+ * value. */
+enum flag_sharing {
+    /* The founders must agree on the setting, because it is part of the cluster's
                      * identity. Later members learn it. */
-                    SHARED_BY_FOUNDERS = 1,
-                    /* Clients would notice a member with another value, so `decree member add`
-                     * prints the value in use. */
-                    SHARED_AS_USED,
-                    /* `decree member add` prints this too, but with the flag's name and text as the
-                     * user gave them. */
-                    SHARED_AS_GIVEN
+    SHARED_BY_FOUNDERS = 1,
+    /* All members should have the same value, because clients would notice a
+                     * difference. So `decree member add` prints the value in use among the new
+                     * member's flags. */
+    SHARED_AS_USED,
+    /* Like SHARED_AS_USED, but `decree member add` prints the flag exactly as
+                     * the user gave it. */
+    SHARED_AS_GIVEN
 };
 
 struct flag_row {
@@ -72,14 +75,14 @@ struct flag_row {
      * client-transport-security and peer-transport-security. older_key is a second name for the
      * key. */
     const char *client_key, *peer_key, *older_key;
-    /* If this is set, the flag counts even with --config-file. That file replaces all other flags
-     * that have etcd's names. */
+    /* Normally --config-file overrides every flag that has one of etcd's names. If this is set,
+     * the flag still counts. */
     bool wins_over_file;
     char letter; /* a short option */
 
     enum flag_kind kind;
     size_t offset; /* the offset of its field in struct settings */
-    /* For a text, this is the default when decree runs in place of etcd. */
+    /* For a flag whose value is a text, this is the default when decree runs in place of etcd. */
     const char *as_etcd;
     const char *choices; /* the allowed texts, as "a, b or c" */
     int64_t least, most; /* Numbers outside these bounds are errors. */
@@ -101,7 +104,7 @@ struct flag_row {
     const char *etcd_word, *etcd_help;
 
     const char *why_not; /* the flag has no effect, for this reason */
-    /* The flag is not just ignored but refused, unless its value is empty, off or *. */
+    /* Giving the flag is an error, unless its value is empty, "off" or "*". */
     bool is_refused;
 };
 

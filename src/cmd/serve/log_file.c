@@ -139,8 +139,8 @@ static int backup_compare(const struct dirent **left, const struct dirent **righ
     return strcmp((*right)->d_name, (*left)->d_name);
 }
 
-/* The rotated files are visited from the newest to the oldest. A file and its interrupted
- * compressed copy count once. */
+/* It visits the rotated files from the newest to the oldest. If an interrupted compression has
+ * left both a file and its .gz, they count as one. */
 void log_file_tidy(struct log_file *file)
 {
     const struct log_rotation *rules = &file->rotation;
@@ -200,10 +200,8 @@ static bool log_file_is_in_place(struct log_file *file)
     return true;
 }
 
-/*
- * The file's permissions are those that etcd uses. If the path cannot be opened again, the old file
- * stays in use.
- */
+/* A new file gets the same permissions as in etcd. If reopening the path fails, the file that is
+ * already open stays in use. */
 int log_file_open(struct log_file *file)
 {
     bool rotates = file->rotation.bytes_max != 0;

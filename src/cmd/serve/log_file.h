@@ -34,8 +34,9 @@ struct log_file {
  * a mistake it returns a static sentence, and sets the default rules. */
 const char *log_rotation_parse(const char *text, struct log_rotation *ret_rotation);
 
-/* Opens file->path, unless the open file still has that path; a tool may have moved it. It never
- * waits for the reader of a pipe. This and the next function return 0 or an errno. */
+/* Opens file->path. If a file is open already, it reopens the path only if that file was moved
+ * away, as by logrotate. It does not block on a pipe without a reader. This and the next
+ * function return 0 or an errno. */
 int log_file_open(struct log_file *file);
 
 int log_file_append(struct log_file *file, const char *line, size_t size);

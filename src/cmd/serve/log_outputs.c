@@ -34,7 +34,8 @@ struct log_output {
     uv_mutex_t mutex;
     uv_cond_t changed;
     /* The mutex guards the following fields. */
-    /* This is the queue that gets new lines, while the output's thread writes the other one. */
+    /* There are two queues. New lines go to this one, while the output's thread writes out the
+     * other. */
     char *waiting;
     size_t waiting_size;
     uint64_t dropped;
@@ -177,8 +178,9 @@ static bool output_wait(struct log_output *output, uint64_t until_ns)
            uv_cond_timedwait(&output->changed, &output->mutex, until_ns - now_ns) == 0;
 }
 
-/* Queues a line. The process may end right after an error, so for such a line the caller waits
- * briefly until it is written, unless the output is already behind. */
+/* Queues a line. For a line at the level ERROR, it also waits briefly until the line is written,
+ * because the process may end right afterwards. It does not wait if the output is already
+ * behind. */
 static void output_add(struct log_output *output, enum decree_log_level level, const char *line,
                        size_t size)
 {
@@ -306,8 +308,8 @@ static int outputs_add(struct log_outputs *outputs, const struct log_outputs_opt
     return error;
 }
 
-/* Adds one place of --log-outputs. /dev/stdout counts as stdout, because it cannot be opened if it
- * is a socket, as under systemd. */
+/* Adds one place of --log-outputs. For /dev/stdout it uses the existing standard output. Opening
+ * that path would fail if standard output is a socket, as under systemd. */
 static int outputs_take_place(struct log_outputs *outputs,
                               const struct log_outputs_options *options, const char *place)
 {

@@ -4,8 +4,8 @@
  *     any thread --> stderr: at once
  *                \-> a queue for each other place --> its thread --> stdout, systemd's journal, or a file
  *
- * A queue is bounded. So a place that is slow or full loses lines, says how many when it works again, and delays neither the
- * member nor the other places.
+ * The queues are bounded. If a place is slow or full, its lines are dropped, so it delays neither the member nor the
+ * other places. When it works again, it gets a line with the number of dropped lines.
  */
 #ifndef DECREE_CMD_LOG_OUTPUTS_H
 #define DECREE_CMD_LOG_OUTPUTS_H
@@ -40,7 +40,8 @@ struct log_outputs {
  * error, with a warning. */
 void log_outputs_open(struct log_outputs *outputs, const struct log_outputs_options *options);
 
-/* Prints the line `ready` to standard output in etcd's format, because collectors read that stream too. */
+/* Prints the line `ready` to standard output, in the format of etcd's log. Log collectors read
+ * standard output too, and expect that format. */
 void log_outputs_print_ready(const char *text);
 
 /* Closes the outputs, and waits up to a second for each to write its queue. Nobody may log

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* replica_marks.h -- the files by which --auto-join remembers that a store has begun; replica_plan.h has the reasons.
+/* replica_marks.h -- the files by which --auto-join remembers that a store has been started
+ * before; replica_plan.h explains why.
  *
- * The file "started" in a data folder has the identity of the last recovered store that has started there, as 16 hexadecimal
- * digits and a line end. It needs no checksum: with any other content, the replica only asks the others again. Earlier
- * releases ignore it. Commit 13f13093 is the first that writes it.
+ * The file "started" is in the data folder. It holds the identity of the last recovered store
+ * that has started there, as 16 hexadecimal digits and a line end. It needs no checksum, because
+ * wrong contents only make the replica ask the others again. Earlier releases ignore it. Commit
+ * 13f13093 is the first that writes it.
  *
  * The file "awaited" in a data folder has a decimal number and a line end. A restore or recovery writes it, and its store begins
  * only when so many replicas have answered, even if --replicas is lower by then. Earlier releases ignore it.

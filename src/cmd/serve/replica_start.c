@@ -126,7 +126,8 @@ static void replica_prepare_round(struct replica_round *round, const struct serv
     round->is_requester = options->settings.requests_founding;
 }
 
-/* Returns true if a replica with data has to ask the others. The start reports a folder that cannot be read. */
+/* Returns true if a replica that has data must still ask the other replicas before it starts.
+ * Returns false if the folder cannot be read, because the start will report that. */
 static bool replica_must_ask(struct replica_start *start, const char *folder)
 {
     struct store_error error = {0};
@@ -167,9 +168,10 @@ static int replica_await(const struct serve_options *options, struct replica_rou
     return error;
 }
 
-/* Checks a restored folder against the flags. A restore that was given a list of members has fixed
- * them and the token. If they are all replicas, they are ordinary founders, and *folder becomes
- * FOLDER_USED. Otherwise replica 0 must begin alone. */
+/* Checks that a folder from `snapshot restore` fits --auto-join. If the restore was given a list
+ * of members, that list and its token are binding. If the list names exactly the replicas, they
+ * start as ordinary founders, and *folder becomes FOLDER_USED. In all other cases, the folder
+ * must be that of replica 0, which begins as the only member. */
 static int replica_check_restore(struct serve_options *options, enum replica_folder *folder,
                                  char token[static SNAPSHOT_TOKEN_BYTES], char *error_text)
 {
@@ -201,8 +203,9 @@ static int replica_check_restore(struct serve_options *options, enum replica_fol
     return 0;
 }
 
-/* Makes one attempt to start the member. With a roster in its options, even an empty one, the
- * member asks no peer. With join, it founds no cluster. */
+/* Makes one attempt to start the member, after asking the other replicas if needed. It always
+ * sets options->admission, even to an empty roster, so that the start does not ask the peers
+ * again. It sets options->join unless this replica is to found the cluster. */
 static int replica_serve_once(struct serve_options *options, enum replica_folder folder,
                               struct replica_start *start, char *token, char *error_text)
 {

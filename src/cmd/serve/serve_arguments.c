@@ -254,7 +254,8 @@ void serve_arguments_parse(struct serve_flags *flags, const char *command, int a
     int error;
 
     text_arguments_warn(command, argc, argv);
-    /* Scripts search the help of etcd for its flags, so that help is complete. */
+    /* Under the name etcd, --help lists all flags, because scripts search it for the flags that
+     * etcd supports. */
     serve_fill_options(options, flags->as_etcd ? GROUP_ETCD : GROUP_DAILY);
     for (int i = 1; i < argc; i++) {
         argv[i] = with_two_dashes(argv[i]);

@@ -199,8 +199,8 @@ int setting_check(const struct serve_flags *flags, enum setting setting, char *e
 
 /* ---- taking values ---- */
 
-/* Returns advice if an editor has damaged the value, as with typographic quotes, and otherwise
- * NULL. A path that exists is meant as it is. */
+/* Returns advice if an editor seems to have damaged the value, as with typographic quotes, and
+ * otherwise NULL. A value that is the path of an existing file never counts as damaged. */
 static const char *flag_value_advice(unsigned flag, const char *value)
 {
     const struct text_lookalike *lookalike = text_lookalike_in_line(value);
@@ -274,11 +274,13 @@ void serve_flags_release(struct serve_flags *flags)
 
 /* ---- the settings ---- */
 
-/* Returns the value that takes effect, and sets *ret_note if that differs from the given one.
+/* Applies the row's limits and defaults to a given number, and returns the value that takes
+ * effect. If it replaces the number by the default or by `cap`, it sets *ret_note to the
+ * warning.
  *
- * etcd accepts a negative time too, but its versions differ in what follows: some check without a
- * pause, and some fail. Earlier releases of decree took the default, so that stays, and the log
- * says so. */
+ * A negative time gives the default, as in earlier releases of decree. etcd accepts such a time
+ * too, but there is no behaviour to copy, because its versions treat it differently.
+ */
 static int64_t setting_adjust(const struct flag_row *row, int64_t number, const char **ret_note)
 {
     if (row->kind == KIND_TIME && number < 0) {
@@ -354,8 +356,8 @@ static unsigned find_variable(const char *variable, size_t size)
     return FLAG_COUNT;
 }
 
-/* Returns true for a variable that Kubernetes sets in every pod, for each service whose name begins
- * with etcd. */
+/* Returns true for a variable that only looks like one of etcd's. Kubernetes sets variables in
+ * every pod for each service, and these begin with ETCD_ if the service's name begins with etcd. */
 static bool variable_is_of_service(const char *entry)
 {
     static const char *const patterns[] = {"*_SERVICE_HOST=*", "*_SERVICE_PORT*=*",

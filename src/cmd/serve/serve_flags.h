@@ -91,7 +91,8 @@ int64_t setting_number(const struct serve_flags *flags, enum setting setting, in
 /* Returns the error INVALID if the given value is outside the setting's bounds or choices. */
 int setting_check(const struct serve_flags *flags, enum setting setting, char *error_text);
 
-/* Returns true for --join and for --initial-cluster-state existing. A member that has data starts whatever they say. */
+/* Returns true for --join and for --initial-cluster-state existing. These flags do not matter to
+ * a member that already has data. */
 bool settings_ask_to_join(const struct settings *settings);
 
 #endif

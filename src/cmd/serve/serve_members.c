@@ -11,8 +11,8 @@
 #include "replica_start.h"
 #include "srv_members.h"
 
-/* This keeps the errors from parsing the members in the flags. They are reported only if the start
- * needs those members. */
+/* The errors from parsing the members in the flags: `listed` for the given list, and `alone` for
+ * the default of a single member. They are reported only if the start needs those members. */
 struct list_faults {
     int listed, alone;
     char listed_text[SENTENCE_BYTES], alone_text[SENTENCE_BYTES];
@@ -52,8 +52,9 @@ static int read_alone(const struct reading *reading, struct cluster_spec *cluste
     return etcd_cluster_parse(LABEL(reading, advertise_peer_urls), alone, cluster, sentence);
 }
 
-/* Returns true if the flags list members. Sample files spell out etcd's default list, which etcd
- * then treats as not given, whatever the member's name. */
+/* Returns true if the flags list members. etcd's default list, "default=http://localhost:2380",
+ * does not count if the member has another name. Sample configuration files spell that list out,
+ * and etcd treats it as not given too. */
 static bool has_list(const struct reading *reading)
 {
     const char *list = reading->values->cluster, *name = reading->values->name;
@@ -162,8 +163,9 @@ static int read_folder(struct reading *reading, struct owner_folder *folder,
 
 /* ---- the DNS ---- */
 
-/* Fails unless this member is in the DNS's SRV records, or joins the cluster. A member that joins
- * is added with its own name and the address that it advertises. */
+/* Finds this member's place among the members from the DNS's SRV records. A founder must be
+ * among them, or this fails. A member that joins need not be: its entry is made from its own
+ * name and its advertised address. */
 static int take_place_among_discovered(struct reading *reading, const struct serve_address *own)
 {
     struct serve_options *options = reading->options;

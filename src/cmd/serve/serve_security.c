@@ -70,8 +70,9 @@ static int secure_peers(struct serve_options *options, const struct serve_flags 
     return 0;
 }
 
-/* Returns true if the member is alone, and its peer addresses are on loopback. The folder is
- * checked too, because it may know other members or a new address that the flags still lack. */
+/* Returns true if the member is the only one, and its peer addresses are on loopback. It checks
+ * the data folder as well as the flags, because the folder may record members or an address that
+ * the flags lack. */
 static bool is_alone_on_loopback(const struct serve_options *options)
 {
     struct folder_members known;
@@ -87,10 +88,8 @@ static bool is_alone_on_loopback(const struct serve_options *options)
              listen_address_is_loopback(known.cluster.members[0].host)));
 }
 
-/*
- * Returns true if the member is the only one. No peer then needs its certificate, but its peer port
- * still demands TLS.
- */
+/* Returns true if the member is the only one. Such a member may start with an expired peer
+ * certificate, because no peer needs it. Its peer port still demands TLS. */
 static bool is_alone(const struct serve_options *options)
 {
     struct folder_members known;
@@ -100,10 +99,13 @@ static bool is_alone(const struct serve_options *options)
     return !options->join && options->replicas.count == 0 && options->cluster.count == 1;
 }
 
-/* Decides whether the client ports and the peer ports may start without their TLS files. That is
- * allowed only if it exposes no port: all their listening addresses have http://, and so admit
- * plaintext anyway. Without such an address the peer port demands TLS, so it must then be on
- * loopback. */
+/* Decides, for the client ports and for the peer ports, whether the member may start although
+ * their TLS files are unusable. That is allowed only if it exposes nothing new: all listening
+ * addresses of that side have http://, and so accept plaintext anyway.
+ *
+ * If no listening address for peers is given, the peer port would normally demand TLS. It may
+ * then start without TLS only if the member is alone and on loopback.
+ */
 static void find_spare_sides(struct serve_options *options, const struct serve_flags *flags)
 {
     const struct settings *given = &options->settings;
@@ -174,8 +176,9 @@ int serve_security_read(struct serve_security *security, struct serve_options *o
     find_spare_sides(options, flags);
     tls->peers.opens_expired = serve_tls_is_on(&tls->peers) && !tls->peers_are_spare &&
                                is_alone(options);
-    /* As in etcd, a peer's certificate must be for the domain of --discovery-srv. The host names
-     * came from DNS, so a public CA's certificate for one of them proves nothing. */
+    /* Without a CA file, a peer's certificate must name the domain of --discovery-srv, as in
+     * etcd. A certificate for the peer's host name would prove nothing: that name came from DNS,
+     * and anybody can get a public CA's certificate for a host of their own. */
     if (tls->peers.ca_file == NULL)
         tls->peers.server_name = security->discovered_domain;
     tls->clients.auto_hosts = tls->peers.auto_hosts = list_auto_hosts(security->auto_hosts,

@@ -39,8 +39,9 @@ static int check_name(struct reading *reading)
                          LABEL(reading, name), name);
 }
 
-/* Reads --initial-advertise-peer-urls. The members find each other by --initial-cluster, so the
- * advertised URLs should be the same as those there. */
+/* Reads --initial-advertise-peer-urls, and notes if none of these URLs matches this member's
+ * entry in --initial-cluster. They should match, because the peers connect to the address in
+ * that list. */
 static int read_advertised_peers(struct reading *reading)
 {
     struct cluster_member *self;
@@ -63,8 +64,9 @@ static int read_advertised_peers(struct reading *reading)
     return 0;
 }
 
-/* Checks the names that occur twice in --initial-cluster. A name that was copied by mistake looks
- * like a second URL. As in etcd, the member must advertise its URLs. */
+/* Checks the names that occur several times in --initial-cluster. That is how a member gets
+ * several URLs, but it may also be a name that was copied by mistake. So, as in etcd, a founder
+ * whose own name is repeated must advertise at least that many URLs. */
 static int check_repeated_names(struct reading *reading)
 {
     const struct serve_options *options = reading->options;
@@ -108,9 +110,10 @@ static int listener_rank(const struct serve_address *address, const struct clust
     return (is_loopback ? 0 : 2) + (address->port == self->port ? 1 : 0);
 }
 
-/* Chooses the main listening address for peers, and moves it from `all` to `chosen`. That is the
- * one that the peers most likely connect to. Only a failure to listen there fails the start, and
- * that address decides whether members may connect without TLS. */
+/* Chooses the main listening address for peers, and moves it from `all` to `chosen`. It picks
+ * the address that the peers most likely connect to. The main address decides whether peers may
+ * connect without TLS. The start fails if the member cannot listen there, but not if it cannot
+ * listen on another address. */
 static void listener_choose(struct serve_addresses *all, const struct cluster_member *self,
                             struct serve_addresses *chosen)
 {
@@ -179,8 +182,8 @@ static int read_peers(struct reading *reading)
 
 /* ---- client addresses, token and folder ---- */
 
-/* Reads the addresses for clients. As in etcd, --cert-file leaves etcd's default address without
- * TLS; --certs does not. */
+/* Reads the addresses for clients. When decree runs in place of etcd and no address is given,
+ * the default address uses TLS only with --certs. With --cert-file it stays plain, as in etcd. */
 static int read_clients(struct reading *reading)
 {
     struct serve_addresses *clients = &reading->options->clients;
@@ -215,8 +218,9 @@ static int read_advertised_clients(struct reading *reading)
     return 0;
 }
 
-/* Reads the cluster token. Earlier releases kept quotes and blanks in its environment variable. If
- * the data folder was made with such a token, it stays in use. */
+/* Reads the cluster token. Quotes and blanks around the value of its environment variable are
+ * removed, but earlier releases kept them. So if the data folder was made with the raw value,
+ * that value stays in use. */
 static int read_token(struct reading *reading)
 {
     bool is_variable = reading->flags->from_variable[setting_flag(reading->flags, SETTING(token))];
@@ -232,8 +236,9 @@ static int read_token(struct reading *reading)
     return 0;
 }
 
-/* Finds the data folder and its layout. Self-signed certificates are kept where etcd keeps them,
- * but those that an etcd has made are not touched. */
+/* Finds the data folder and its layout, and chooses the folder for self-signed certificates.
+ * That is the same folder as in etcd. But if etcd has used the data folder, it is decree's own
+ * subfolder, so that etcd's certificates stay untouched. */
 static int read_data(struct reading *reading)
 {
     struct serve_settings *settings = reading->settings;
@@ -343,8 +348,8 @@ static int read_retention(struct reading *reading)
     return 0;
 }
 
-/* Returns the bytes of a unit of memory. K, M, G and T count in 1024s as in Docker and systemd,
- * also with "i" or "iB"; with "B" they count in 1000s. Returns 0 for an unknown unit. */
+/* Returns the size of a unit of memory in bytes, or 0 for an unknown unit. K, Ki and KiB mean
+ * 1024, as in Docker and systemd, and KB means 1000. M, G and T work alike. */
 static double memory_unit_bytes(const char *unit)
 {
     static const char PREFIXES[] = "kKmMgGtT";
@@ -385,8 +390,9 @@ static int read_memory_limit(struct reading *reading)
     return 0;
 }
 
-/* Turns busy polling off if there are less than two CPUs, unless a flag asks for it. It would use
- * up a small CPU quota, and the kernel would then stop the member until the next period. */
+/* Turns busy polling off if there are fewer than two CPUs, unless a flag asks for it. Polling
+ * would use up a small CPU quota, and the kernel would then throttle the member until the
+ * quota's next period. */
 static int read_spin(struct reading *reading)
 {
     if (!HAS_OWN(reading, spin_us) &&

@@ -22,8 +22,8 @@ struct serve_settings {
     struct log_rotation rotation;
     /* --initial-advertise-peer-urls differs from this member's entry in --initial-cluster. */
     bool advertised_otherwise;
-    /* For each setting, this says why its flag has another effect than the user asked for, or is
-     * NULL. */
+    /* For each setting, a text that explains why the server does not do exactly what the flag
+     * asks for. It is NULL if the flag is followed as given. */
     const char *adjustments[SETTING_COUNT];
     char failpoints_host[CLUSTER_HOST_BYTES], log_host[CLUSTER_HOST_BYTES];
     /* This is the cluster token of a restored folder. If it is empty, the flags decide. */
@@ -41,14 +41,14 @@ struct serve_settings {
 int serve_settings_read(struct serve_settings *ret_settings, const struct serve_flags *flags,
                         char *sentence);
 
-/* Reads the settings again after the data of etcd are taken over, when all members have agreed on
- * the new cluster. Until then the settings have only this member. */
+/* Reads the settings again for a member that has taken over etcd's data. Call it when all
+ * members have agreed on the new cluster. Before this call, the settings list only this member. */
 int serve_settings_read_inherited(struct serve_settings *ret_settings,
                                   const struct serve_flags *flags, char *sentence);
 
-/* Makes the only member of a cluster listen for peers on localhost, if its machine lacks the
- * address that it advertises, as in a container. etcd listens there by default, so such flags work
- * with etcd. This may resolve a name. */
+/* Falls back to localhost as the listening address for peers. This happens if the member is
+ * alone in its cluster and its machine lacks the advertised address, as in a container. Such
+ * flags work with etcd, which listens on localhost by default. The call may resolve a host name. */
 void serve_settings_fall_back(struct serve_settings *settings);
 
 #endif

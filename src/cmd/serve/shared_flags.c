@@ -29,8 +29,8 @@ static void shared_append_word(char *text, const char *word, size_t size)
                       word[i]);
 }
 
-/* Appends the setting's flag, with the value that is in use. A flag whose only effect is the
- * default is left out. */
+/* Appends the setting's flag, with the value that is in use. Appends nothing if the flag only
+ * selects the default. */
 static void shared_append_used(char *text, const struct serve_flags *flags,
                                const struct settings *settings, enum setting setting)
 {

@@ -47,8 +47,9 @@ static bool member_is_advertised(const struct cluster_member *member,
     return false;
 }
 
-/* Finds this member among the SRV targets. It compares names first, and resolves them only if none
- * is equal, because the names of pods may not resolve yet. */
+/* Finds this member among the SRV targets. It first compares the host names as text, because the
+ * names of pods may not resolve yet. Only if no name matches does it resolve them and compare
+ * the addresses. */
 static int srv_find_self(const struct cluster_spec *cluster,
                          const struct serve_addresses *advertised, decree_node_id *ret_self,
                          char *sentence)
@@ -72,8 +73,9 @@ static int srv_find_self(const struct cluster_spec *cluster,
     return 0;
 }
 
-/* Turns the endpoints "scheme://target.:port" of one scheme into entries "target:port=URL," and
- * appends them to `list`. It uses small letters, because DNS may change their case. */
+/* Appends an entry "target:port=URL," to `list` for each endpoint "scheme://target.:port" whose
+ * scheme matches `has_tls`. Host names are written in lower case, because the DNS may return
+ * them in any case. */
 static void srv_list_members(const char *endpoints, bool has_tls, char *list, size_t room)
 {
     for (const char *at = endpoints; *at != '\0'; at += strspn(at, ",")) {
@@ -92,7 +94,8 @@ static void srv_list_members(const char *endpoints, bool has_tls, char *list, si
     }
 }
 
-/* A target that has both kinds of records gets the scheme that this member advertises. */
+/* A target may have SRV records for both http and https. It then gets the scheme that this
+ * member advertises. */
 int srv_members_find(const char *domain, const char *suffix,
                      const struct serve_addresses *advertised, struct cluster_spec *ret_cluster,
                      decree_node_id *ret_self, char *sentence)

@@ -4,17 +4,17 @@
  *     _etcd-server-ssl[-SUFFIX]._tcp.DOMAIN     https://TARGET:PORT
  *     _etcd-server[-SUFFIX]._tcp.DOMAIN         http://TARGET:PORT
  *
- * Founders must agree on all their names, but each knows only its own --name. So among themselves they are named
- * TARGET:PORT, and each publishes its --name for clients.
+ * All founders must use the same list of member names, but a founder does not know the --name of
+ * the others. So the founders call each other TARGET:PORT. Each publishes its --name for clients.
  */
 #ifndef DECREE_CMD_SRV_MEMBERS_H
 #define DECREE_CMD_SRV_MEMBERS_H
 
 #include "serve_options.h"
 
-/* Looks up the members in the DNS. Blocks while the resolver works. This member is the one whose
- * target has an address that it advertises; *ret_self is 0 if there is none. Errors, with a
- * sentence: IO, if there are no records; INVALID. */
+/* Looks up the members in the DNS, and blocks while the resolver works. *ret_self is set to the
+ * member whose SRV target matches an address in `advertised`, or to 0 if none matches. Errors,
+ * with a message in `sentence`: IO, if there are no records; INVALID. */
 int srv_members_find(const char *domain, const char *suffix,
                      const struct serve_addresses *advertised, struct cluster_spec *ret_cluster,
                      decree_node_id *ret_self, char *sentence);

@@ -67,8 +67,8 @@ static int read_certs_folder(const char *path, enum tls_side side, struct tls_fo
         return tls_folder_member(folder, path, NULL, settings, error_text);
     error = tls_folder_member(folder, path, settings, NULL, error_text);
     settings->client_cert_auth = given.client_cert_auth;
-    /* Without client_cert_auth, the CA of --certs is dropped, because a CA alone would still demand
-     * client certificates. */
+    /* A CA file makes the port demand client certificates. So if client_cert_auth is off, drop
+     * the CA that --certs has supplied. */
     if (!given.client_cert_auth && given.ca_file == NULL) {
         settings->ca_file = NULL;
         settings->crl_file = given.crl_file;
@@ -161,9 +161,9 @@ static int check_rules_apply(const struct serve_flags *flags, enum tls_side side
     return 0;
 }
 
-/* Fails if the configuration file or an environment variable switches client certificates off,
- * although --certs demands them. Only the command line may do that, because sample files spell out
- * etcd's default, false. */
+/* --certs demands client certificates. This fails if the configuration file or an environment
+ * variable switches that demand off. Such a setting may be unintended, because sample files
+ * spell out etcd's default, false. Only the command line may switch the demand off. */
 static int check_certs_demand(const struct serve_flags *flags, char *error_text)
 {
     bool is_variable = flags->from_variable[setting_flag(flags, SETTING(cert_auth))];

@@ -183,10 +183,10 @@ static void write_drawing(const struct sim_arguments *arguments, const struct si
     }
 }
 
-/* Handles the signal after the code under test has failed an assertion, crashed, or used up the CPU
- * time of a replay. It prints which run that was, with calls that are safe in a signal handler.
- * Writing the diagram of --svg is not safe, so it comes last: another signal ends the process at
- * once. */
+/* Handles the signal that arrives when the code under test fails an assertion, crashes, or uses
+ * up the CPU time of a replay. It first prints which run has failed, using only
+ * async-signal-safe calls. Writing the diagram of --svg is not signal-safe, so that comes last.
+ * If it raises another signal, the process ends at once. */
 static void on_fatal_signal(int number)
 {
     bool is_json = fatal_json[0] != '\0';

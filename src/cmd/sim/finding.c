@@ -156,7 +156,8 @@ static int finding_read_choice(const struct finding *finding, const char *path, 
     if (problem != NULL)
         return sentence_fail(error_text, DECREE_INVALID, "%.512s: wrong options: %s", path,
                              problem);
-    /* The name points into the file's text, so replace it by the static one. */
+    /* The scenario's name points into the text that was parsed. Replace it with the same name
+     * from the static table of scenarios. */
     if (choice->scenario != NULL)
         choice->scenario = sim_choice_scenario(choice)->name;
     return 0;

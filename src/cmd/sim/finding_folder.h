@@ -2,9 +2,9 @@
 /* finding_folder.h -- the folder in which `decree sim --forever` keeps its failed runs
  * ("findings"), as GROUP-SEED-HASH.txt.
  *
- * GROUP is the checker that has failed, or a single assertion. Each group has a limit of its own,
- * so a frequent failure leaves room for a rare one. HASH is a hash of the run's options. Several
- * processes may share a folder.
+ * GROUP names the checker or the assertion that has failed. HASH is a hash of the run's options.
+ * The number of files is limited for each group, so a frequent failure leaves room for a rare
+ * one. Several processes may share a folder.
  */
 #ifndef DECREE_CMD_FINDING_FOLDER_H
 #define DECREE_CMD_FINDING_FOLDER_H

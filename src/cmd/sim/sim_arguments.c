@@ -256,7 +256,9 @@ static error_t sim_parse_option(int key, char *argument, struct argp_state *stat
     }
 }
 
-/* Lists the fixed options, those of the features, and one for each knob. `names` gets the knobs' names with dashes. */
+/* Fills `options` with the fixed options, one for each feature, and one for each setting of the
+ * simulation ("knob"). `names` stores the option names of the knobs, which have dashes in place
+ * of underscores. */
 static void build_options(struct argp_option *options, char (*names)[32])
 {
     size_t count, next = FIXED_COUNT;

@@ -44,9 +44,9 @@ static uint64_t soak_now_ns(void)
     return (uint64_t)now.tv_sec * SIM_SECOND + (uint64_t)now.tv_nsec;
 }
 
-/* Blocks the signals that end a soak, and returns a descriptor that reports them. Workers inherit
- * the blocked signals, so a Ctrl-C for the whole group is no crash. A signal that is ignored, as
- * under nohup, stays ignored. */
+/* Blocks the signals that end a soak, and returns a descriptor that reports them. The workers
+ * inherit the signal mask. So a Ctrl-C, which reaches the whole process group, does not kill
+ * them and is not taken for a crash. A signal that is ignored, as under nohup, stays ignored. */
 static int soak_open_signals(void)
 {
     static const int numbers[] = {SIGINT, SIGTERM, SIGHUP};

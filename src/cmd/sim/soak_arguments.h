@@ -6,8 +6,8 @@
 
 #include <argp.h>
 
-/* This is a child of the parser in sim_arguments.c, with the same input. It completes the struct
- * soak_plan for --forever. */
+/* The argp parser for the options of --forever. It is a child of the parser in sim_arguments.c,
+ * and gets the same `input` pointer. With --forever, it completes the struct soak_plan. */
 extern const struct argp soak_argp;
 
 #endif

@@ -70,8 +70,8 @@ unsigned soak_kinds_default(const struct sim_choice *choice)
         return 1u << SOAK_SCENARIOS;
     if (choice->registers)
         return 1u << SOAK_REGISTERS;
-    /* Scenarios run only without further options, because each expects the results of its own
-     * settings. */
+    /* Scenarios are left out if the command line sets any option of the simulation. A scenario's
+     * expected results hold only for its own settings. */
     return MAIN_KINDS | (soak_has_knob(choice, "wire") ? 0 : 1u << SOAK_WIRES) |
            (soak_has_knobs(choice) ? 0 : 1u << SOAK_SCENARIOS);
 }
@@ -118,9 +118,10 @@ static void soak_add_knob(struct sim_choice *choice, const char *name, uint64_t 
         (void)sim_override(&choice->overrides, sim_knob_index(name), text);
 }
 
-/* Chooses at random whether the run reuses the journal's segments, and whether it uses streams (the
- * option `exchange`). A real server does both, but otherwise only runs with --etcd choose them.
- * Streams need a roster, so they are left out if the command line has set `roster` or `members`. */
+/* Chooses at random whether the run reuses the journal's segments, and whether it uses streams
+ * (the option `exchange`). A real server does both. Without this function, only runs with --etcd
+ * would test them. Streams need a roster, so they are left out if the command line has set
+ * `roster` or `members`. */
 static void soak_draw_storage(struct sim_choice *choice)
 {
     struct prng prng;

@@ -1,19 +1,21 @@
 /* SPDX-License-Identifier: MIT */
-/* soak_plan.h -- the runs of `decree sim --forever` (a "soak"). Each seed of a range runs once in
- * each selected kind of simulation.
+/* soak_plan.h -- the runs of `decree sim --forever` (a "soak"). Each seed of a range runs once
+ * in each selected kind of simulation.
  *
- * Scenarios, and runs with other message encodings (--wire), are several times slower. If the log,
- * the registers or etcd are selected too, the slow kinds run only for the multiples of
- * SOAK_RARE_STEP. The runs of a seed depend on nothing but the seed and the options, so a range
- * that is continued in parts has the same runs.
+ * The kinds for the log, the registers and etcd are fast. Scenarios, and runs with other message
+ * encodings (--wire), are several times slower. If a fast kind is selected too, the slow kinds
+ * run only for seeds that are multiples of SOAK_RARE_STEP.
+ *
+ * The runs of a seed depend only on the seed and the options. So splitting a range of seeds over
+ * several soaks does not change the runs.
  */
 #ifndef DECREE_CMD_SOAK_PLAN_H
 #define DECREE_CMD_SOAK_PLAN_H
 
 #include "sim_choice.h"
 
-/* Slow kinds run only for seeds that are multiples of this. It is odd, because the scenario
- * damaged_records uses each bit of its seed. */
+/* Slow kinds run only for seeds that are multiples of this. The number is odd so that every bit
+ * of those seeds varies, which the scenario damaged_records needs. */
 #define SOAK_RARE_STEP 17u
 /* This is the highest seed. The one after it still fits into a signed 64-bit number in JSON. */
 #define SOAK_SEED_MAX ((uint64_t)INT64_MAX - 1)
@@ -56,9 +58,9 @@ unsigned soak_plan_next_kind(const struct soak_plan *plan, uint64_t seed, unsign
 
 struct sim_choice soak_plan_choice(const struct soak_plan *plan, uint64_t seed, unsigned kind);
 
-/* Checks that the plan can run, because the user's options may contradict the random settings of a
- * seed. Returns NULL if some of the first runs are possible, or else the reason against one of
- * them. */
+/* Checks that the plan can run: the user's options may contradict the random settings of a seed.
+ * It checks the first few seeds. Returns NULL if at least one of them can run, and otherwise the
+ * reason why the last of them cannot. */
 const char *soak_plan_check(const struct soak_plan *plan);
 
 #endif

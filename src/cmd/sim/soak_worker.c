@@ -137,7 +137,8 @@ int soak_worker_ask(struct soak_worker *worker, const struct soak_plan *plan)
     assert(worker->kind != 0);
     if (error != 0)
         return error;
-    /* The socket of a dead process is readable, so soak_worker_take() reports that case. */
+    /* EPIPE and ECONNRESET mean that the worker has died, which is no error here. Its socket is
+     * then readable, and soak_worker_take() reports the death. */
     if (send(worker->socket, &request, sizeof(request), MSG_NOSIGNAL) < 0 && errno != EPIPE &&
         errno != ECONNRESET)
         return -errno;

@@ -30,8 +30,9 @@ enum soak_outcome {
     SOAK_RUN_KILLED /* The process was killed from outside, so the run must be repeated. */
 };
 
-/* Begins the run of the worker's seed and kind, which must be possible. Starts a process if necessary, which
- * inherits the blocked signals. Returns 0 or a negative errno. */
+/* Asks the worker to begin the run that worker->seed and worker->kind describe. The options of
+ * that run must be valid. If the worker has no process, this starts one, which inherits the
+ * signal mask. Returns 0 or a negative errno. */
 int soak_worker_ask(struct soak_worker *worker, const struct soak_plan *plan);
 
 /* Waits for the end of the worker's run, and returns its outcome. A run that is killed twice counts

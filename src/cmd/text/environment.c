@@ -66,8 +66,8 @@ static const char *environment_find(const char *wanted)
     return value != NULL ? value : "";
 }
 
-/* Returns true if the text is a comment of one line. If further lines follow, all of it stays in
- * the value, so that its reader can report them. */
+/* Returns true if the text is a # comment with no further lines after it. A text with further
+ * lines stays in the variable's value, so that the code which parses the value can report them. */
 static bool environment_is_comment(const char *text)
 {
     return text[0] == '#' && *text_skip_blanks(text + strcspn(text, "\r\n")) == '\0';
@@ -92,8 +92,8 @@ static bool environment_is_in_path(const char *value, const char *place)
     return snprintf(path, sizeof(path), "%.*s", size, value) < PATH_MAX && access(path, F_OK) == 0;
 }
 
-/* Returns the end of the value, before any comment. A comment needs a blank on both sides of its #,
- * because a shell may have removed the quotes of "disk #2". */
+/* Returns the end of the value, before any comment. A # begins a comment only if it has a blank
+ * on both sides. So the value "disk #2" stays whole, even if a shell has removed its quotes. */
 static const char *environment_value_end(const char *value)
 {
     const char *at = value;

@@ -244,11 +244,9 @@ static error_t watch_parse_option(int key, char *argument, struct argp_state *st
     }
 }
 
-/*
- * Parses the words of a watch. The program's words begin after the first "--", which is
- * overwritten. The process exits after a mistake, as usual with argp. `line` is 0 for the command
- * line.
- */
+/* Parses the arguments of one watch. The arguments after the first "--" are the user's program,
+ * and that "--" is overwritten with NULL. A usage error exits the process, as usual with argp.
+ * `line` is the number of the input line, or 0 for the command line. */
 static void watch_task_parse(struct watch_task *task, unsigned line, int argc, char **argv)
 {
     static const struct argp_child children[] = {
@@ -326,7 +324,8 @@ static bool on_response(void *context, const Etcdserverpb__WatchResponse *respon
     for (size_t i = 0; i < response->n_events && work->task->program != NULL; i++)
         if (work->status == EXIT_OK)
             work->status = watch_program_run(work->task->program, response->events[i], revision);
-    if (work->status != EXIT_OK && etcdctl_is_name()) /* ends the other watches too */
+    /* Under the name etcdctl, a failure ends the other watches too. */
+    if (work->status != EXIT_OK && etcdctl_is_name())
         _Exit(work->status);
     work->is_canceled = response->canceled;
     pthread_mutex_unlock(&output);
@@ -430,8 +429,9 @@ static int watch_lines_report(const struct lines *lines, const char *problem, in
     return command_fail(status, "decree watch: line %u: %s\n", lines->input.number, problem);
 }
 
-/* Reports a wrong line, and returns the exit status for it. A typing mistake at a terminal leaves
- * the other watches running. */
+/* Reports a wrong line of input, and returns the exit status for it. At a terminal, and under
+ * the name etcdctl, that status is EXIT_OK, so a typing mistake leaves the other watches
+ * running. */
 static int watch_lines_refuse(const struct lines *lines, const char *problem)
 {
     return watch_lines_report(lines, problem,
