@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* feature_list.h -- the features of the program. No other file outside a feature's folder may name one.
+/* feature_list.h -- the features of the program. Outside a feature's own folder, only this file
+ * may name the feature.
  *
- * The files beside this one turn its lists into tables, one file for each layer. So a test of the store links no server.
+ * The files features_of_*.c turn these lists into tables. Each layer of the program has such a
+ * file of its own, so that a test of the store, for example, need not link the server.
  */
 #ifndef DECREE_FEATURES_FEATURE_LIST_H
 #define DECREE_FEATURES_FEATURE_LIST_H
@@ -17,7 +19,8 @@
 /* These features add to the services; see service_feature.h. */
 #define SERVICE_FEATURES(X) X(migration_services) X(insight_services)
 
-/* All rows of methods, in the order of the metrics and of reflection. method_table.h has those of the kernel. */
+/* The rows of all methods. Metrics and reflection list the methods in this order. The rows that
+ * belong to no feature are in method_table.h. */
 #define ALL_METHODS(...)           \
     ETCD_METHODS(__VA_ARGS__)      \
     BACKUP_METHODS(__VA_ARGS__)    \

@@ -71,8 +71,9 @@ static void cluster_match_without_root(const struct backup_folder *folder, struc
         match->doubt = NEEDS_ROOT;
 }
 
-/* Checks that the cluster has the backup's history. A test restore reads the newest files again, so it gets its own struct
- * backup_folder. */
+/* Checks that the cluster has the backup's history. That may need a test restore, which reads
+ * the newest files again. The restore gets a struct backup_folder of its own, so that `folder`
+ * stays unchanged. */
 static void cluster_match_history(const struct backup_folder *folder, struct client *client,
                                   uint64_t id, struct cluster_match *match)
 {

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* backup_cluster.h -- finds out whether a running cluster is the one that a backup has followed last.
+/* backup_cluster.h -- finds out whether a running cluster is the one that a backup has followed
+ * last.
  *
- * The cluster's id is not enough, because clusters with the same flags have the same one. So the
- * member compares its own history with the digest at the backup's end (backup_proof.h). It does
- * that only for root. For other users, a running follower must be at the cluster's present
- * revision.
+ * The cluster's id is not enough, because clusters that were started with the same flags have
+ * the same id. So a member of the cluster is asked to compare its own history with the digest at
+ * the backup's end (backup_proof.h).
+ *
+ * Only root may ask for that. For any other user, the cluster is accepted if a follower is
+ * running, and the backup is at the cluster's current revision.
  */
 #ifndef DECREE_CMD_BACKUP_CLUSTER_H
 #define DECREE_CMD_BACKUP_CLUSTER_H
@@ -20,7 +23,8 @@ struct cluster_match {
      * print after the server's name. */
     const char *doubt;
 
-    /* This is the backup's cluster, and the backup has reached the revision that the cluster had at the call. */
+    /* True if this is the backup's cluster, and the backup has reached the revision that the
+     * cluster had when backup_match_cluster() was called. */
     bool is_up_to_date;
 };
 

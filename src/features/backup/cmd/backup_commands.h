@@ -30,12 +30,11 @@ int backup_verify(const struct backup_arguments *arguments);
 int backup_undo(const struct backup_arguments *arguments);
 int backup_export(const struct backup_arguments *arguments);
 
-/*
- * Lets a backup's folder be used in place of a snapshot file. If *file is such a folder, or `to` is
- * not NULL, this writes the snapshot of that moment to a nameless file in the folder `scratch`. It
- * then sets *file to a path that opens this file while the process lives. Returns 0, or an error
- * with a sentence.
- */
+/* Lets a backup's folder be used in place of a snapshot file. It acts only if *file is such a
+ * folder, or if `to` is not NULL. It then builds a snapshot of the moment `to`, or of the latest
+ * moment, as a nameless file in the folder `scratch`. *file is set to a path that opens this
+ * snapshot for as long as the process lives. Returns 0, or an error with a message in
+ * `sentence`. */
 int backup_replace_folder(const char **file, const char *to, const char *scratch, char *sentence);
 
 #endif

@@ -281,8 +281,9 @@ int backup_folder_read_newest(struct backup_folder *folder)
     return error;
 }
 
-/* Checks that the folder has a sound end mark. Only a follower of release 0.3.0 writes no mark. It writes no digests
- * either, so a missing mark is an error if the last frame has a digest. */
+/* Checks that the folder has an intact end mark. A missing mark is accepted only if a follower
+ * of release 0.3.0, which writes none, has written the backup. Such a backup is recognized by
+ * its last frame, which has no digest. */
 static int folder_check_mark(struct backup_folder *folder, const struct backup_place *end)
 {
     struct backup_path path = backup_path(folder->path, 0, MARK_ENDING);
@@ -340,7 +341,8 @@ bool backup_folder_has_mark(const struct backup_folder *folder)
     return folder_read_mark(folder, &mark) == 0;
 }
 
-/* Only a new mark file is synced, because the end mark may lag behind the changes. */
+/* The file is synced only when it is created. Later writes need no sync, because the end mark
+ * may lag behind the changes. */
 bool backup_folder_write_mark(const struct backup_folder *folder, const struct backup_mark *mark)
 {
     int file = open(backup_path(folder->path, 0, MARK_ENDING).text, O_WRONLY | O_CREAT | O_CLOEXEC,

@@ -24,8 +24,8 @@ struct backup_folder {
     uint64_t *snapshots; /* These are the numbers of the snapshot files, in any order. */
     size_t snapshot_count, snapshot_room;
     uint64_t last_snapshot; /* the highest number of a snapshot file; 0: none */
-    /* The end mark (backup_file.h) says how far the changes reach at least. It is read before the
-     * files are listed. */
+    /* The end mark (backup_file.h): a position that the files of changes must reach, unless some
+     * are lost. It is read before the files are listed. */
     struct backup_mark mark;
     int mark_fault; /* The result of reading the mark is 0, an errno, or BACKUP_WRONG. */
     struct backup_moments moments;
@@ -56,18 +56,17 @@ int backup_folder_read_newest(struct backup_folder *folder);
  * already. */
 int backup_folder_read_between(struct backup_folder *folder, uint64_t first, uint64_t last);
 
-/*
- * Checks that the folder still has its newest changes, and that `latest` is the last of them. The
- * caller must have read up to the last file. Errors: CORRUPT; IO; NOT_FOUND if the follower has
- * begun a new chain, and has no full snapshot yet.
- */
+/* Checks that the folder has not lost its newest changes, and that `latest` is the last moment
+ * in them. The caller must have read up to the last file. Errors: CORRUPT; IO; NOT_FOUND if the
+ * follower has begun a new chain, and has no full snapshot yet. */
 int backup_folder_check_end(struct backup_folder *folder, const struct backup_moment *latest);
 
 /* Returns the highest number that a file of the folder has, or has had. */
 uint64_t backup_folder_last_number(const struct backup_folder *folder);
 
-/* These open and close a file of changes. The reader needs a close after an error too. The close returns `error`, or else
- * IO if a read has failed. */
+/* These open and close a file of changes. The reader must be closed even after an error. The
+ * function that closes returns its argument `error` if that is not 0, and otherwise IO if a read
+ * has failed. */
 int backup_folder_open_file(struct backup_folder *folder, uint64_t number,
                             struct backup_reader *ret_reader);
 int backup_folder_close_file(struct backup_folder *folder, uint64_t number,

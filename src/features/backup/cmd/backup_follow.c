@@ -1,13 +1,18 @@
 /* SPDX-License-Identifier: MIT */
-/* backup_follow.c -- decree backup --follow: appends each message of decree.v1.Backup to the newest file as a frame.
+/* backup_follow.c -- decree backup --follow: appends each message of decree.v1.Backup to the
+ * newest file as a frame.
  *
- * Once a second, a message is marked as checked: a quorum has confirmed it. All decisions are made then: the file is
- * synced, a full snapshot is begun or confirmed, and the next file is begun. When a stream ends, the file is cut back to
- * its last whole frame, or after an error of the disk to its last synced one. The next stream continues from there.
+ * Once a second, the member marks a message as "checked": a quorum has confirmed that the backup
+ * is up to date with it. At each such message the follower syncs the file. It then also begins
+ * or confirms a full snapshot, or begins the next file, if that is due.
  *
- * A stream may come from another history. So the follower sends the digest of its last whole frame, and takes only a
- * stream whose member confirms it. If a member cannot tell, its stream is ended at the first message, and backup_proof.h
- * decides.
+ * When a stream ends, the file is truncated to its last whole frame. After a disk error, it is
+ * truncated to its last synced frame. The next stream continues from there.
+ *
+ * That stream may reach a member whose history differs from the backup's. So the follower sends
+ * the digest of its last whole frame, and accepts the stream only if the member confirms the
+ * digest. If the member cannot check it, the follower ends the stream at the first message, and
+ * proves the history as backup_proof.h describes.
  */
 #include <assert.h>
 #include <errno.h>
@@ -41,7 +46,8 @@
  * failure, up to FULL_RETRY_MS_MAX. */
 #define FULL_RETRY_MS_MIN 2000
 #define FULL_RETRY_MS_MAX 300000
-/* The size of the changes can trigger a new full snapshot only from this many bytes on. */
+/* A new full snapshot is due when the changes have grown larger than the last snapshot, but only
+ * if they also exceed this size. */
 #define CHANGES_BYTES_MIN ((uint64_t)64 << 20)
 /* A repeated error is logged at most once in this time. */
 #define REPEAT_MS 60000
@@ -79,20 +85,23 @@ struct follower {
 
     enum doubt doubt;
     int64_t member_compacted; /* With DOUBT_DIGEST, this is the member's compacted revision. */
-    /* The member has proved on the connection with this number that it has the backup's history.
-     * That matters only for a member that cannot compare digests. */
+    /* The number of the connection on which the member has proved that it has the backup's
+     * history. It is used only for a member that cannot compare digests. */
     uint64_t proven_connection;
 
     struct full_job job;
-    /* The snapshot that `job` takes is known to share the backup's history only up to this
-     * revision. */
+    /* The snapshot that `job` is taking is accepted only up to this revision. When a stream
+     * ends, this drops to the last revision received, because later ones may belong to another
+     * history. */
     int64_t job_revision_max;
-    /* This is the newest snapshot. It belongs to the newest file if their numbers match. */
+    /* The newest snapshot. If base.file equals `number`, the newest file of changes has its
+     * snapshot already. */
     struct backup_base base;
     /* the oldest revision that the current chain of files can restore; 0: none yet */
     int64_t first_revision;
     int64_t copy_ms; /* the time of the newest moment that can be restored; 0: none */
-    /* The member's clock plus this offset is an upper bound of the local monotonic clock. */
+    /* The local monotonic clock minus the member's clock, as measured by the quickest message;
+     * see follower_time_of(). */
     int64_t clock_offset_ms;
     bool has_message, is_announced, has_ever_followed, has_told_refusal, has_retention, has_scrub;
     /* These are times of the monotonic clock, except for the interval full_retry_ms. */
@@ -201,8 +210,9 @@ static void follower_mark(struct follower *follower)
 
 /* ---- files that rot, or that somebody else deletes, cuts or replaces ---- */
 
-/* Returns the number of a file of changes that a restore needs, and that is not as it was written; 0: there is none. An error
- * other than a missing file is no loss. */
+/* Looks for a file of changes that a restore needs, and that somebody has deleted, replaced or
+ * truncated. Returns its number, or 0 if there is none. A file that cannot be examined for
+ * another reason does not count as lost. */
 static uint64_t follower_find_loss(const struct follower *follower)
 {
     struct stat named, opened;
@@ -220,8 +230,9 @@ static uint64_t follower_find_loss(const struct follower *follower)
     return 0;
 }
 
-/* Checks that nobody has deleted, replaced or truncated the files of changes. This comes before a
- * write, which would hide a truncation. Returns false if a new chain of files must begin. */
+/* Checks that nobody has deleted, replaced or truncated the files of changes. Call it before
+ * each write, because a write would restore the size of a truncated file and so hide the loss.
+ * Returns false if a new chain of files must begin. */
 static bool follower_has_its_changes(struct follower *follower)
 {
     struct backup_folder *folder = &follower->folder;
@@ -264,8 +275,8 @@ static void follower_check_snapshot(struct follower *follower)
 
 /* ---- the end of a stream, and of a chain ---- */
 
-/* Truncates the file to its last whole frame. After a failed sync nobody knows what the disk has, so it then goes back to
- * the last synced frame. */
+/* Truncates the file to its last whole frame. After a disk error it truncates to the last synced
+ * frame instead, because it is unknown what has reached the disk since. */
 static bool follower_cut_back(struct follower *follower)
 {
     struct stat found;
@@ -325,10 +336,13 @@ static void follower_begin_full(struct follower *follower)
         follower_postpone_full(follower);
 }
 
-/* Writes the frame that makes a finished snapshot part of the backup. It repeats the position of
- * `frame`, which must be whole (BACKUP_WHOLE). A digest proves the history only up to its own
- * revision. So the snapshot is confirmed only when the changes have reached its revision, and only
- * if no stream has ended before that. */
+/* Confirms a finished snapshot: writes the frame that makes it part of the backup. The new frame
+ * has the same position as `frame`, which must have BACKUP_WHOLE.
+ *
+ * The snapshot is checked against the digest of that position, which proves the history only up
+ * to its revision. So the confirmation waits until the changes have reached the snapshot's
+ * revision. If a stream has ended before they did, the snapshot is discarded.
+ */
 static bool follower_name_full(struct follower *follower, struct backup_frame frame)
 {
     const struct backup_full *full = &follower->job.full;
@@ -364,8 +378,9 @@ static bool follower_name_full(struct follower *follower, struct backup_frame fr
     return true;
 }
 
-/* Returns true if a new full snapshot is due. An extra one does no harm, so either the wall clock or the monotonic clock
- * may say so, and a date that has gone back counts too. */
+/* Returns true if a new full snapshot is due, because the changes are large or the interval has
+ * passed. The interval may have passed by the wall clock or by the monotonic clock, and a jump
+ * of the wall clock backwards counts too. That may cause an extra snapshot, which does no harm. */
 static bool follower_is_full_due(const struct follower *follower)
 {
     int64_t every_ms = follower->arguments->full_every_ms;
@@ -379,11 +394,10 @@ static bool follower_is_full_due(const struct follower *follower)
 
 /* ---- messages ---- */
 
-/*
- * Returns the time at which the member has made the message, by the local clock. The quickest
- * message so far gives the offset between the clocks, so a pause of this process shifts no change
- * to a later time. The offset may grow by 1 ms a second, because clocks drift.
- */
+/* Returns the time at which the member made the message, by the local wall clock. The time of
+ * arrival would be too late if this process was paused. So the message's own timestamp is
+ * converted, with the offset between the two clocks. That offset is taken from the quickest
+ * message so far. It may grow by 1 ms a second, because clocks drift. */
 static int64_t follower_time_of(struct follower *follower, const Decree__V1__BackupChanges *changes)
 {
     int64_t offset_ms = backup_steady_ms() - (int64_t)(changes->clock_ms & (UINT64_MAX >> 2)),
@@ -412,8 +426,8 @@ static void follower_report(struct follower *follower)
                backup_age_text(backup_now_ms() - follower->copy_ms).text, follower->whole.revision);
 }
 
-/* Does the follower's periodic work. It is called about once a second, for each frame which says
- * that a quorum has confirmed that the backup is up to date. Returns false to end the stream. */
+/* Does the follower's periodic work. It is called for each frame with BACKUP_CHECKED, which is
+ * about once a second. Returns false to end the stream. */
 static bool follower_on_check(struct follower *follower, const struct backup_frame *frame)
 {
     if (!follower_sync(follower) || !follower_is_sound(follower) ||
@@ -498,7 +512,8 @@ static bool is_refusal(enum grpc_status code)
            code == GRPC_INVALID_ARGUMENT || code == GRPC_UNIMPLEMENTED;
 }
 
-/* Logs the server's error. The first refusal is logged at once, even just after another error, because it needs the operator. */
+/* Logs the server's error. Repeated errors are normally suppressed for a while. But the first
+ * refusal, such as "permission denied", is logged at once, because the operator must act. */
 static void follower_complain_of_server(struct follower *follower, enum grpc_status code)
 {
     if (is_refusal(code) && !follower->has_told_refusal) {
@@ -590,14 +605,17 @@ static unsigned follower_recover(struct follower *follower, enum grpc_status cod
         follower_begin_anew(follower, reason);
         return 0;
     }
+    /* The follower has ended the stream itself, to begin the next file or because it has lost
+     * the lock. */
     if (code == GRPC_CANCELLED && follower->has_message)
-        return follower->file < 0 ? 0 : pause_ms; /* the next file begins, or the lock is lost */
+        return follower->file < 0 ? 0 : pause_ms;
     follower_complain_of_server(follower, code);
     return pause_ms;
 }
 
-/* Locks the folder, and retries until that works. The folder may be deleted at any time, and another follower may lock the
- * new one. This process then ends at once. */
+/* Locks the folder, and retries until that works. If another follower holds the lock, this
+ * process exits at once. That can happen at any time, if the folder is deleted and another
+ * follower creates it again. */
 static void follower_await_lock(struct follower *follower)
 {
     int error;
@@ -611,8 +629,8 @@ static void follower_await_lock(struct follower *follower)
     }
 }
 
-/* Follows the cluster, one stream after another. After the first success it retries after every error. Until then, it ends
- * if all servers refuse it. */
+/* Follows the cluster, one stream after another. It gives up only if all servers refuse it
+ * before it has ever received a message. Every other error is retried. */
 static int follower_run(struct follower *follower)
 {
     size_t servers = client_endpoint_count(follower->client), failures = 0, refusals = 0;

@@ -115,9 +115,10 @@ bool full_job_start(struct full_job *job, const struct client_settings *settings
     return job->is_running;
 }
 
-/* Checks that the snapshot belongs to the backup's history, because one address may lead to two
- * clusters with the same id. The server that has sent the snapshot must have that history up to
- * `end`. A member of release 0.3.0 cannot tell. */
+/* Checks that the snapshot belongs to the backup's history. The cluster id is not enough,
+ * because one address may lead to two clusters with the same id. So the server that has sent the
+ * snapshot is asked whether it has the backup's history up to `end`. A member of release 0.3.0
+ * cannot answer that, and its snapshot is accepted. */
 static const char *full_check_history(struct full_job *job, const struct backup_place *end)
 {
     struct history_answer answer;

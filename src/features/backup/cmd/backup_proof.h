@@ -1,13 +1,19 @@
 /* SPDX-License-Identifier: MIT */
-/* backup_proof.h -- proves that a member has a backup's history: by the digest of its last frame, or else by a test restore.
+/* backup_proof.h -- proves that a member has a backup's history: by the digest of the backup's last
+ * frame, or else by a test restore.
  *
- * Usually the follower sends that digest (history_digest.h), and the member compares it with its own. This fails in two cases:
+ * Usually the follower sends that digest (history_digest.h), and the member compares it with its own.
+ * That is not possible in these cases:
  *
- *   - The frame is of release 0.3.0 and has no digest, or the member has been loaded after a compaction that the frame lacks. The
- *     follower then computes the digest for the member's compaction from its own files, and sends that.
- *   - The member runs release 0.3.0. The follower then compares the hash of its restored store with the member's HashKV.
+ *   1. The frame is from release 0.3.0, and has no digest.
+ *   2. The frame is from before a compaction, and the member has loaded its store since that compaction.
+ *      It then cannot compute the digest of the uncompacted history.
+ *   3. The member runs release 0.3.0.
  *
- * `end` is the last whole frame that the follower has written.
+ * In cases 1 and 2, the follower restores its own files, compacts them as the member has, and sends the
+ * digest of the result. In case 3, it compares the hash of the restored store with the member's HashKV.
+ *
+ * In the functions below, `end` is the last whole frame that the follower has written.
  */
 #ifndef DECREE_CMD_BACKUP_PROOF_H
 #define DECREE_CMD_BACKUP_PROOF_H
@@ -49,10 +55,8 @@ enum proof_result {
     PROOF_UNANSWERED
 };
 
-/*
- * Compares the hash of the restored backup with that of the server that has answered the client
- * last. *ret_code is the status of that call, if the result is PROOF_UNANSWERED.
- */
+/* Compares the hash of the restored backup with the hash of the server that the client has used
+ * last. If the result is PROOF_UNANSWERED, *ret_code is the status of the failed call. */
 enum proof_result backup_compare_hashes(struct backup_folder *folder,
                                         const struct backup_place *end, struct client *client,
                                         enum grpc_status *ret_code);

@@ -16,7 +16,8 @@
 #define LOOK_MS_MIN 500
 /* The thread scans the folder again after this time at the latest. */
 #define LOOK_MS_MAX 10000
-/* The thread retries this long after an error that says nothing about a file's contents. */
+/* After an error that does not mean damage, such as a failed read, the thread retries this much
+ * later. */
 #define UNREAD_RETRY_MS 60000
 /* A snapshot that has failed its test restore is tested again after this time. */
 #define RETRY_MS 3600000
@@ -35,8 +36,10 @@ struct retention {
     size_t count;
 };
 
-/* Returns the time from which the files before this snapshot may be deleted. A snapshot that is new, or was taken again,
- * starts with the age 0. Older ones get their ages from the first scan of the folder. */
+/* Returns the time from which the files before this snapshot may be deleted. A snapshot that the
+ * thread already knows keeps its time. Snapshots that existed at the start get their age from
+ * the first scan of the folder. One that appears later, or was taken again, starts with the age
+ * 0. */
 static int64_t retention_due_ms(const struct retention *retention, const struct aged_snapshot *seen)
 {
     const struct backup_moments *moments = &retention->folder.moments;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* backup_scrub.c -- see backup_scrub.h. Each read first drops the file from the page cache, which would hide rot on the disk. */
+/* backup_scrub.c -- see backup_scrub.h. Before a file is read, it is dropped from the page
+ * cache, because cached pages would hide damage on the disk. */
 #include "backup_scrub.h"
 
 #include <errno.h>
@@ -82,8 +83,8 @@ static int scrub_snapshot(struct scrubber *scrubber, const char *path)
     return fault;
 }
 
-/* Checks a file of changes. `next` is the header of the file that follows, or all zero. It shows whether this file has
- * lost its end. */
+/* Checks a file of changes. `next` is the header of the following file, or all zero. That header
+ * has this file's last checksum, and so reveals if this file has lost its end. */
 static int scrub_changes(struct backup_folder *folder, uint64_t number,
                          const struct backup_header *next, struct backup_header *ret_header)
 {
@@ -106,8 +107,8 @@ static int scrub_changes(struct backup_folder *folder, uint64_t number,
     return result == BACKUP_DAMAGED ? BACKUP_WRONG : 0;
 }
 
-/* Returns true if the error means that the file is damaged. A file that is gone may be one that the follower has deleted,
- * and a lack of resources says nothing about the file. */
+/* Returns true if the error means that the file is damaged. A missing file does not count,
+ * because the follower may have deleted it. Neither does a lack of memory or descriptors. */
 static bool is_fault_of_file(int fault)
 {
     return fault != 0 && fault != ENOENT && fault != ENOMEM && fault != EMFILE && fault != ENFILE;
@@ -139,10 +140,8 @@ static bool scrub_files(struct scrubber *scrubber, uint64_t number, struct backu
     const char *ending = BACKUP_CHANGES;
     int fault = scrub_changes(folder, number, &next, header);
 
-    /*
-     * The follower may have truncated and continued the file during the first reading, so a fault
-     * is checked twice.
-     */
+    /* Read a faulty file a second time. The follower may have truncated it and appended to it
+     * during the first reading. */
     if (is_fault_of_file(fault))
         fault = scrub_changes(folder, number, &next, header);
     if (!is_fault_of_file(fault)) {

@@ -110,7 +110,8 @@ static int refuse_several(struct backup_folder *folder)
     return DECREE_INVALID;
 }
 
-/* Returns in how many chains of files (backup_moments.h) the requested moment was found. */
+/* Returns the number of chains of files (backup_moments.h) that contain the requested moment.
+ * *ret_last is set to the moment in the last of them. */
 static size_t count_moments(const struct backup_moments *moments, struct backup_moment *ret_last)
 {
     struct backup_moment moment;

@@ -20,8 +20,9 @@ int backup_moment_find(struct backup_folder *folder, const char *to,
  */
 int backup_moment_latest(struct backup_folder *folder, struct backup_moment *ret_moment);
 
-/* A store that is restored from a backup. A process has only one open at a time, because each may take its whole budget of
- * memory. Another thread waits in backup_store_load(). */
+/* A store that is restored from a backup. A process has only one open at a time, because each
+ * may take the process's whole memory budget. A second thread that wants one waits in
+ * backup_store_load(). */
 struct backup_store {
     struct file_store file;
     /* The owner may set this after the load. The replay then leaves out the compactions. */
@@ -46,7 +47,8 @@ int backup_store_open(struct backup_store *store, struct backup_folder *folder,
                       const struct backup_moment *moment, const char *near);
 void backup_store_close(struct backup_store *store);
 
-/* Builds the store as a test, and closes it. It checks the values, but keeps none, because no error of a restore depends on them. */
+/* Restores the moment as a test, and closes the store again. The values are checked but not
+ * kept, because the success of a restore does not depend on their contents. */
 int backup_store_try(struct backup_folder *folder, const struct backup_moment *moment);
 
 #endif

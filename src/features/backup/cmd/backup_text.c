@@ -63,8 +63,9 @@ static bool take_one_of(const char **text, const char *characters)
     return true;
 }
 
-/* Copies a value that the user has typed, and normalizes it: no white space at its ends, one blank for each run of it, and
- * plain hyphens. A value that does not fit becomes empty. */
+/* Returns a normalized copy of a text that the user has typed. White space at both ends is
+ * removed, each run of white space becomes one blank, and typographic hyphens become plain ones.
+ * A text that does not fit becomes empty. */
 static struct backup_text plain_text(const char *text)
 {
     struct backup_text plain = {""};
@@ -189,8 +190,8 @@ static bool is_same_minute(const struct tm *a, const struct tm *b)
     return a->tm_mday == b->tm_mday && a->tm_hour == b->tm_hour && a->tm_min == b->tm_min;
 }
 
-/* Converts a local time to seconds since 1970. Returns NULL, or what is wrong: when summer time begins or ends, a local
- * time may be missing, or come twice. */
+/* Converts a local time to seconds since 1970. Returns NULL, or the text of an error. When
+ * summer time begins or ends, a local time may not exist, or may occur twice. Both are errors. */
 static const char *find_local(const struct tm *fields, time_t *ret_seconds)
 {
     int count = 0;

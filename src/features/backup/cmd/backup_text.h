@@ -23,9 +23,8 @@ const char *backup_wish_parse(const char *text, int64_t now_ms, struct backup_wi
 bool backup_revisions_parse(const char *text, int64_t *ret_first, int64_t *ret_last,
                             uint64_t *ret_history);
 
-/*
- * The first two return texts that --to accepts. The time is local, in RFC 3339 with milliseconds.
- */
+/* backup_time_text() and backup_moment_text() return texts that --to accepts. The time is local,
+ * in RFC 3339 with milliseconds. */
 struct backup_text backup_time_text(int64_t time_ms);
 struct backup_text backup_moment_text(const struct backup_moment *moment);
 struct backup_text backup_age_text(int64_t age_ms);

@@ -1,10 +1,16 @@
 /* SPDX-License-Identifier: MIT */
-/* backup_undo.c -- decree backup undo: brings the keys that some revisions have deleted back into a running cluster.
+/* backup_undo.c -- decree backup undo: brings the keys that some revisions have deleted back
+ * into a running cluster.
  *
- * It finds these revisions in the changes, and builds the store up to the last of them with all its history. Each key gets the value
- * that it had before its last deletion among them. If several revisions have deleted keys with the prefix, the user must choose.
- * The same holds if the backup may lack a revision of the cluster.
- * With --to, it takes all keys that the prefix had at that moment instead. So it can undo a deletion that no follower has seen.
+ * It finds those revisions in the backup's changes. It then restores the store up to the last of
+ * them, with all its history. Each key gets the value that it had before the last of those
+ * revisions that deleted it.
+ *
+ * The user must choose the revisions if several have deleted keys with the prefix, or if the
+ * backup may lack some of the cluster's revisions.
+ *
+ * With --to, it instead puts back all keys that the prefix had at that moment. That also works
+ * for a deletion that the backup has not recorded.
  */
 #include <inttypes.h>
 
@@ -99,9 +105,10 @@ static bool undo_take_revision(void *context, const struct backup_revision *revi
     return true;
 }
 
-/* Returns a text that explains why it is unclear which deletion to undo, or NULL if it is clear. It
- * is clear if the user's revision names exactly one deletion. Without a revision there must be
- * exactly one candidate, and the backup must be up to date and have no gap. */
+/* Returns NULL if it is clear which deletion to undo, and otherwise a text that explains why
+ * not. If the user has named revisions, they must have a deletion, and in only one history. If
+ * not, the backup must have exactly one deletion of keys with the prefix, be up to date, and
+ * have no gap. */
 static const char *undo_doubt(const struct undo *undo)
 {
     const struct backup_folder *folder = &undo->folder;
@@ -230,7 +237,8 @@ static int undo_compare_pairs(const void *left, const void *right)
                       : (a->mod_revision < b->mod_revision) - (a->mod_revision > b->mod_revision);
 }
 
-/* Collects all pairs with the prefix. The range has all keys from the prefix on, and undo_add_pair() leaves out the others. */
+/* Collects all pairs with the prefix. It reads from the prefix to the last key of the store, and
+ * undo_add_pair() skips the keys without the prefix. */
 static void undo_add_prefix(struct undo *undo)
 {
     const struct kv_bytes zero = {(const uint8_t *)"", 1};

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* backup_verify.c -- decree backup verify: restores from every snapshot as a test.
  *
- * The changes behind a snapshot must lead to the keys of the next snapshot of its chain. Otherwise the chain has two histories,
- * which a follower of release 0.3.0 could write.
+ * Replaying the changes after a snapshot must produce exactly the keys of the chain's next
+ * snapshot. If it does not, the chain mixes two histories. A follower of release 0.3.0 could
+ * write such a chain.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -63,8 +64,8 @@ static uint64_t verify_sum_pairs(const struct backup_store *store)
     return sum;
 }
 
-/* Advances *moment to the revision of the next snapshot, if the same chain of files has one and its
- * changes reach that revision. */
+/* Advances *moment to the revision of the next snapshot. Returns false if the same chain of
+ * files has no next snapshot, or if the chain's changes do not reach that revision. */
 static bool verify_aim_at_next(const struct backup_moments *moments, size_t index,
                                struct backup_moment *moment)
 {

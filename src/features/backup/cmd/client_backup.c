@@ -42,7 +42,8 @@ static bool take_hash(void *context, const uint8_t *message, size_t size)
     return true;
 }
 
-/* The call is made as a stream, because a stream stays with one server and has its own timeout. */
+/* HashKV is a unary call, but is made with client_stream(). That function stays with one server,
+ * and takes a timeout of its own. */
 enum grpc_status client_backup_hash(struct client *client, int64_t revision, uint64_t timeout_ms,
                                     uint32_t *ret_hash, int64_t *ret_compacted)
 {

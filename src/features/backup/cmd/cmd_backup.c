@@ -258,7 +258,9 @@ int cmd_backup(int argc, char **argv)
     size_t index;
 
     for (int i = 1; i < argc; i++) {
-        if (strcmp(argv[i], "--follow") == 0) { /* DIR may come after other options */
+        /* Remove --follow and treat DIR as a plain argument, so that other options may come
+         * between the two. */
+        if (strcmp(argv[i], "--follow") == 0) {
             memmove(&argv[i], &argv[i + 1], (size_t)(argc - i) * sizeof(*argv));
             return backup_run(&parts[0], argc - 1, argv);
         }

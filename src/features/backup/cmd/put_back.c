@@ -93,7 +93,8 @@ static enum grpc_status put_batch(struct put_back *back, const struct kv_pair *p
         if (guarded[i].lease_lives && back->is_dry_run)
             unused_puts[request.n_failure++] = &guarded[i].put_op;
     }
-    /* A txn without compares never takes this branch, but the server checks the rights and the size of its puts. */
+    /* A dry run lists its puts in the failure branch. A txn without compares never takes that
+     * branch, but the server still checks the rights and the size of the puts. */
     request.failure = unused_puts;
     request.n_success = count;
     request.success = ops;
@@ -110,8 +111,9 @@ static enum grpc_status put_batch(struct put_back *back, const struct kv_pair *p
     return GRPC_OK;
 }
 
-/* Returns true if the request may have failed because of one pair: a lease may end between its look-up and the put, and a
- * server may have lower limits. Such a request has changed nothing. */
+/* Returns true if a single pair may have caused the request to fail. That pair's lease may have
+ * ended since it was looked up, or the server may have lower limits than the default. A request
+ * that fails in this way has changed nothing. */
 static bool put_is_about_a_pair(const struct put_back *back, enum grpc_status code)
 {
     return (code == GRPC_NOT_FOUND || code == GRPC_INVALID_ARGUMENT) &&

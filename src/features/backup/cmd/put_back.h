@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* put_back.h -- writes deleted pairs to a running cluster, each only if its key is absent and its lease still lives.
+/* put_back.h -- writes deleted pairs to a running cluster, each only if its key is absent and
+ * its lease still lives.
  *
- * Each put is a txn of its own that compares its key, so no value that a client writes meanwhile is overwritten. Several of these go
- * into one request.
+ * Each put is wrapped in a txn that checks that the key is absent. So it never overwrites a
+ * value that a client has written meanwhile. Several such txns go into one request.
  */
 #ifndef DECREE_CMD_PUT_BACK_H
 #define DECREE_CMD_PUT_BACK_H

@@ -139,9 +139,9 @@ static enum backup_read backup_fill(struct backup_reader *reader, uint64_t size)
     return BACKUP_READ;
 }
 
-/* Decides whether a buffer that has failed its check is damage, or only the end of the file. It is
- * the end if the file has only zeros from the buffer's last 8 bytes on, which a loss of power can
- * leave. */
+/* Called when the buffer has failed its check. Decides whether that is damage, or just the end
+ * of the file. It is the end if the buffer's last 8 bytes and the whole rest of the file are
+ * zeros, as a loss of power can leave them. */
 static enum backup_read backup_judge_rest(struct backup_reader *reader)
 {
     struct byte_buffer *buffer = &reader->buffer;

@@ -2,10 +2,11 @@
 /* backup_file.h -- the format of the files in the folder of `decree backup`.
  *
  *     00000007.changes     a header and frames. It begins with a new feed (change_feed.h), so it has all users and leases
- *     00000007.snapshot    an ordinary snapshot, taken while that file was written. It counts once a frame names it
- *     00000000.end         a mark: how far the changes reach at least. Releases before 0.4.0 neither write nor read it
+ *     00000007.snapshot    an ordinary snapshot, taken while that file was written. It counts once a frame confirms it
+ *     00000000.end         the end mark, see below. Releases before 0.4.0 neither write nor read it
  *
- * Numbers are little-endian, and a checksum is XXH3 with 64 bits. Commit dacae7b4 is the first that writes this format.
+ * The tables give offset and size. Numbers are little-endian, and a checksum is XXH3 with 64 bits.
+ * Commit dacae7b4 is the first that writes this format.
  *
  * HEADER
  *      0  8  "decreeB\n"
@@ -20,23 +21,27 @@
  *      4  4  the same with all bits flipped, so that a damaged size does not look like a file that was cut off
  *      8  4  flags: enum backup_flag
  *     12  8  time, in milliseconds since 1970
- *     20  8  revision, 28 8 compacted: as in struct feed_position
- *     36  8  the position's digest, which is even. Commit 2aa1e8b0 is the first that writes one. If the follower or its member
- *            is of release 0.3.0, this is the position's proof instead, which is odd or 0
+ *     20  8  feed_position.revision
+ *     28  8  feed_position.compacted
+ *     36  8  feed_position.digest, which is even. Commit 2aa1e8b0 is the first that writes one. If the follower or its
+ *            member is of release 0.3.0, this is feed_position.proof instead, which is odd or 0
  *     44     body: entries of the feed. With BACKUP_FULL: the snapshot's revision and size with 8 bytes each, and its SHA-256
  *         8  checksum of the frame up to here, seeded with the checksum before it
  *
  * A file counts only up to its last whole frame. A kill or a full disk may leave a part of a frame
  * behind that, and a loss of power may leave zeros. Anything else is damage.
  *
- * MARK. A file that has lost its end looks like one whose writer was killed, so the mark says what was durable. It is written in
- * place after the sync of the changes. It may be behind them, and a mark with a wrong checksum counts as none.
- * Commit 9be04cbe is the first that writes it.
+ * MARK
  *      0  8  "decreeE\n"
  *      8  8  the number of the newest file of changes
- *     16  8  the bytes of that file up to its last whole frame with entries
+ *     16  8  the size of that file up to its last whole frame with entries
  *     24  8  the revision there
  *     32  8  checksum of bytes 0 to 31; seed 0
+ *
+ * The mark records how much of the changes was synced. Without it, a file that has lost its end would
+ * look like one whose writer was killed. The mark is overwritten in place after the changes are synced,
+ * so it may lag behind them. A mark with a wrong checksum counts as missing. Commit 9be04cbe is the
+ * first that writes it.
  */
 #ifndef DECREE_ETCD_BACKUP_FILE_H
 #define DECREE_ETCD_BACKUP_FILE_H

@@ -10,8 +10,8 @@
 #define CHECK_MS 1000
 /* A longer gap between two frames with BACKUP_CHECKED ends a span (backup_moments.h). */
 #define CHECKS_APART_MS_MAX 5000
-/* A span (backup_moments.h) continues across a gap of this length between two streams, because the
- * follower opens a new stream for each file. */
+/* A span (backup_moments.h) survives the change from one stream to the next if the gap is at
+ * most this long. Such gaps are normal, because the follower opens a new stream for each file. */
 #define STREAMS_APART_MS_MAX 250
 
 void backup_moments_release(struct backup_moments *moments)
@@ -50,8 +50,9 @@ static bool moments_add_base(struct backup_moments *moments, const struct backup
     return true;
 }
 
-/* Extends the present span with a checked frame, or begins a new span. If the follower's clock was set back, a time may be
- * in two spans. */
+/* Extends the current span (backup_moments.h) with a checked frame, or begins a new span. It
+ * also notes whether the span contains the requested time. Two spans may contain that time, if
+ * the follower's clock was set back. */
 static bool moments_add_check(struct backup_moments *moments, const struct backup_place *place)
 {
     size_t chain = moments->chain_count - 1;
@@ -236,7 +237,8 @@ struct backup_place backup_moments_end(const struct backup_moments *moments)
     return (struct backup_place){0};
 }
 
-/* The checksums show that the files are still those in which the moment was found. */
+/* The files may have changed since the moment was found in them. The chain of checksums detects
+ * that. */
 const char *backup_moment_replay(const struct backup_moment *moment, struct backup_reader *reader,
                                  uint64_t number, struct change_replay *replay, uint64_t *last_sum)
 {

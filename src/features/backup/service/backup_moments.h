@@ -1,17 +1,20 @@
 /* SPDX-License-Identifier: MIT */
-/* backup_moments.h -- finds the moments that a backup's files (backup_file.h) can restore, and the one that a user asks for.
+/* backup_moments.h -- finds the moments that a backup's files (backup_file.h) can restore, and
+ * the one that a user asks for.
  *
- * A CHAIN is a sequence of files that continue each other. It has every revision from that of its
- * first snapshot to its last one. A SPAN is a part of a chain in which the follower saw each change
- * as it happened, so it has every time too.
+ * A CHAIN is a sequence of files that continue each other. It can restore every revision from
+ * that of its first snapshot to its last one. A SPAN is a part of a chain in which the follower
+ * saw each change as it happened. Within a span, a moment can also be chosen by its time.
  *
- * A revision means the last moment at which it was the current one. So the revision before a deletion has all users and leases
- * that were made before that deletion.
+ * A moment that is given as a revision is the last moment at which that revision was current. So
+ * restoring the revision before a deletion also restores all users and leases that were made
+ * before the deletion.
  *
- * The FOLLOWED TIME is how long the follower has been receiving changes. It gives the age of a part of the backup without trusting
- * a date. About once a second, the member that sends the changes marks a message as checked, and the follower stores it as a frame
- * with the time of its own clock. Each checked frame adds the time since the previous one, but at most one second. So neither a
- * jump of a clock nor a pause of the follower makes the backup look much older.
+ * The FOLLOWED TIME is how long the follower has been receiving changes. It gives the age of a
+ * part of the backup without trusting a date. It is summed from the frames with BACKUP_CHECKED,
+ * which come about once a second and have the time of the follower's clock. Each adds the time
+ * since the previous one, but at most one second. So neither a jump of a clock nor a pause of
+ * the follower makes the backup look much older.
  */
 #ifndef DECREE_ETCD_BACKUP_MOMENTS_H
 #define DECREE_ETCD_BACKUP_MOMENTS_H
@@ -23,7 +26,7 @@ enum wish_kind { WISH_LATEST = 0, WISH_TIME, WISH_REVISION, WISH_EXACT };
 struct backup_wish {
     enum wish_kind kind;
     int64_t time_ms, revision;
-    /* With WISH_EXACT, these and the revision name one struct backup_moment. */
+    /* With WISH_EXACT, these three fields and `revision` identify one struct backup_moment. */
     uint64_t base, file, end;
 };
 
@@ -40,10 +43,11 @@ struct backup_base {
     size_t chain;
     uint64_t file;
     int64_t time_ms;
-    /* This is for how long the cluster had been followed when this snapshot was confirmed (see FOLLOWED TIME above). */
+    /* The backup's followed time when this snapshot was confirmed. That is how long the follower
+     * had been receiving changes. */
     int64_t followed_ms;
-    /* This is the last position of the same chain of files before the file with this snapshot's
-     * number. */
+    /* The position at which the chain's previous file of changes ends. That is the file before
+     * the one with this snapshot's number. */
     struct backup_place before_file;
 };
 
@@ -54,15 +58,17 @@ struct backup_moment {
     struct backup_base base;
     struct backup_place place;
     int64_t revision;
-    bool is_late;    /* No follower was connected at that moment. */
-    bool is_settled; /* The revision alone names this moment, whatever the backup adds later. */
+    bool is_late; /* No follower was connected at that moment. */
+    /* Asking for this revision will always give this moment, whatever is added to the backup
+     * later. */
+    bool is_settled;
 };
 
 struct backup_chain {
     uint64_t cluster_id;
     int64_t first_revision; /* 0 if the chain has no snapshot */
     struct backup_place last;
-    /* This is the moment that the user asks for in this chain, unless it is given as a time. */
+    /* The requested moment, if this chain has it. It is not used for a request by time. */
     struct backup_moment found;
 };
 
@@ -81,13 +87,15 @@ struct backup_moments { /* The owner sets the first three fields, and zeroes the
     struct backup_base *bases;
     size_t chain_count, span_count, base_count, chain_room, span_room, base_room;
     int64_t followed_ms;
-    /* If this is not 0, the clock was set back, and has shown the requested time at this revision too. */
+    /* If this is not 0, the requested time is ambiguous because the clock was set back. This is
+     * the other revision that was current at that time. */
     int64_t rival_revision;
     /* This is the number of the last file whose confirmed snapshot is missing, or 0. */
     uint64_t lost_base;
     bool is_torn; /* The predecessor of the last file is missing, or has lost its end. */
 
-    /* before_wish is the last frame up to the requested time. at_wish is the same frame, once a span contains that time. */
+    /* before_wish is the last frame so far whose time is not after the requested time. It is
+     * copied to at_wish when a span turns out to contain the requested time. */
     struct backup_place before_wish, at_wish;
     struct backup_place before_file;
     int64_t checked_ms; /* the time of the last frame with BACKUP_CHECKED */
@@ -109,8 +117,8 @@ enum backup_read backup_moments_add(struct backup_moments *moments, struct backu
 bool backup_moments_find(const struct backup_moments *moments, size_t chain,
                          struct backup_moment *ret_moment);
 
-/* Returns the last moment whose newest snapshot is bases[index]. That snapshot may have a later
- * revision than all frames. */
+/* Returns the last moment that is restored from the snapshot bases[index], before the next
+ * snapshot takes over. The snapshot's own revision may be later than that of all frames. */
 struct backup_moment backup_moments_last_of(const struct backup_moments *moments, size_t index);
 
 /* Returns the place of the last whole frame of all files. */

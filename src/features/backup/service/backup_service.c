@@ -1,9 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 /* backup_service.c -- decree.v1.Backup/Follow: a feed of the store (change_feed.h) as a stream.
  *
- * A stream looks at the store in every turn, so a message leaves in the turn that has applied its changes. Once a second it makes
- * a linearizable read, and marks the message that completes what this read has shown. A member that is cut off cannot do that, and
- * ends the stream. The first read comes before the feed opens, so that a member that lags is not taken for another cluster.
+ * A stream looks at the store in every turn, so changes are sent in the same turn in which they
+ * were applied.
+ *
+ * Once a second, the stream does a linearizable read. When it has sent all changes up to that
+ * read, it marks that message as "checked", which tells the follower that it is up to date. A
+ * member that is cut off cannot complete the read, and ends the stream.
+ *
+ * The first read comes before the feed is opened. Otherwise a lagging member would lack the
+ * backup's last revision, and would be taken for a member of another cluster.
  */
 #include <stdlib.h>
 
@@ -176,8 +182,8 @@ static enum feed_result backup_make_message(struct backup_stream *stream)
     return result;
 }
 
-/* Sends the stream's new changes. A turn may apply many large commands, so it sends several messages, or it would never
- * catch up. */
+/* Sends the stream's new changes. It may send several messages in one turn. With only one, it
+ * would never catch up while each turn applies many large commands. */
 static void backup_work(struct task *task)
 {
     struct backup_stream *stream = list_owner(task, struct backup_stream, work);
@@ -190,7 +196,8 @@ static void backup_work(struct task *task)
     spoiled = kv_spoiled_reads(call_kv(stream->call));
     if (stream->feed.kv == NULL && kv_is_complete(call_kv(stream->call)))
         result = backup_open_feed(stream);
-    /* A store that has met damage may be wrong about its history, so its result is ignored. */
+    /* End the stream if the store is incomplete, or has met a damaged value while the feed was
+     * opened. The comparison of the histories may then be wrong, so `result` is ignored. */
     if (!kv_is_complete(call_kv(stream->call)) ||
         spoiled != kv_spoiled_reads(call_kv(stream->call))) {
         backup_end(stream, GRPC_UNAVAILABLE, etcd_error_text(etcd_error_of_damage(stream->call)));
@@ -237,8 +244,8 @@ static void backup_on_read(void *argument, int error, decree_slot slot, void *re
     }
 }
 
-/* Starts the stream's linearizable read, once a second. The next read waits until the stream has
- * sent all changes that the last one has shown. */
+/* Starts the stream's linearizable read, once a second. No new read starts until the stream has
+ * sent all changes up to the previous one. */
 static void backup_check(struct task *task)
 {
     struct backup_stream *stream = list_owner(task, struct backup_stream, check);

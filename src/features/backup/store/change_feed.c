@@ -180,8 +180,9 @@ static bool feed_give_note(struct change_feed *feed, struct byte_buffer *out)
 
 /* ---- opening ---- */
 
-/* Returns the checksum of the revision's first entry, or 0 if it is unknown. A compaction may have removed the first
- * change of its own revision. */
+/* Returns the checksum of the revision's first entry, or 0 if it is unknown. It counts as
+ * unknown for the compacted revision too, because the compaction may have removed that
+ * revision's first change. */
 static uint64_t feed_find_proof(const struct kv *kv, int64_t revision)
 {
     struct byte_buffer entry = {0};
@@ -311,7 +312,9 @@ static enum feed_result feed_begin_walk(struct change_feed *feed)
     return FEED_IDLE;
 }
 
-/* A portion ends between two revisions if it can. Changes from before and after the feed's opening never share a portion. */
+/* One call fills one "portion". A portion ends between two revisions, unless a revision is too
+ * large for that. It has either changes from before the feed was opened or later ones, never
+ * both. */
 enum feed_result change_feed_fill(struct change_feed *feed, struct byte_buffer *out)
 {
     enum feed_result result = feed->notes.failed ? FEED_NO_ROOM : feed_begin_walk(feed);

@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 /* change_feed.h -- encodes all changes of a store after a revision, and replays them on a snapshot.
  *
- * The changes of keys come from the store's history. Leases and users have no history. So a feed copies them when it opens, and
- * then notes each command about them. Both take their places among the changes:
+ * A "feed" is the stream of entries that describe these changes. The changes of keys come from the
+ * store's history. Leases and users have no history. So a feed copies all of them when it is opened,
+ * and from then on records each command about them as a "note". The entries come in this order:
  *
- *     changes that are older than the feed ("late") | RESET, all users, all leases | changes and notes, as they have happened
+ *     1. the changes of keys from before the feed was opened, which are called "late"
+ *     2. the copy: RESET, all users, all leases
+ *     3. changes of keys and notes, in the order in which they happen
  *
- * An entry is a byte for its kind, and then the following. Numbers are as in snapshot.h, and BYTES as in command.h.
+ * An entry begins with a byte for its kind. Numbers are as in snapshot.h, and BYTES as in command.h.
  *
  *     1 KEY      a CHANGE of change_bytes.h
  *     2 LEASE    8 bytes id, varint granted seconds, varint remaining seconds or 0
@@ -60,8 +63,8 @@ struct change_feed {
     /* The feed was opened at a position with a digest, and the store's history has the same digest
      * there. So the feed's reader is known to have the same history. */
     bool is_proven;
-    /* These are the running sums from which history_digest.h makes digests: at the position `at`,
-     * and after the last entry. */
+    /* The store's running totals, from which history_digest.h makes digests. `total` is the one
+     * at the position `at`, and next_total the one after the last entry. */
     uint64_t total, next_total;
     int64_t opened_at;
     struct kv_walk walk;
@@ -75,10 +78,13 @@ struct change_feed {
     size_t portion_bytes;
 };
 
-/* Opens the feed after `from`, the last position with is_whole that the receiver has. If that is
- * all zero, the feed begins at the current revision. The store must be complete, and is borrowed.
- * After FEED_MORE, call again with the same arguments. The feed is open after FEED_IDLE, and needs
- * a close after any result. */
+/* Opens the feed so that it continues after the position `from`. That is the receiver's last
+ * position with is_whole. If `from` is all zero, the feed begins at the current revision. The
+ * store must be complete, and is borrowed.
+ *
+ * After FEED_MORE, call this again with the same arguments. After FEED_IDLE, the feed is open.
+ * It must be closed after any result.
+ */
 enum feed_result change_feed_open(struct change_feed *feed, const struct kv *kv,
                                   const struct feed_position *from);
 void change_feed_close(struct change_feed *feed);
@@ -122,14 +128,14 @@ struct change_replay {
     bool is_done;
 };
 
-/*
- * Begins a replay up to the revision `until`. `kv` must come from a snapshot that was taken after
- * the feed had opened. Only its keys are used.
- */
+/* Begins a replay up to the revision `until`. `kv` must come from a snapshot that was taken
+ * after the feed was opened. Only the snapshot's keys are used: the leases and users come from
+ * the feed. */
 void change_replay_begin(struct change_replay *replay, struct kv *kv, int64_t until);
 
-/* These apply some entries, and finish the replay. Both return NULL, or what is wrong. After an error the store can only
- * be freed. `compacted` comes from the position after the entries. */
+/* change_replay_add() applies some entries. `compacted` is that of the feed's position after
+ * these entries. change_replay_end() finishes the replay. Both return NULL, or the text of an
+ * error. After an error the store can only be freed. */
 const char *change_replay_add(struct change_replay *replay, struct kv_bytes entries,
                               int64_t compacted);
 const char *change_replay_end(struct change_replay *replay, uint64_t *ret_stand_ins);

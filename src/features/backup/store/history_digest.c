@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* history_digest.c -- see history_digest.h. Most notes of compactions are made in compaction.c. */
+/* history_digest.c -- see history_digest.h. The store's note for a compaction is usually made in
+ * compaction.c. This file computes it only if it is missing. */
 #include "history_digest.h"
 
 #include <stdlib.h>
@@ -47,7 +48,8 @@ void history_search_free(struct history_search *search)
     free(search);
 }
 
-/* Returns the note of the latest compaction up to this one, or NULL. */
+/* Returns the store's note for the highest compacted revision that is at most `compacted`, or
+ * NULL. */
 static const struct compaction_note *history_find_note(const struct kv *kv, int64_t compacted)
 {
     const struct compaction_note *found = NULL;
@@ -59,8 +61,9 @@ static const struct compaction_note *history_find_note(const struct kv *kv, int6
     return found;
 }
 
-/* Takes the store's present total as the start of the search. Returns false if it has to wait: the total matches the
- * revision only when no tombstone is still to be written, and no delta has added later records. */
+/* Takes the store's current total as the start of the search. Returns false if the search must
+ * wait, because the total does not match the store's revision. That is the case while tombstones
+ * are still to be written, or while a delta has added records of later revisions. */
 static bool search_begin(struct history_search *search)
 {
     const struct kv *kv = search->kv;
@@ -78,9 +81,9 @@ static bool search_begin(struct history_search *search)
     return true;
 }
 
-/* Does a slice of the work for the note of the store's last compaction (history_digest.h). Returns
- * true if there is more to do. Code that only reads the store may still add a note, because no
- * answer depends on it. */
+/* Does a slice of computing the store's note for its last compaction (history_digest.h). Returns
+ * true if there is more to do. At the end it adds the note, although the store is const here.
+ * That is safe, because no answer of the store depends on its notes. */
 static bool search_make_note(struct history_search *search)
 {
     const struct kv *kv = search->kv;

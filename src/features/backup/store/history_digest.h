@@ -1,15 +1,21 @@
 /* SPDX-License-Identifier: MIT */
-/* history_digest.h -- a running digest, which shows whether a store has had a certain history up to a revision.
+/* history_digest.h -- a running digest, which shows whether a store has had a certain history up
+ * to a revision.
  *
- * The digest of a revision and a compaction is the sum (slab_sums.h) of all records up to that revision which the compaction leaves.
- * It depends on nothing else, so all members have the same one, and so has a store that is restored from a backup. No file stores it.
+ * A digest is defined for a revision and a compacted revision. It is the sum of the checksums
+ * (slab_sums.h) of all records up to the revision that survive that compaction. It depends on
+ * nothing else. So all members have the same digest, and so has a store that is restored from a
+ * backup. The store's own files do not contain it.
  *
- * The store keeps a running TOTAL of all records that it appends. For each of its last compactions, it notes the difference between
- * that total and the sum of the records that were left. A digest is the total at a revision less such a note. So a store can still
- * give the digest of an earlier compaction, unless it has been loaded since.
+ * To compute digests quickly, the store keeps a running TOTAL of the checksums of all records
+ * that it appends. For each of its last compactions it also keeps a NOTE: that total minus the
+ * sum of the records that survived. A digest is then the total at its revision minus the note of
+ * its compaction. So a store can still give the digest for an earlier compaction. The notes are
+ * lost when the store is loaded anew.
  *
- * Bit 0 of a digest is clear, and a digest is never 0. Bit 1 is set if the store had no note for the compaction that was asked for,
- * and has used an earlier one. Files of backups contain digests, so a change of their meaning needs a new version of those files.
+ * Bit 0 of a digest is clear, and a digest is never 0. Bit 1 is set if the store had no note for
+ * the requested compaction, and has used the note of an earlier one. Files of backups contain
+ * digests, so a change of their meaning needs a new version of those files.
  */
 #ifndef DECREE_KV_HISTORY_DIGEST_H
 #define DECREE_KV_HISTORY_DIGEST_H
@@ -18,17 +24,16 @@
 
 /* ---- the total at a revision; it has a meaning only for this store, and until that store takes a delta ---- */
 
-/*
- * Begins to compute the store's total at a revision between the compacted and the current one. The
- * search pins the store, which must be complete. It reads the records after the revision, and those
- * that a compaction has not trimmed yet. Returns NULL when out of memory.
- */
+/* Begins to compute the store's running total at `revision`, which lies between the compacted
+ * and the current revision. The store must be complete, and is pinned during the search. The
+ * search reads the records after `revision`, and the compacted records that are not freed yet.
+ * Returns NULL when out of memory. */
 struct history_search *history_search_new(const struct kv *kv, int64_t revision);
 void history_search_free(struct history_search *search); /* NULL is fine */
 
 /* Does a slice of the search. Returns true if there is more to do. Otherwise it sets *ret_total,
- * and the store then has a note for its compaction. The total is wrong if kv_spoiled_reads() has
- * risen meanwhile. */
+ * and the store then has a note for its last compaction. The total is wrong if the search has
+ * met a damaged value, which shows as a rise of kv_spoiled_reads(). */
 bool history_search_step(struct history_search *search, uint64_t *ret_total);
 
 /* Returns the checksum of the record at which the walk stands. The total is the sum of these checksums. */
@@ -36,8 +41,8 @@ uint64_t history_change_sum(const struct kv_walk *walk);
 
 /* ---- digests; the compaction is at most the revision of the total ---- */
 
-/* Returns the digest for this total and compacted revision, or 0 if the store has no note (see
- * above) for this compaction or an earlier one. */
+/* Returns the digest for this running total and this compacted revision. Returns 0 if the store
+ * cannot compute it, because it has a note neither for that compaction nor for an earlier one. */
 uint64_t history_digest(const struct kv *kv, uint64_t total, int64_t compacted);
 
 enum history_verdict {
@@ -46,14 +51,13 @@ enum history_verdict {
     HISTORY_UNKNOWN /* the store has no note for the compaction of the digest */
 };
 
-/*
- * Compares a digest from any store with this store's history. The digest must be for the revision
- * of `total` and for this compaction.
- */
+/* Compares a digest from another store with this store's history. `total` is this store's
+ * running total at the digest's revision, and `compacted` is the digest's compacted revision. */
 enum history_verdict history_compare(const struct kv *kv, uint64_t total, int64_t compacted,
                                      uint64_t digest);
 
-/* Returns true if the number is a digest, and not 0 or one of the odd checksums that release 0.3.0 has in its place. */
+/* Returns true if the number is a digest. Where a digest is expected, there may also be 0, or an
+ * odd checksum from release 0.3.0. */
 static inline bool history_is_digest(uint64_t number)
 {
     return number != 0 && (number & 1) == 0;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* groups.c -- implements the public API of groups. It reads the options of the process, and completes those of each group. */
+/* groups.c -- implements the public API of groups. It reads the options of the process, and
+ * fills in the options that a group leaves unset. */
 #include <decree/groups.h>
 
 #include <stdio.h>
@@ -221,9 +222,12 @@ struct group_plan {
     char text[CLUSTER_TEXT_BYTES], token[CLUSTER_IDENTITY_BYTES];
 };
 
-/* Takes the group's list of members from the roster stored in its directory. A start accepts the
- * founders in their order, or after a change of members any list with this member (start_plan.c).
- * Addresses that the process knows take precedence. */
+/* Builds the group's list of members from the roster that is stored in its directory. An address
+ * from the process's own list takes precedence over the stored one.
+ *
+ * The group's start checks this list (start_plan.c). Until the members change, it must have the
+ * founders in their order. Afterwards any list with this member will do.
+ */
 static void plan_take_stored(struct group_plan *plan, const struct decree_groups *groups)
 {
     const struct roster *roster = &plan->standing.roster;
@@ -255,8 +259,10 @@ static void plan_take_stored(struct group_plan *plan, const struct decree_groups
     }
 }
 
-/* Chooses the group's cluster token. The token distinguishes groups with the same name, so it matters after a change of
- * members too. A damaged identity file is ignored here, because the start reports it. */
+/* Chooses the group's cluster token. A stored group keeps the token from its identity file, and
+ * it is an error if the caller has given another. This holds even after a change of members,
+ * because the token distinguishes groups with the same name. A damaged identity file is ignored
+ * here, because the group's start reports it. */
 static int plan_take_token(struct group_plan *plan, const struct decree_groups *groups,
                            bool is_stored, char *sentence)
 {
@@ -309,10 +315,8 @@ static int plan_write(struct group_plan *plan, const struct decree_groups *group
     return 0;
 }
 
-/*
- * Returns the name of an option that only the process may choose, if the group gives it another
- * value.
- */
+/* Some options belong to the process, and a group must not override them. Returns the name of
+ * the first such option that the group sets to another value, or NULL. */
 static const char *option_of_process(const struct decree_node_options *own,
                                      const struct decree_groups_options *process)
 {

@@ -1,39 +1,54 @@
 /* SPDX-License-Identifier: MIT */
 /* bundle.h -- packs into one message all that the groups of a process send to another process in a turn.
  *
- * A bundle travels like the bytes of a note (member/messages.h), so each transport can carry it: an urgent one in a
- * HEARTBEAT_ACK, any other in a DECISION. Sender and receiver are the ids of the processes; see shared_links.h.
+ * A bundle is carried as the bytes of a "note" (member/messages.h), so every transport can send it. An urgent
+ * bundle goes in a HEARTBEAT_ACK, and any other in a DECISION. The sender and receiver of that message are the
+ * ids of the processes; see shared_links.h.
  *
- * BYTES, as commit b8a7f54d first sends them. Numbers of 8 bytes are little-endian.
+ * THE FORMAT, as commit b8a7f54d first sends it. Numbers of 8 bytes are little-endian. A "run" is the random
+ * number of one start of a process. A "life" is the generation of a group (group_folders.h).
  *
  *     1 byte    version: 1
- *     8 bytes   the random number of the sender's run
- *     varint    urgent bundles for this receiver count from 1; 0: the bundle is not urgent
- *     sections, up to the end; a receiver ignores kinds that it does not know:
- *       8 bytes   key: the checksum of the group's name
- *       8 bytes   the wire id of its roster
- *       varints   kind, life (group_folders.h), the sending member, the receiving member, the size of the body
- *       ...       the body:
- *                   1 message, 2 pulse   the type of a frame of codec.h in one byte, and its payload
- *                   3 sleep              varints: round and node of the leader's ballot, the last applied slot
- *                   4 wake, 6 ask        nothing
- *                   5 absent             the varint life + 1 if the sender has another life of the group, else 0;
- *                                        wire id and life in the head are those of the receiver
- *                   7 roster             as roster_encode() writes it
+ *     8 bytes   the sender's run
+ *     varint    0 if the bundle is not urgent; otherwise its number among the urgent ones for this receiver, from 1
+ *     sections, up to the end; a receiver ignores kinds that it does not know
+ *
+ * Each section has this head, and then a body:
+ *
+ *     8 bytes   key: the checksum of the group's name
+ *     8 bytes   the wire id of the group's roster
+ *     varints   kind, life, the sending member, the receiving member, the size of the body
+ *
+ * The body depends on the kind:
+ *
+ *      1 message, 2 pulse   1 byte: the type of a frame of codec.h; then that frame's payload
+ *      3 sleep              varints: round and node of the leader's ballot, the last applied slot
+ *      4 wake, 6 ask        nothing
+ *      5 absent             varint: life + 1 if the sender has another life of the group, else 0.
+ *                           The head has the receiver's wire id and life
+ *      7 roster             as roster_encode() writes it
  *
  * Commit abc42960 is the first that sends the following kinds, and release 0.3.0 ignores them.
- * The first two concern the process, so their heads have only kind and size.
+ * Kinds 8 and 9 concern the process, so their heads have only kind and size.
  *
- *      8 report    is the first section of each urgent bundle. 8 bytes each: the sender's disk, and the disk that it has noted
- *                  for the receiver. Varints: flags (1 began_empty, 2 wants_census, 4 takes_leads), and leads.
- *                  Since commit d3e56bd5, one of the sender's notes may follow, each in its turn: the process as a
- *                  varint, and its disk in 8 bytes
- *      9 census    8 bytes: the receiver's disk; then the filter of disk_notes.h. The bits of a key are its first three
- *                  groups of 16 bits, modulo 32768
- *     10 inquiry   8 bytes: the sender's run. Varints: the epoch of its roster, its port, and 1 for https or else 0. Two
- *                  texts, each as the varint of its size and its bytes: its host, and the group's name
- *     11 reply     has wire id and life of the inquiry in its head. 8 bytes: the run of the inquiry. Varints: enum holding,
- *                  and the life that the sender has or has removed; then its roster, if that is later than the inquirer's
+ *      8 report    The first section of each urgent bundle.
+ *                  8 bytes   the sender's disk
+ *                  8 bytes   the disk that the sender has noted for the receiver
+ *                  varint    flags: 1 began_empty, 2 wants_census, 4 takes_leads
+ *                  varint    the number of groups that the sender leads
+ *                  Since commit d3e56bd5, one of the sender's notes on disks may follow; the notes take turns:
+ *                  varint    a process
+ *                  8 bytes   its disk
+ *      9 census    8 bytes   the receiver's disk
+ *                  the rest  the Bloom filter of disk_notes.h. A key sets three bits, whose numbers are the key's
+ *                            first three groups of 16 bits, each modulo 32768
+ *     10 inquiry   8 bytes   the sender's run
+ *                  varints   the epoch of its roster, its port, and 1 for https or else 0
+ *                  2 texts   its host, and the group's name; each is a varint for its size, and then its bytes
+ *     11 reply     The head has the inquiry's wire id and life.
+ *                  8 bytes   the run from the inquiry
+ *                  varints   enum holding, and the life that the sender has or has removed
+ *                  the rest  the sender's roster, if that is later than the inquirer's
  *
  * Later releases may add bytes at the end of a report or an inquiry.
  */
@@ -84,10 +99,9 @@ struct process_address {
     bool is_https;
 };
 
-/*
- * A member asks another process which files of the group it has on its disk. The inquiry carries an
- * address, because that process may not know where to answer.
- */
+/* With an inquiry, a member asks another process which files of the group are on that process's
+ * disk. It carries the member's own address, because the other process may not know where to
+ * send the reply. */
 struct inquiry {
     uint64_t run, epoch;
     struct process_address address;
@@ -140,7 +154,8 @@ bool bundle_open(const struct peer_message *message, struct reader *ret_sections
                  uint64_t *ret_number);
 bool section_read(struct reader *sections, struct section *ret_section);
 
-/* These write the bodies of sections, and return their sizes. The roster of a reply is a piece of its own. */
+/* These write the bodies of sections, and return their sizes. A reply's roster is not included:
+ * the caller passes it to bundle_add() as a separate piece. */
 size_t report_encode(const struct process_report *report, uint8_t data[REPORT_BYTES_MAX]);
 size_t inquiry_encode(const struct inquiry *inquiry, uint8_t data[INQUIRY_BYTES_MAX]);
 size_t reply_encode_head(const struct reply *reply, uint8_t data[REPLY_HEAD_BYTES_MAX]);

@@ -76,7 +76,9 @@ static struct disk_note *notes_make_room(struct disk_notes *notes)
     return oldest;
 }
 
-/* Groups that are older than these notes may have worked with an earlier disk of the neighbour, which nobody has noted. */
+/* A neighbour's disk is noted as DISK_SEVERAL if it began empty, while this disk already had
+ * groups when its notes began. Those older groups may have worked with an earlier disk of the
+ * neighbour, which nobody has noted. */
 void disk_notes_see(struct disk_notes *notes, decree_node_id process, uint64_t disk,
                     bool began_empty, uint64_t now_ns)
 {
@@ -103,7 +105,8 @@ void disk_notes_see(struct disk_notes *notes, decree_node_id process, uint64_t d
     note->heard_ns = now_ns;
 }
 
-/* A note from a third process never evicts another note. */
+/* If the table of notes is full, a report about an unknown process is dropped. Hearsay never
+ * evicts another note. */
 void disk_notes_hear(struct disk_notes *notes, decree_node_id process, uint64_t disk)
 {
     uint32_t index = notes_index(notes, process);

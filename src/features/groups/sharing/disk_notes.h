@@ -2,13 +2,18 @@
 /* disk_notes.h -- detects that a process has lost its disk, by recording which disk each process
  * has. It does no I/O.
  *
- * A disk that was wiped looks like one that was never used, so only other processes can tell the difference. Each disk gets a
- * random number. A process notes the first number that each neighbour shows, and repeats it to that neighbour (bundle.h). A
- * process that is told another number than its own is IN DOUBT from then on: it may have had groups that it no longer knows.
- * Processes also pass their notes on, so one can expose a disk whose predecessor it has never met.
+ * A disk that was wiped looks like one that was never used, so only other processes can tell the
+ * difference. Each disk gets a random number, which its process reports to its neighbours: the processes
+ * with which it shares groups. A process notes the first number that it gets from each neighbour, and
+ * keeps telling that neighbour what it has noted (bundle.h).
  *
- * A process in doubt asks each neighbour once for a CENSUS, a Bloom filter of the groups on that neighbour's disk. A group that
- * is in no census was not shared with those neighbours before the loss. founding.h draws the conclusions.
+ * If a process is told a number other than its own, it had another disk before. It is then IN DOUBT: it
+ * may have had groups that it no longer knows. Processes also pass their notes on to each other. So a
+ * process can detect a neighbour's lost disk even if it has never met that disk itself.
+ *
+ * A process in doubt asks each neighbour once for a CENSUS, a Bloom filter of the groups on that
+ * neighbour's disk. If a group is in no census, the lost disk did not share it with those neighbours.
+ * founding.h uses this to decide whether the process may take part in founding a group.
  *
  * BYTES of the file groups/process, as commit abc42960 first writes them. Release 0.3.0 ignores the file.
  * Numbers of 8 bytes are little-endian.
@@ -28,10 +33,8 @@
 
 #include "bytes.h"
 
-/*
- * This is the size of the Bloom filter. With 1,000 groups, it has about one false positive in a
- * thousand. Such a group only waits for more answers.
- */
+/* The size of the Bloom filter. With 1,000 groups, about one lookup in a thousand is a false
+ * positive. That is harmless: the group then only has to wait for more answers from its members. */
 #define CENSUS_BYTES 4096u
 
 /* This limits the processes whose disks are recorded. A process has at most 62 neighbours at a
@@ -40,7 +43,8 @@
 
 #define DISK_NOTES_BYTES_MAX (64u + DISK_NOTES_MAX * 16u + CENSUS_BYTES)
 
-/* This number is noted for a process that has had more than one disk, or may have. No disk has it. */
+/* This is noted in place of a disk's number if the process has had more than one disk, or may
+ * have. No real disk has this number. */
 #define DISK_SEVERAL UINT64_C(1)
 
 struct census {

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* founding.c -- the numbers in comments are those of the rules in founding.h. */
+/* founding.c -- see founding.h, which also has the numbered rules that the comments here refer
+ * to. */
 #include "founding.h"
 
-/* Returns true if the member on this route has confirmed that this founder has not lost the group's
- * data (rule 2 of founding.h). */
+/* Returns true if the peer on this route has confirmed that this founder cannot have lost data
+ * of the group. The peer says so in a message, or its census lacks the group. This is rule 2 of
+ * founding.h. */
 static bool route_has_cleared(const struct route *route)
 {
     return route != NULL &&
@@ -31,7 +33,8 @@ struct founding founding_judge(const struct tenant *tenant, const struct roster 
     return founding;
 }
 
-/* A founder with is_unproved must satisfy rules 1, 2 and 3 of founding.h. */
+/* A founder with is_unproved may use a route only if it waits for no member's answer, and the
+ * peer has durably noted this process's disk. These are the rules of founding.h. */
 bool founding_admits(struct founding founding, const struct route *route)
 {
     return !founding.is_unproved ||

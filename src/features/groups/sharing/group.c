@@ -16,12 +16,12 @@
 /* A group that cannot wake for lack of memory tries again after this time. */
 #define RISE_AGAIN_NS UINT64_C(10000000)
 #define FRAME_TYPE_AT 3u
-/* Only a few groups may wake at a time (waking_line.h). One that is still awake after this many
- * election timeouts gives up its place among them. */
+/* Only a few groups may be waking at a time, and each of them holds a "place" (waking_line.h). A
+ * group that is still awake after this many election timeouts gives up its place. */
 #define PLACE_ELECTIONS 3u
 
-/* A founder logs a warning if it still may not take part (founding.h) after this many inquiries. It would fall asleep
- * after the next one. */
+/* A founder that still may not take part (founding.h) after this many inquiries logs a warning.
+ * The warning cannot come later, because the group would fall asleep after its next inquiry. */
 #define QUIET_INQUIRIES 2u
 
 static const struct shared_links_limits *group_limits(const struct group *group)
@@ -43,8 +43,9 @@ static bool message_is_pulse(const struct peer_message *message)
                                                message->u.paxos->type == DECREE_HEARTBEAT_ACK);
 }
 
-/* Returns true if the message is the same p2a as the last one. A leader sends the same p2a to each member, so one frame
- * serves them all. The pvalues cannot change before the flush. */
+/* Returns true if the message is the same p2a (accept request) as `last`. A leader sends the
+ * same p2a to each member, so one encoded frame serves them all. Comparing the pointers to the
+ * pvalues is enough, because the pvalues cannot change before the flush. */
 static bool message_repeats_p2a(const struct peer_message *message,
                                 const struct decree_message *last)
 {
@@ -63,10 +64,8 @@ static void group_drop_frame(struct group *group)
     group->frame = NULL;
 }
 
-/*
- * Encodes the message as a frame. The bundle has its own checksum, so only the type is needed from
- * the frame's header. The type moves to the header's last byte.
- */
+/* Encodes the message as a frame, and cuts the frame's header down to one byte: its type. The
+ * rest of the header is not needed in a bundle, which has a checksum of its own. */
 static const struct frame *group_encode(struct group *group, const struct peer_message *message)
 {
     struct frame *frame;
@@ -115,7 +114,8 @@ static void group_send(struct transport *transport, const struct peer_message *m
     group_unlock_to_send(group);
 }
 
-/* This only frees the last frame. sharing_flush_links() flushes the links, for all groups at once. */
+/* Implements the transport's flush, but only frees the last frame. The links are flushed by
+ * sharing_flush_links(), for all groups at once. */
 static void group_flush(struct transport *transport)
 {
     group_drop_frame((struct group *)transport);
@@ -169,8 +169,8 @@ static struct reader group_mail(const struct group *group)
     return mail;
 }
 
-/* Returns true if `news` has a flag that reports the route's peer as gone, and the peer is not back
- * yet. */
+/* Returns true if the route's peer was reported as gone, and is not back yet. `news` selects
+ * which kinds of reports count: ROUTE_SILENT, ROUTE_REFUSED or ROUTE_ABSENT. */
 static bool route_has_gone(const struct route *route, unsigned news)
 {
     return (route->taken_news & news & (route->is_up ? 0u : ROUTE_SILENT | ROUTE_REFUSED)) != 0 ||
@@ -296,8 +296,9 @@ static void group_take_message(struct group *group, const struct section *sectio
         group_judge_founding(group);
 }
 
-/* Handles a peer that has another life (generation) of this group; see group_folders.h. A member that has taken no part in
- * any life yet may adopt the peer's. */
+/* Handles a peer that has another life (generation) of this group; see group_folders.h. If this
+ * member has not taken part in any life yet, it may switch to the peer's. Otherwise it logs a
+ * warning. */
 static void group_meet_life(struct group *group, uint64_t life, uint64_t now_ns)
 {
     if ((life > group->tenant.life || group->takes_any_life) &&
@@ -418,10 +419,15 @@ static void group_take_roster(struct group *group, const struct reply *reply, ui
     free(roster);
 }
 
-/* Handles a peer's reply about what it has of this group (group_clerk.h). A peer that has removed
- * the group has no votes to protect, but it may know where the group has moved. So its reply lets
- * this member take part only if it has no later roster. A new roster or generation changes the
- * routes, so these are handled last. */
+/* Handles a peer's reply to an inquiry, which says what the peer's disk has of this group
+ * (group_clerk.h).
+ *
+ * A peer that does not have this life of the group has no votes that could be lost. Its reply
+ * therefore counts as its consent that this founder takes part (founding.h). The exception is a
+ * reply with a later roster, which says where the group has moved.
+ *
+ * A new roster or life is handled last, because it changes the routes.
+ */
 static void group_take_reply(struct group *group, struct route *route,
                              const struct section *section, uint64_t now_ns)
 {
@@ -486,8 +492,8 @@ static void group_take_section(struct group *group, decree_node_id sender,
 
 /* ---- turns ---- */
 
-/* Reports failed links to the Paxos core. That matters only while the core waits for a decision. A sleeping group begins
- * any such wait after the failure, so it is not told. */
+/* Reports failed links to the Paxos core. A failure matters only if the core was already waiting
+ * for a decision. A sleeping group waits for none, so it is not told. */
 static void group_report_link_failures(struct group *group)
 {
     for (const struct route *route = group->tenant.routes; route != NULL; route = route->next)
@@ -552,8 +558,8 @@ static void group_free_buffers(struct group *group)
     byte_buffer_release(&group->mail);
 }
 
-/* Ends the turn of a group that sleeps, and returns the time of its next one. It has work left only if its engine could
- * not wake. */
+/* Ends the turn of a sleeping group, and returns the time of its next turn. The group normally
+ * has no work left. If it has some, its engine has failed to wake, and it tries again soon. */
 static uint64_t group_stay_asleep(struct group *group, uint64_t now_ns)
 {
     bool has_work;
@@ -569,8 +575,9 @@ static uint64_t group_stay_asleep(struct group *group, uint64_t now_ns)
     return has_work ? now_ns + RISE_AGAIN_NS : UINT64_MAX;
 }
 
-/* Asks for a sync of the journal records that no request waits for. They would otherwise keep the
- * group awake until its own journal writes them. */
+/* Asks the shared log to sync the group's records that are not durable yet. No request waits for
+ * them, so they would otherwise stay unsynced, and keep the group awake, until the group's own
+ * journal writes them. */
 static void group_sync_the_rest(struct group *group)
 {
     struct log_share *share = &group->journal->share;
@@ -680,8 +687,9 @@ int group_route(struct group *group, const struct route_wish *wishes, uint32_t c
     return error;
 }
 
-/* If the member turned out to have lost its data, the whole disk counts as possibly lost (disk_notes.h). A peer of release
- * 0.3.0 can expose a lost disk only in this way. */
+/* If the engine has found that this member lost its data, the process assumes that it may have
+ * lost its whole disk (disk_notes.h). Peers of release 0.3.0 do not note disks, so this is the
+ * only way in which they can reveal a lost disk. */
 void group_leave(struct group *group)
 {
     if (!group->has_entered)

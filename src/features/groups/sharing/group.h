@@ -29,7 +29,7 @@ struct group {
      * cannot. */
     bool (*keep_life)(struct group *group, uint64_t life);
     /* The member was added to a running group, and could not ask the others for the group's
-     * generation (group_folders.h). So it accepts any. */
+     * generation (group_folders.h). So it adopts the generation of a peer, whichever that is. */
     bool takes_any_life;
 
     struct engine *engine;
@@ -44,8 +44,8 @@ struct group {
     /* The group is new, or the state of one of its peers has changed. It handles that when it
      * wakes. */
     bool has_news;
-    /* Only a few groups may wake at a time (waking_line.h). This group gives up its place among
-     * them at this time of the engine's clock. It is 0 without a place. */
+    /* The time, by the engine's clock, at which the group gives up its place among the few
+     * groups that may be waking (waking_line.h). It is 0 if the group has no place. */
     uint64_t place_ends_ns;
     struct founding founding;
     struct group_lead lead;
@@ -66,10 +66,9 @@ struct group {
 int group_enter(struct group *group, struct engine *engine, struct group_journal *journal,
                 decree_node_id self, uint64_t life);
 
-/*
- * A member that joins calls this instead of group_enter(), before its start. The group then only
- * asks for the roster. The owner sets the routes, and ends it with group_leave().
- */
+/* A joining member calls this before its start, instead of group_enter(). The group then has no
+ * engine, and can only ask its peers for the roster, with group_ask(). The owner sets the
+ * routes, and calls group_leave() when it is done. */
 int group_enter_asking(struct group *group);
 void group_ask(struct group *group);
 
@@ -83,11 +82,9 @@ int group_route(struct group *group, const struct route_wish *wishes, uint32_t c
 /* Begins a turn of the group. Returns true if it is awake in this turn. The engine's clock is then set. */
 bool group_begin_turn(struct group *group, uint64_t now_ns);
 
-/*
- * Call this after each group_begin_turn(), whatever that has returned. is_busy says that the owner
- * has requests which the engine has not taken. Returns the time of the next turn, unless
- * wake_group() comes first. 0 means at once.
- */
+/* Ends a turn. Call this after each group_begin_turn(), whatever that has returned. is_busy says
+ * that the owner has requests which the engine has not taken. Returns the time of the next turn,
+ * where 0 means at once. A call of wake_group() asks for an earlier turn. */
 uint64_t group_end_turn(struct group *group, uint64_t now_ns, bool is_busy);
 
 /* Detaches the group from the shared links. Does nothing unless it has entered. */

@@ -69,7 +69,8 @@ int group_clerk_start(struct sharing *sharing, const struct group_folders *folde
             disk_notes_doubt(notes);
         sharing_lock(sharing);
         clerk_keep_notes(sharing, folders);
-        /* The clerk has no timer yet. With 0 here, sharing.c wakes it to retry a failed write. */
+        /* If the write has failed, the clerk cannot schedule its retry, because it has no timer
+         * yet. The value 0 makes sharing.c wake it for that. */
         sharing->notes_again_ns = 0;
         sharing_unlock(sharing);
     }
@@ -95,8 +96,8 @@ static void census_add_name(void *context, const char *name)
     census_add(context, shared_links_key(name));
 }
 
-/* Sends the neighbour a census, which is a Bloom filter of the groups on this disk. The caller holds the lock. A neighbour
- * that gets none asks again. */
+/* Sends the neighbour a census, which is a Bloom filter of the groups on this disk. The caller
+ * holds the lock. If this fails, nothing is sent, and the neighbour will ask again. */
 static void clerk_take_census(struct sharing *sharing, const struct group_folders *folders,
                               struct neighbour *neighbour)
 {
@@ -182,8 +183,8 @@ static void clerk_answer_all(struct sharing *sharing, const struct group_folders
     sharing_lock(sharing);
 }
 
-/* A neighbour may be removed from the list while the lock is released. One that is skipped for that reason is served in
- * the next run. */
+/* The lock is released during the loop over the neighbours, so one of them may be removed
+ * meanwhile. The loop may then skip another neighbour, which is served in the next call. */
 uint64_t group_clerk_work(struct sharing *sharing, const struct group_folders *folders)
 {
     struct shared_links *links = &sharing->links;

@@ -1,13 +1,17 @@
 /* SPDX-License-Identifier: MIT */
-/* group_clerk.h -- the work that a process does on its disk for itself, and for groups that it has not opened.
+/* group_clerk.h -- the "clerk" does a process's disk work that belongs to no open group:
  *
- *     - It keeps the notes on disks durable (disk_notes.h), and takes the census for a neighbour that is in doubt.
- *     - It answers inquiries. A member that finds no leader asks the silent members' processes what they have of its group. The
- *       reply comes from the files, so the group may be open, closed or removed. A later roster in it tells the member that it
- *       has lost its directory, that it was removed, or where the group has moved.
+ * - It writes the notes on disks (disk_notes.h) to their file.
+ * - It makes the census for a neighbour that is in doubt (disk_notes.h).
+ * - It answers inquiries.
  *
- * The clerk only reads the files of groups, and each of these is replaced atomically. So it needs
- * no claim on a group.
+ * A member that finds no leader sends an inquiry to the process of each silent member. It asks what that
+ * process has of the group. The clerk replies from the files, so it does not matter whether the group is
+ * open, closed or removed. If the reply has a later roster, the member learns from it that it has lost its
+ * directory, that it was removed, or where the group has moved.
+ *
+ * The clerk needs no exclusive access to a group. It only reads the group's files, and each of those is
+ * replaced atomically.
  */
 #ifndef DECREE_GROUPS_GROUP_CLERK_H
 #define DECREE_GROUPS_GROUP_CLERK_H
@@ -15,10 +19,10 @@
 #include "group_folders.h"
 #include "sharing.h"
 
-/* Reads the file in which this process notes the identities of its own disk and of the other
- * processes' disks (disk_notes.h), or creates it. Call it at the start, when the data directory is
- * locked. If the file is damaged, the process assumes that it may have lost a disk. Errors: IO,
- * NOMEM, VERSION. */
+/* Reads the file of disk notes (disk_notes.h), or creates it. That file has the numbers of this
+ * process's disk and of the other processes' disks. Call this at the start, when the data
+ * directory is locked. If the file is damaged, the process assumes that it may have lost a disk.
+ * Errors: IO, NOMEM, VERSION. */
 int group_clerk_start(struct sharing *sharing, const struct group_folders *folders,
                       struct store_error *ret_error);
 

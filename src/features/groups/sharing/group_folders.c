@@ -209,8 +209,10 @@ static const char *members_ending(uint64_t life, char ending[MEMBERS_ENDING_BYTE
     return ending;
 }
 
-/* Keeps the roster of a removed group, because a member that was down while the group moved asks
- * here where it has gone. `next` is one more than the generation that was removed before. */
+/* Keeps the roster of a group that is being removed, if its members have changed. A member that
+ * was down while the group moved to other processes can then still find out here where it has
+ * gone. This also deletes the roster that was kept for the generation `next` - 1, which is the
+ * last one removed before. */
 static int folder_leave_members(const struct group_folders *folders, const struct directory *folder,
                                 const char *name, uint64_t life, uint64_t next)
 {
@@ -235,9 +237,8 @@ static int folder_leave_members(const struct group_folders *folders, const struc
     return result == 0 ? 0 : fs_fail(folder->error, result, "rename to", to);
 }
 
-/* Records that the group was removed. The file "life", which holds the group's generation, is
- * renamed to NAME.removed, so that a full disk needs no new block. For generation 0, an empty
- * "life" is written first. */
+/* Records that the group was removed, by renaming its file "life" to NAME.removed. A rename
+ * works even on a full disk. Generation 0 has no such file, so an empty one is created first. */
 static int folder_leave_trace(const struct group_folders *folders, const struct directory *folder,
                               const char *name)
 {
@@ -345,8 +346,8 @@ int group_folder_find(const struct group_folders *folders, const char *name, boo
                        : folders_next_life(folders, name, ret_life, ret_error);
 }
 
-/* A removal moves files from the group's directory to groups/, so they are looked for in both
- * places. */
+/* The files "life" and "members" are looked for in two places: in the group's directory, and in
+ * groups/, where a removal moves them. */
 int group_folder_inspect(const struct group_folders *folders, const char *name,
                          struct group_trace *trace, struct store_error *ret_error)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* group_folders.h -- finds, lists and removes the directories of groups. A name can be reused, and its generations are called lives.
+/* group_folders.h -- finds, lists and removes the directories of groups. A name can be reused, and its
+ * generations are called lives.
  *
  *     DATA_DIR/                  the shared journal, as in format.h; its identity has the token "groups 1 TOKEN"
  *       groups/NAME.group/       an ordinary data directory, and perhaps:
@@ -9,14 +10,17 @@
  *       groups/NAME.members-LIFE the file "members" of that life, if its members had changed; from commit abc42960
  *       groups/process           see disk_notes.h
  *
- * In NAME, each byte but a-z, 0-9, - and _ is written as % and two capital hexadecimal digits. A life is a number of 8 bytes,
- * little-endian, and the checksum of these with seed 0; an empty file stands for 0. Commit b8a7f54d is the first that writes
- * these files.
+ * In NAME, each byte but a-z, 0-9, - and _ is written as % and two capital hexadecimal digits. A file
+ * stores a life as 8 bytes, little-endian, followed by their checksum with seed 0. An empty file stands
+ * for 0. Commit b8a7f54d is the first that writes these files.
  *
- * LIVES. A removal forgets promises. So a group that is made again is the next life of its name, and two lives never exchange
- * a message (shared_links.h): old votes cannot count in the new life, and the emptied member cannot vote in the old one. A
- * process that has missed a life would stay behind. So a member takes a later life from a peer as long as it is untouched
- * (group.c).
+ * LIVES. Removing a group discards its member's promises and votes, so that member must never vote in the
+ * same group again. A group that is made again therefore gets the next life of its name, and members of
+ * different lives never exchange a message (shared_links.h). So old votes cannot count in the new life, and
+ * the new, empty member cannot vote in the old one.
+ *
+ * A process that has missed a life would make the group with too low a number, and be cut off from its
+ * peers. So a member that has not taken part in its group yet adopts a later life from a peer (group.c).
  */
 #ifndef DECREE_GROUPS_GROUP_FOLDERS_H
 #define DECREE_GROUPS_GROUP_FOLDERS_H
@@ -80,7 +84,8 @@ int group_folders_each_name(const struct group_folders *folders,
                             void (*each)(void *context, const char *name), void *context,
                             struct store_error *ret_error);
 
-/* These read and durably replace the file "process". The caller frees the data. The first also returns NOT_FOUND. */
+/* These read and durably replace the file "process". The caller frees *ret_data. Reading returns
+ * NOT_FOUND if the file is missing. */
 int group_folders_read_notes(const struct group_folders *folders, size_t bytes_max,
                              uint8_t **ret_data, size_t *ret_size, struct store_error *ret_error);
 int group_folders_write_notes(const struct group_folders *folders, const uint8_t *data, size_t size,

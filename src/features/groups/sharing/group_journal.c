@@ -75,8 +75,10 @@ static void executor_wake(struct journal_driver *driver, enum worker worker)
 
 /* ---- the port ---- */
 
-/* Starts a write without a sync if many records wait. The caller holds the lock. Records that wait long take new memory,
- * and have left the CPU's cache when they are written. The file then stays open until the next sync. */
+/* Starts writing the queued records to the group's own journal, without a sync, if there are
+ * many. The caller holds the lock. Writing early saves memory, and the records are still in the
+ * CPU's cache. But the file must then stay open until its next sync, so this is skipped if too
+ * many files are open. */
 static void journal_write_if_due(struct group_journal *journal)
 {
     struct journal_schedule *schedule = &journal->driver.schedule;
@@ -106,8 +108,9 @@ static void port_append_twice(struct journal *port, const struct decree_record *
     sharing_unlock(sharing);
 }
 
-/* Returns true if a checkpoint is due. Unless the user has set checkpoint_bytes, the journal may
- * grow as large as the state. So checkpoints at most double the writes. */
+/* Returns true if a checkpoint is due. Unless the user has set checkpoint_bytes, a checkpoint
+ * waits until the journal is as large as the state. So checkpoints never write more than the
+ * journal does. */
 static bool port_wants_group_checkpoint(struct journal *port, bool is_smaller)
 {
     struct group_journal *journal = journal_of(port);
@@ -129,10 +132,9 @@ static void journal_finish_if_synced(struct group_journal *journal)
                                      journal->finish.again_bytes);
 }
 
-/*
- * The checkpoint is finished only after a sync of the group's own journal. A start would refuse a
- * checkpoint that needs records which only the shared journal has.
- */
+/* Delays finishing the checkpoint until the group's own journal has synced all its records so
+ * far. Otherwise the checkpoint might need records that only the shared journal has, and a start
+ * would refuse it. */
 static void port_finish_later(struct journal *port, decree_lsn first_lsn, uint64_t again_bytes)
 {
     struct group_journal *journal = journal_of(port);
@@ -208,8 +210,9 @@ void group_journal_start(struct group_journal *journal, struct sharing *sharing,
 
 /* ---- the work on the disk ---- */
 
-/* Runs the worker's next job on the disk, if it has one. Segments are not filled with zeros in advance, because that would
- * only speed up syncs that no request waits for. */
+/* Runs the worker's next job on the disk, if it has one. New segments are not filled with zeros
+ * in advance. That would only speed up syncs, and requests wait for the shared journal's syncs,
+ * not for those of the group's own. */
 static bool journal_run_job(struct group_journal *journal, enum worker worker)
 {
     struct journal_schedule *schedule = &journal->driver.schedule;
@@ -300,8 +303,9 @@ static void journal_close_files(struct group_journal *journal)
     journal->state = is_whole ? GROUP_JOURNAL_LEAVING : GROUP_JOURNAL_ABANDONED;
 }
 
-/* Takes the group's journal out of the shared log. That writes an entry which cancels the copies of
- * its records there, so the shared journal must work. */
+/* Takes the group's journal out of the shared log. For that, an entry in the shared journal must
+ * cancel the copies of the group's records there. If the shared journal cannot be written, the
+ * group's journal becomes ABANDONED. */
 static uint64_t journal_leave(struct group_journal *journal)
 {
     struct sharing *sharing = journal->sharing;

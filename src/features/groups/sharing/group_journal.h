@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* group_journal.h -- the journal of one group. The usual driver writes it in the group's own directory, but the shared journal
- * replaces most of its syncs (shared_log.h). Fetches, checkpoints, cuts and the file "members" are the driver's alone.
+/* group_journal.h -- the journal of one group. The ordinary journal driver writes it in the group's own
+ * directory. But most records first become durable as copies in the shared journal (shared_log.h), so the
+ * group's own journal is rarely synced. Fetches, checkpoints, cuts and the file "members" do not involve the
+ * shared journal.
  *
  *     OPEN --close--> DRAINING --all is synced--> STOPPING --files closed--> LEAVING --its copies are void--> GONE
  *                         |                          |

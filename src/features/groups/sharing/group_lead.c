@@ -39,8 +39,9 @@ void group_lead_begin_turn(struct group_lead *lead, struct engine *engine,
         engine_resign(engine, route->member);
 }
 
-/* If the group hands over its lead by itself, this makes the process decline leads for a while (rule 4 of lead_spread.h).
- * A hand-over to a member of a higher rank does not count, because it says nothing about this process. */
+/* Detects a hand-over that the group's engine has begun on its own. The process then declines to
+ * lead further groups for a while (rule 4 of lead_spread.h). A hand-over to a member of a higher
+ * rank is ignored, because it is no sign of trouble in this process. */
 void group_lead_on_send(const struct group_lead *lead, struct sharing *sharing,
                         const struct engine *engine, const struct peer_message *message)
 {

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* group_lead.h -- a group's part in the spreading of leaders (lead_spread.h). It is pure.
+/* group_lead.h -- a group's part in the spreading of leaders (lead_spread.h). It does no I/O.
  *
- * A leader may hand over to a voter that has caught up, has the leader's rank, and has not given way lately. It stays if
- * somebody has chosen it, and while the members change.
+ * A leader may hand over to a voter that has caught up, has the same rank as the leader, and has
+ * not given up the lead recently. A leader does not hand over if it was chosen on request, or
+ * while the members are changing.
  */
 #ifndef DECREE_GROUPS_GROUP_LEAD_H
 #define DECREE_GROUPS_GROUP_LEAD_H

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* group_sleep.c -- the numbers in comments are those of the rules in group_sleep.h. */
+/* group_sleep.c -- see group_sleep.h, which also has the numbered rules that the comments here
+ * refer to. */
 #include "group_sleep.h"
 
 #include "arithmetic.h"
@@ -7,16 +8,12 @@
 #include "engine_members.h"
 #include "engine_rest.h"
 
-/*
- * After a wake, members that run must not seem silent. They get this many heartbeats before a
- * timeout.
- */
+/* After a wake, at least this many heartbeats remain until the election timeout. So running
+ * members have time to be heard, and are not taken for silent. */
 #define MARGIN_HEARTBEATS 3u
 
-/*
- * Returns true if the engine hears exactly the members that can be reached. *ret_any says whether
- * any can be reached.
- */
+/* Returns true if the engine and the links agree on which members are reachable. *ret_any is set
+ * if any member is reachable. */
 static bool routes_agree(const struct tenant *tenant, const struct engine *engine, bool *ret_any)
 {
     *ret_any = false;
@@ -30,7 +27,8 @@ static bool routes_agree(const struct tenant *tenant, const struct engine *engin
     return true;
 }
 
-/* Returns true if a follower may obey its leader's SLEEP, by rule 2 of group_sleep.h. */
+/* Returns true if a follower may obey its leader's SLEEP. It must be calm (engine_rest.h), and
+ * at the same ballot and slot as the leader. */
 static bool sleep_may_follow(const struct group_sleep *sleep, const struct engine *engine,
                              const struct tenant *tenant)
 {
@@ -61,10 +59,9 @@ static enum sleep_step sleep_judge(const struct engine *engine, const struct ten
                : SLEEP_STAY;
 }
 
-/*
- * Each activity restarts the wait for calm. Records that nobody waits for come and go, so the
- * engine need only be calm at the end of that wait.
- */
+/* A group may sleep after an election timeout without activity, and each activity restarts that
+ * wait. The engine has to be calm only at the end of the wait. In between it may briefly have
+ * journal records that no request waits for. */
 enum sleep_step sleep_decide(struct group_sleep *sleep, const struct engine *engine,
                              const struct tenant *tenant, const struct shared_links_limits *limits,
                              uint64_t now_ns, bool is_busy, struct sleep_notice *ret_notice)
@@ -119,7 +116,9 @@ void sleep_set_clock(struct engine *engine, const struct shared_links_limits *li
     engine_set_now(engine, now_ns);
 }
 
-/* The time of the sleep does not count, except for a neighbour's silence (rule 5 of group_sleep.h). */
+/* The engine's clock skips the time of the sleep. But if a neighbour's silence has woken the
+ * group, the clock advances by the length of that silence, so that a dead leader is replaced in
+ * the usual time. */
 void sleep_end(struct group_sleep *sleep, struct engine *engine,
                const struct shared_links_limits *limits, uint64_t now_ns, bool after_silence)
 {

@@ -1,19 +1,23 @@
 /* SPDX-License-Identifier: MIT */
-/* group_sleep.h -- decides when a group sleeps. It is pure.
+/* group_sleep.h -- decides when a group sleeps. It does no I/O.
  *
- * A sleeping member sends no heartbeats, and its clock stands still. So when it wakes, it has just heard its leader, and no
- * election is due. Safety depends on no clock, so these rules only concern progress.
+ * A sleeping member sends no heartbeats, and its clock stands still. So when it wakes, it seems to have just
+ * heard its leader, and no election is due. Safety depends on no clock, so these rules only concern progress.
  *
- *  1. A leader that has been calm (engine_rest.h) for an election timeout sends SLEEP, and sleeps. Members whose process is
- *     down, or does not run the group, do not count, once the engine has stopped hearing them too.
- *  2. A follower sleeps too if it is calm at the same ballot and slot. Otherwise it answers WAKE.
- *  3. A member that reaches no other one sleeps by itself, when it has no request.
- *  4. Any request, message or news of a neighbour (shared_links.h) wakes a member, and it sends WAKE to all. Only pulses that
- *     were under way when it fell asleep are dropped. So if a notice is lost, the heartbeats of those that are awake mend that.
- *  5. If a neighbour has fallen silent, the clock makes up for that silence. So a dead leader is replaced in the usual time.
- *  6. A member begins asleep. Its start and news wake it only when it has a place in the line (waking_line.h).
- *  7. If a turn is late, the clock counts little more than a heartbeat for it. So an overloaded process does not take its own
- *     delay for the silence of others.
+ *  1. A leader that has been calm (engine_rest.h) for an election timeout sends SLEEP, and sleeps. It does not
+ *     wait for a member whose process is down or does not run the group, once the engine regards that member
+ *     as silent too.
+ *  2. A follower that gets SLEEP sleeps too, if it is calm at the same ballot and slot. Otherwise it answers WAKE.
+ *  3. A member that reaches no other member sleeps by itself, when it has no request.
+ *  4. Any request, any message, and any news of a neighbour (shared_links.h) wakes a member. It then sends WAKE
+ *     to all. The only exception is heartbeats that were under way when it fell asleep. So if a SLEEP or a WAKE
+ *     is lost, the heartbeats of the members that are awake soon wake the others.
+ *  5. If a member wakes because a neighbour has fallen silent, its clock advances by the length of that
+ *     silence. So a dead leader is replaced in the usual time.
+ *  6. A member begins asleep. To wake for its start or for news, it needs a place in the waking line
+ *     (waking_line.h).
+ *  7. If a turn is late, the clock advances by little more than a heartbeat. So an overloaded process does not
+ *     take its own delay for the silence of others.
  */
 #ifndef DECREE_GROUPS_GROUP_SLEEP_H
 #define DECREE_GROUPS_GROUP_SLEEP_H
@@ -34,8 +38,9 @@ struct group_sleep {
     uint64_t activity;
     bool is_told; /* SLEEP has arrived in this turn, and `told` has its notice. */
     struct sleep_notice told;
-    /* This value changes with the ballot and the roster. Such a change touches unused pages of the
-     * engine's tables, so the group then returns these pages to the system again. */
+    /* A number derived from the ballot and the roster's epoch when engine_trim() was last
+     * called. A change of either touches unused pages of the engine's tables. So when this
+     * number differs, the group trims the engine again before it sleeps. */
     uint64_t trimmed;
 };
 
@@ -61,14 +66,14 @@ void sleep_begin(struct group_sleep *sleep, struct engine *engine, uint64_t now_
 bool sleep_drops_pulse(const struct group_sleep *sleep, const struct shared_links_limits *limits,
                        uint64_t now_ns);
 
-/*
- * Advances the engine's clock by rule 7 above, which discounts a late turn. Call it at the beginning of each turn in which the group
- * is awake.
- */
+/* Advances the engine's clock, but by one and a half heartbeats at most, however late the turn
+ * is. Call it at the beginning of each turn in which the group is awake. */
 void sleep_set_clock(struct engine *engine, const struct shared_links_limits *limits,
                      uint64_t now_ns);
 
-/* Wakes the group, and sets its engine's clock by rule 5 above. The engine must have left its rest. */
+/* Wakes the group, and restarts its engine's clock, which has stood still during the sleep. Set
+ * after_silence if a neighbour's silence has woken the group. The clock then advances by that
+ * silence. The engine must already have left its rest (engine_rest.h). */
 void sleep_end(struct group_sleep *sleep, struct engine *engine,
                const struct shared_links_limits *limits, uint64_t now_ns, bool after_silence);
 

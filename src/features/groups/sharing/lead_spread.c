@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* lead_spread.c -- the numbers in comments are those of the rules in lead_spread.h. */
+/* lead_spread.c -- see lead_spread.h, which also has the numbered rules that the comments here
+ * refer to. */
 #include "lead_spread.h"
 
 #include "arithmetic.h"
@@ -11,9 +12,9 @@
 
 #define DOUBLINGS_MAX 5u
 
-/* At most this many groups change their leader in a round. A change keeps its group awake for more
- * than a round, and only a few groups may wake at a time (waking_line.h). This limit leaves most of
- * those places to other groups. */
+/* At most this many groups change their leader in one round, which lasts an election timeout.
+ * Each change keeps its group awake for more than a round, and only a few groups may be waking
+ * at a time (waking_line.h). With this limit, most of those can still be other groups. */
 #define ROUND_MOVES_MAX 32u
 
 /* Another process that may take over the leadership of groups in this round. */
@@ -25,7 +26,8 @@ struct receiver {
     struct list_link *next; /* the first of its routes that was not considered yet */
 };
 
-/* Tracks how long the neighbour has run without a failure, for rule 2 of lead_spread.h. */
+/* Tracks how long the neighbour has run without a failure. It may take over as a leader only
+ * after it has run steadily (rule 2 of lead_spread.h). */
 static void neighbour_watch(struct neighbour *neighbour, uint64_t election_ns, uint64_t now_ns)
 {
     struct steadiness *steadiness = &neighbour->steadiness;
@@ -51,8 +53,8 @@ static bool neighbour_takes_leads(const struct neighbour *neighbour, uint64_t el
            now_ns - steadiness->since_ns >= STEADY_ELECTIONS * election_ns << doublings;
 }
 
-/* Asks one group to hand its leadership over to the receiver, if rule 3 of lead_spread.h allows it.
- * Returns false if no further group can move there. */
+/* Asks one group to hand its leadership over to the receiver. Groups that were asked recently
+ * are skipped. Returns false if no further group can move there. */
 static bool receiver_get_one(struct receiver *receiver, const struct shared_links *links,
                              uint64_t now_ns)
 {

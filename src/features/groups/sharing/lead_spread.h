@@ -1,17 +1,22 @@
 /* SPDX-License-Identifier: MIT */
-/* lead_spread.h -- spreads the leaders of the groups evenly over the processes. It is pure. Safety never depends on it.
+/* lead_spread.h -- spreads the leaders of the groups evenly over the processes. It does no I/O. Safety never depends on it.
  *
- * Each process reports how many groups it leads (bundle.h). Once in an election timeout, it asks some of its groups to hand over
- * to a member whose process leads at least two fewer. Such a move lowers the sum of the squares of all counts, so the moves end.
+ * Each process reports how many groups it leads (bundle.h). Once in each election timeout (a "round"), it asks
+ * some of its groups to hand over to a member whose process leads at least two groups fewer. Each such move
+ * lowers the sum of the squares of all these counts, so the moves come to an end.
  *
  * These rules prevent flapping:
  *
- *  1. Several processes may give to the same one at once. So each gives only its share of the difference in a round.
- *  2. A process gets leads only after it has run for three election timeouts. That time doubles whenever it goes down again.
+ *  1. Several processes may hand leads to the same process at once. So in a round, each hands over only the
+ *     difference of the two counts, divided by the number of processes.
+ *  2. A process gets leads only after it has run for three election timeouts. That time doubles whenever it
+ *     goes down again.
  *  3. A process asks the same group at most once in 60 election timeouts, whether the hand-over has succeeded or not.
- *  4. A process takes no leads for as long after it has given one up for another reason, as it does before a planned stop.
+ *  4. If a process gives up a lead for another reason, for example before a planned stop, it takes no leads for
+ *     60 election timeouts.
  *
- * Each group says which of its members may take over (group_lead.h). A lead that may not move still counts.
+ * Each group says which of its members may take over (group_lead.h). A group whose leader may not move is still
+ * included in the counts.
  */
 #ifndef DECREE_GROUPS_LEAD_SPREAD_H
 #define DECREE_GROUPS_LEAD_SPREAD_H

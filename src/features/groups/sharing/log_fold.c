@@ -8,8 +8,9 @@
 
 #include "checksum.h"
 
-/* A summary is written when no equal line has come for this many election timeouts, which is longer
- * than a group's wait for its turn to wake (waking_line.h). */
+/* A summary is written when no equal line has come for this many election timeouts. That is
+ * longer than a group waits in the waking line (waking_line.h), so groups that wake late are
+ * still included. */
 #define QUIET_ELECTIONS 4u
 
 /* A summary is also written when its first line is this many election timeouts old. */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* log_fold.h -- writes one summary when many groups of a process log the same warning. It is pure.
+/* log_fold.h -- writes one summary when many groups of a process log the same warning. It does no I/O.
  *
- * The first group's line is written at once. Equal lines of other groups are counted, until they have stopped coming. Then one
- * line stands for them all:
+ * The first group's line is written at once. The same line from other groups is only counted. When no more
+ * of them come, one summary stands for them all:
  *
  *     leader_lost group=a node=n1
  *     leader_lost groups=20 names="b,c,d,..." node=n1
@@ -33,8 +33,10 @@ struct fold {
     uint64_t first_key; /* the checksum of the first group's name */
     uint64_t first_ns, last_ns;
     enum decree_log_level level;
-    uint64_t count;        /* the number of further groups with this line */
-    struct census counted; /* a group that repeats its line is counted once */
+    uint64_t count; /* the number of further groups with this line */
+    /* A Bloom filter of the groups that were counted, so that a group which repeats its line
+     * counts only once. */
+    struct census counted;
     bool lacks_names;
     char event[FOLD_EVENT_BYTES], names[FOLD_NAMES_BYTES], details[FOLD_DETAILS_BYTES];
 };

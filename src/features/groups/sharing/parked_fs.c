@@ -173,10 +173,8 @@ static void parked_uncache(struct fs *fs, int index)
 
 /* ---- names ---- */
 
-/*
- * Keeps the files with this path open, because the path is about to be renamed, replaced or
- * deleted.
- */
+/* Prevents the files with this path from being parked. The path is about to be renamed, replaced
+ * or deleted, so they could not be opened again. */
 static void parked_keep_open(struct fs *fs, const char *path)
 {
     for (int i = 0; i < LOCK_FILE; i++) {

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* parked_fs.h -- a file system for one group's directory, which closes (parks) files while they are not used.
+/* parked_fs.h -- a file system for one group's directory, which closes (parks) files while they
+ * are not used.
  *
- * A journal keeps three files open, and a process often has only 1,024 descriptors. This file system closes them when the
- * journal pauses, and opens each again at its next use. It takes no lock, because the process has
- * locked the folder of all its groups. It has no direct writes. Only one thread at a time may use
- * it.
+ * Each group's journal keeps three files open, but a process often has only 1,024 descriptors.
+ * So this file system closes the files when the journal pauses, and opens each again at its next
+ * use.
+ *
+ * It does not lock files, because the process has already locked the folder of all its groups.
+ * It does not support direct I/O. Only one thread at a time may use it.
  */
 #ifndef DECREE_GROUPS_PARKED_FS_H
 #define DECREE_GROUPS_PARKED_FS_H
@@ -20,7 +23,8 @@ struct parked_file {
     char *path; /* NULL if this entry is free */
     /* This is the descriptor in the inner file system. It is negative while the file is parked. */
     int file;
-    /* The sync before the file was parked has failed with this error. Each later use returns it. */
+    /* The error of the sync that was made before the file was parked, or 0. Each later use of
+     * the file returns this error. */
     int error;
     bool is_writable, is_dirty;
     /* The file was renamed, replaced or deleted. It cannot be opened again, so it stays open. */
@@ -39,10 +43,12 @@ void parked_fs_init(struct parked_fs *parked, struct fs *inner, atomic_uint *ope
 /* Returns true if one more file with unsynced writes may stay open. Any thread may call it. */
 bool parked_fs_has_room(const struct parked_fs *parked);
 
-/*
- * Closes the descriptors that are not needed now. is_synced says that the journal has synced all
- * its records. Files with writes that still matter stay open, because the system might forget their
- * errors. If the groups have many open files, those are synced and closed too.
+/* Closes the descriptors that are not needed now. is_synced says that the journal has synced all
+ * its records.
+ *
+ * A file with unsynced writes that still matter stays open, because the kernel might forget a
+ * write error once the file is closed. But if the groups have many open files, such a file is
+ * synced and then closed.
  */
 void parked_fs_park(struct parked_fs *parked, bool is_synced);
 

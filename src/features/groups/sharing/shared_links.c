@@ -7,21 +7,18 @@
 #include "arithmetic.h"
 #include "checksum.h"
 
-/*
- * Urgent bundles stay small, because a transport takes only small messages from an unknown sender.
- */
+/* Urgent bundles stay small. The receiver may not know this process yet, and its transport
+ * accepts only small messages from an unknown sender. */
 #define URGENT_BYTES_MAX (32u << 10)
 #define ORDINARY_BYTES_MAX (256u << 10)
 #define BUNDLE_FIRST_BYTES 900u
 
-/*
- * A neighbour without routes is kept for this many election timeouts, so that it gets the last
- * notices.
- */
+/* The link to a neighbour is kept for this many election timeouts after its last route has gone.
+ * That gives the last notices, such as SECTION_ABSENT, time to reach it. */
 #define LINGER_ELECTIONS 5u
 
-/* This limits the bytes of other processes' questions (group_clerk.h) that wait, to some thousand
- * questions. A member repeats one that is dropped. */
+/* This limits the queue of other processes' inquiries about groups (group_clerk.h). It is enough
+ * for some thousand inquiries. If one is dropped, its sender repeats it. */
 #define INQUIRIES_BYTES_MAX (512u << 10)
 
 decree_node_id shared_links_id(const char *process_name)
@@ -115,8 +112,9 @@ static struct bundle *neighbour_begin_urgent(const struct shared_links *links,
     return NULL;
 }
 
-/* Adds a section to the bundle that is being filled for the neighbour. If an urgent section is lost, a gap in the bundles'
- * numbers shows that to the receiver. */
+/* Adds a section to the bundle that is being filled for the neighbour. If memory runs out, the
+ * section is lost. For an urgent section, a bundle number is then skipped, so that the receiver
+ * notices the loss. */
 static void neighbour_add(const struct shared_links *links, struct neighbour *neighbour,
                           const struct section *section, const struct posting *posting)
 {
@@ -132,8 +130,8 @@ static void neighbour_add(const struct shared_links *links, struct neighbour *ne
         neighbour->sent += posting->is_urgent;
 }
 
-/* Queues a large message on its route. When the neighbour's queues are full, it is dropped unless the route has less than
- * its share. */
+/* Queues a large message on its route. The message is dropped if the routes to this neighbour
+ * together hold queue_bytes, and this route already holds an equal share of that limit. */
 static void flow_add(const struct shared_links *links, struct route *route,
                      const struct section *section, const struct posting *posting)
 {
@@ -312,8 +310,9 @@ static void neighbour_take_report(struct shared_links *links, struct neighbour *
     }
 }
 
-/* Takes a neighbour's filter of its groups (disk_notes.h). One that was made for an earlier disk of
- * this process is ignored, because it may lack newer groups. */
+/* Handles a neighbour's census, a Bloom filter of the groups on its disk (disk_notes.h). A
+ * census that was sent for an earlier disk of this process is ignored, because it may lack newer
+ * groups. */
 static void neighbour_take_census(struct shared_links *links, struct neighbour *neighbour,
                                   const struct section *section)
 {
@@ -343,8 +342,8 @@ static void neighbour_hear(const struct shared_links *links, struct neighbour *n
         neighbour_tell(links, neighbour, ROUTE_STIRRED);
 }
 
-/* If this tick is late, the delay does not count as a neighbour's silence, because this process
- * could not receive meanwhile. */
+/* Queues a heartbeat for each neighbour, and notices the silent ones. If the tick is late, the
+ * delay does not count as silence, because this process could not receive meanwhile. */
 void shared_links_tick(struct shared_links *links, uint64_t now_ns)
 {
     const struct shared_links_limits *limits = &links->limits;
@@ -529,8 +528,9 @@ int shared_links_enter(struct shared_links *links, struct tenant *tenant)
     return 0;
 }
 
-/* Tells the neighbour that this process does not run the member that the section was for. other_life is the body of the
- * section "absent"; see bundle.h. */
+/* Answers a section with SECTION_ABSENT: this process does not run the member that the section
+ * was for. If the process has another generation of the group, other_life is that generation
+ * plus 1. Otherwise it is 0. */
 static void neighbour_report_absent(const struct shared_links *links, struct neighbour *neighbour,
                                     struct section section, uint64_t other_life)
 {
@@ -649,8 +649,8 @@ bool inbox_next(struct reader *inbox, decree_node_id *ret_sender, struct section
     return section_read(inbox, ret_section);
 }
 
-/* Puts a section into the group's inbox. If the inbox is full, the lost section may have been a
- * notice to sleep or wake, so has_news is set instead. */
+/* Puts a section into the group's inbox. If the inbox is full, the section is lost. It may have
+ * been a notice to sleep or wake, so has_news is then set to alert the group. */
 static void tenant_deliver(const struct shared_links *links, struct tenant *tenant,
                            decree_node_id sender, const uint8_t *section, size_t size)
 {
@@ -659,8 +659,8 @@ static void tenant_deliver(const struct shared_links *links, struct tenant *tena
     links->on_mail(tenant);
 }
 
-/* Returns true if the section is meant for this group's member. Two generations of a group
- * (group_folders.h) never exchange a message. */
+/* Returns true if the section is meant for this group's member. The generation (`life`, see
+ * group_folders.h) must match too, so that two generations of a group never exchange a message. */
 static bool tenant_takes(const struct tenant *tenant, const struct section *section)
 {
     if (tenant->self == 0 || section->kind == SECTION_ROSTER)
@@ -670,8 +670,9 @@ static bool tenant_takes(const struct tenant *tenant, const struct section *sect
             section->to == tenant->self);
 }
 
-/* Answers with SECTION_ABSENT, because no group here takes the section. A group of an earlier
- * generation is woken, so that it greets its peers, and learns of the later one. */
+/* Answers with SECTION_ABSENT, because no group here accepts the section. If the section is for
+ * a later generation of a group than this process has, the group here is woken. It then greets
+ * its peers, and learns of the later generation. */
 static void links_refuse(const struct shared_links *links, struct neighbour *neighbour,
                          struct tenant *tenant, struct section section)
 {

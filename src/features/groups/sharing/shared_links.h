@@ -1,21 +1,26 @@
 /* SPDX-License-Identifier: MIT */
-/* shared_links.h -- decides how the groups of a process share its links. It is pure.
+/* shared_links.h -- lets all groups of a process share one link to each other process. It does no I/O.
  *
- *     tenant: a group here --- route to a member ---> neighbour: the process of that name ---> bundles (bundle.h)
+ *     tenant      a group in this process
+ *     neighbour   another process
+ *     route       the way from a tenant to one of its members, through the neighbour that runs it
+ *     bundle      one message to a neighbour, which carries the messages of many groups (bundle.h)
  *
- * A process has the same name in all its groups, and its id on the network is a checksum of that name.
+ * A process has the same name in all its groups. Its id on the network is a checksum of that name.
  *
- * FAIRNESS. Small messages of all groups share a bundle. A large one waits in the queue of its route, with the messages
- * behind it, and the routes take turns while the link has little to do. So a transfer delays other groups by about
- * window_bytes at most.
+ * FAIRNESS. Small messages of all groups share a bundle. A large message waits in the queue of its
+ * route, and later messages on that route wait behind it. While the link has less than window_bytes
+ * to deliver, the routes take turns to send. So a transfer delays other groups by about window_bytes
+ * at most.
  *
- * NEWS. Sleeping groups send nothing (group_sleep.h), so the processes watch each other: each sends an urgent bundle in
- * every heartbeat. All routes to a neighbour get news when it falls silent, refuses a connection, returns, or has started
- * again; and when an urgent bundle from it was lost, because that may have had a notice for any group.
+ * NEWS. Sleeping groups send no heartbeats (group_sleep.h), so the processes watch each other. Each
+ * sends an urgent bundle in every heartbeat interval. The groups with a route to a neighbour are
+ * notified when it falls silent, refuses a connection, returns, or has restarted. They are also
+ * notified when one of its urgent bundles was lost, which may have held a notice for any of them.
  *
- * REPORTS. Each urgent bundle begins with a report of the process (bundle.h). The processes of the cluster stay neighbours
- * without a route, so they exchange reports before any group is open. Inquiries and wishes for a census wait for the clerk
- * (group_clerk.h).
+ * REPORTS. Each urgent bundle begins with a report on the sending process (bundle.h). The processes
+ * of the cluster are neighbours even without a route, so they exchange reports before any group is
+ * open. Other processes' inquiries and requests for a census are answered by group_clerk.h.
  */
 #ifndef DECREE_GROUPS_SHARED_LINKS_H
 #define DECREE_GROUPS_SHARED_LINKS_H
@@ -72,7 +77,7 @@ struct neighbour {
      * neighbour. */
     uint32_t last_place;
     struct list_link routes;
-    uint64_t unused_ns; /* since when no group has had a route to it; 0: not noticed yet */
+    uint64_t unused_ns; /* when a tick first found it without routes; 0: no tick has yet */
     bool is_kept;       /* It stays a neighbour even without a route. */
 
     uint64_t run, heard_ns, received;
@@ -83,12 +88,12 @@ struct neighbour {
     /* The neighbour has recorded the number of this process's disk (disk_notes.h), or runs release 0.3.0. */
     bool has_noted_disk;
     bool is_owed_census;
-    /* The neighbour is sent no further filter of this disk's groups (disk_notes.h) before this
-     * time. */
+    /* The neighbour gets no further census (a Bloom filter of the groups on this disk, see
+     * disk_notes.h) before this time. */
     uint64_t census_again_ns;
     struct steadiness steadiness;
 
-    bool is_linked; /* The transport knows this neighbour. The owner sets this. */
+    bool is_linked; /* The owner sets this once it has told the transport of this neighbour. */
     uint64_t sent;
     struct bundle *urgent, *ordinary; /* These two bundles are being filled. */
     struct bundle_queue ready;
@@ -114,8 +119,8 @@ struct route {
     /* Only the group's turns use these, so they need no lock. */
     unsigned taken_news;
     bool is_up, is_absent;
-    /* These decide whether a founder that may have lost its disk works with this member; see
-     * founding.h. */
+    /* If this process is a founder of the group and may have lost its disk, these flags decide
+     * whether it may exchange messages with this member. founding.h has the rules. */
     bool has_noted_disk, has_census, has_cleared, is_met;
     bool has_taken_link_failure;
 };
@@ -128,15 +133,15 @@ struct tenant {
     struct route *routes;
     struct byte_buffer inbox; /* Each entry has the sender's id in 4 bytes, and then a section. */
     bool has_news;
-    bool has_namesake; /* a neighbour has a group of this name with another wire id */
+    bool has_namesake; /* a neighbour has a different group (another wire_id) of the same name */
 
     /* The next three fields are for spreading the leaders; see lead_spread.h. */
     bool leads;
     decree_node_id successor; /* the group is asked to hand over to this member; 0: it is not */
     uint64_t rests_until_ns;  /* The group is not asked to hand over again before this time. */
 
-    /* These decide whether a founder that may have lost its disk takes part (founding.h). Only the
-     * group's turns use them. */
+    /* If this process is a founder of the group and may have lost its disk, these flags decide
+     * whether it may take part in the group (founding.h). Only the group's turns use them. */
     bool is_in_doubt, is_in_census, waits_for_founders;
 };
 
@@ -163,7 +168,7 @@ struct shared_links {
     /* The owner sets these after the init. */
     struct process_address address; /* where the others reach this process */
     bool demands_tls;               /* The address in an inquiry must use TLS. */
-    bool waits_for_founders;        /* see founding.h */
+    bool waits_for_founders;        /* Enables rule 3 of founding.h. */
     struct disk_notes notes;
 
     /* Other processes' questions about groups wait here for group_clerk.h. They are encoded like an
@@ -176,17 +181,14 @@ struct shared_links {
 decree_node_id shared_links_id(const char *process_name);
 uint64_t shared_links_key(const char *group_name);
 
-/*
- * `run` is a random number that identifies this start of the process. All tenants must leave before
- * the release.
- */
+/* Initialises the struct. `run` is a random number that identifies this start of the process.
+ * Before shared_links_release(), every group must have called shared_links_leave(). */
 void shared_links_init(struct shared_links *links, const struct shared_links_limits *limits,
                        void (*on_mail)(struct tenant *tenant), const char *name, uint64_t run);
 void shared_links_release(struct shared_links *links);
 
-/*
- * Makes a process of the cluster a permanent neighbour. Errors: NOMEM; FULL: too many neighbours.
- */
+/* Keeps a link to another process of the cluster, even while no group has a member there.
+ * Errors: NOMEM; FULL: there are links to NEIGHBOURS_MAX processes already. */
 int shared_links_keep(struct shared_links *links, const char *name,
                       const struct process_address *address);
 
@@ -203,8 +205,9 @@ int shared_links_enter(struct shared_links *links, struct tenant *tenant);
  * inbox. */
 void shared_links_leave(struct shared_links *links, struct tenant *tenant);
 
-/* Replaces the group's routes to its members. After an error some of them are missing. Errors:
- * NOMEM; FULL: too many neighbours. */
+/* Replaces the routes of a group (`tenant`) with one route for each member in `wishes`. After an
+ * error, some routes are missing. Errors: NOMEM; FULL: links to more than NEIGHBOURS_MAX
+ * processes would be needed. */
 int shared_links_route(struct shared_links *links, struct tenant *tenant,
                        const struct route_wish *wishes, uint32_t count);
 
@@ -228,8 +231,9 @@ void shared_links_post(struct shared_links *links, struct route *route,
 void shared_links_answer(struct shared_links *links, const struct tenant *tenant, decree_node_id id,
                          const struct posting *posting);
 
-/* Takes the group's mail: swaps its inbox with the empty buffer `inbox`, and moves each route's news to taken_news.
- * Returns true if there is news besides the inbox. */
+/* Collects what has arrived for a group. Swaps the group's inbox with `inbox`, which must be
+ * empty, and moves each route's `news` to its taken_news. Returns true if something has happened
+ * besides new sections, such as a peer falling silent. */
 bool tenant_take(const struct shared_links *links, struct tenant *tenant,
                  struct byte_buffer *inbox);
 
@@ -238,10 +242,8 @@ bool inbox_next(struct reader *inbox, decree_node_id *ret_sender, struct section
 
 /* ---- the clerk ---- */
 
-/*
- * Sends an urgent section to a process. If that is no neighbour and `address` is not NULL, it
- * becomes one for a while.
- */
+/* Sends an urgent section to the process with this id. If the process is not a neighbour yet and
+ * `address` is not NULL, it becomes a neighbour for a while. */
 void shared_links_send(struct shared_links *links, decree_node_id id,
                        const struct process_address *address, const struct section *section,
                        const struct posting *posting);
@@ -252,14 +254,16 @@ void shared_links_receive(struct shared_links *links, const struct peer_message 
                           uint64_t now_ns);
 void shared_links_on_refused(struct shared_links *links, decree_node_id id);
 
-/* Notes that the connection for commands to this process has failed. That is only a hint
- * (give_way.h), so it wakes no group. */
+/* Records that the connection that carries commands to the process `id` has failed. The groups
+ * use this only as a hint (give_way.h), so none of them is woken. */
 void shared_links_on_link_failure(struct shared_links *links, decree_node_id id);
 
 /* Sends the heartbeats of the process, and notices silent neighbours. Call it at links->tick_ns. */
 void shared_links_tick(struct shared_links *links, uint64_t now_ns);
 
-/* Returns the next bundle for the neighbour, or NULL. The owner lowers link_bytes when it measures the link. */
+/* Returns the next bundle to send to the neighbour, or NULL. Unless the bundle is urgent, its
+ * size is added to link_bytes. The owner lowers link_bytes again when it measures the link's
+ * backlog. */
 struct bundle *neighbour_next(const struct shared_links *links, struct neighbour *neighbour);
 
 #endif

@@ -77,8 +77,8 @@ static bool batch_add(struct shared_log *log, struct log_share *share,
     return true;
 }
 
-/* Cutting off the journal's beginning needs a record at cut_lsn, so an empty batch is written if
- * there is no other. */
+/* Returns the batch that has been filled. A cut of the journal needs a record at cut_lsn. If no
+ * group has supplied one, an empty batch is returned for that purpose. */
 struct decree_value *shared_log_take(struct shared_log *log, decree_lsn *ret_sync_lsn)
 {
     struct decree_value *value = NULL;

@@ -1,20 +1,24 @@
 /* SPDX-License-Identifier: MIT */
-/* shared_log.h -- decides how the groups of a process share their syncs. It is pure.
+/* shared_log.h -- lets the groups of a process share one sync for their records. It does no I/O.
  *
  *     group --- records ---+--> its own journal     written later, many at once
  *                          +--> a batch ----------> the shared journal: one write and one sync for all groups
  *
- * Each group has an ordinary data directory, and every record goes there in the end. The shared journal has a copy until
- * then. It is read only at a start, which moves the copies to their groups (shared_replay.h).
+ * Each group has an ordinary data directory, and every record goes there in the end. Until then, the
+ * shared journal has a copy. The shared journal is read only at a start, which moves the copies to
+ * their groups (shared_replay.h).
  *
- *  1. A record counts as durable when it and all earlier ones of its group are durable in one of the two journals.
- *  2. Large batches bypass the shared journal, and so do those of a group whose own journal is far behind. So they are
- *     written once and delay no other group, and the records that wait in memory are bounded. Later copies count only when
- *     the own journal has closed that gap.
- *  3. For a cut, the own journals sync all records that have a copy before the cut. That needs neither a checkpoint nor a
- *     turn of the group. So no group can delay a cut, unless its files cannot be written.
- *  4. A group that closes syncs its own journal, and then voids its copies. A repair at its next start may use the same
- *     lsns again.
+ *  1. A record counts as durable when it and all earlier records of its group are durable in one of
+ *     the two journals.
+ *  2. A large append bypasses the shared journal, so it is written only once and delays no other
+ *     group. The appends of a group whose own journal is far behind bypass it too, which bounds the
+ *     records that wait in memory. A bypass leaves a gap in the copies. Later copies count as durable
+ *     only once the group's own journal has synced the records of the gap.
+ *  3. A cut discards the beginning of the shared journal. Before it, the groups' own journals sync
+ *     all records that have a copy in that part. This needs neither a checkpoint nor a turn of the
+ *     group. So no group can delay a cut, unless its files cannot be written.
+ *  4. A group that closes syncs its own journal, and then voids its copies. They must not be replayed,
+ *     because a repair at the group's next start may use the same lsns again.
  *
  * BYTES. A batch is the value of a FOREIGN record of the shared journal (format.h), and consists of entries. Commit
  * b8a7f54d is the first that writes them.
@@ -60,15 +64,13 @@ struct log_share {
     decree_lsn cut_needs;
     /* The records that wait for the group's own journal take at most this much memory. */
     uint64_t backlog;
-    /*
-     * The group's own journal was asked to sync up to this record, which will free spill_bytes. It
-     * is 0 if no such sync is pending.
-     */
+    /* The group's own journal was asked to sync up to spill_lsn, which is 0 if no such sync is
+     * pending. When the sync is done, `backlog` shrinks by spill_bytes. */
     decree_lsn spill_lsn;
     uint64_t spill_bytes;
     bool has_copies; /* The group has copied records into the shared journal in this run. */
-    /* A group that closes cancels its copies in the shared journal (rule 4 above). These say that
-     * it has begun, and finished. */
+    /* A group that closes cancels its copies in the shared journal. These flags say that the
+     * cancelling has begun, and that it is durable. */
     bool is_leaving, has_left;
     /* The group is in this list while the shared journal has a record that its own journal
      * lacks. */
@@ -130,8 +132,8 @@ void shared_log_append(struct shared_log *log, struct log_share *share,
 /* Reports that the group's own journal is durable up to lsn. */
 void shared_log_on_own(struct shared_log *log, struct log_share *share, decree_lsn lsn);
 
-/* Cancels the copies of a closing group's records in the shared journal (rule 4 above). Its own
- * journal must have all records. Returns false when out of memory. */
+/* Cancels the copies of a closing group's records in the shared journal. All records must be
+ * durable in the group's own journal. Returns false when out of memory. */
 bool shared_log_leave(struct shared_log *log, struct log_share *share);
 
 /* ---- the shared journal ---- */
@@ -146,8 +148,8 @@ void shared_log_on_persisted(struct shared_log *log, decree_lsn lsn);
 /* Begins to cut off the old part of the shared journal (rule 3). Does nothing while a cut is under way. */
 void shared_log_begin_cut(struct shared_log *log);
 
-/* When the shared journal's beginning can be cut off, this returns the first record that must stay,
- * once. Otherwise it returns 0. */
+/* Returns 0 until the shared journal's beginning can be cut off. Then it returns the first
+ * record that must stay, but only once for each cut. */
 decree_lsn shared_log_take_cut(struct shared_log *log);
 
 /* ---- the bytes ---- */

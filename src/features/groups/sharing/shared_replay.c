@@ -35,7 +35,7 @@ struct replay_round {
     const struct replay *replay;
     struct group_names names;
     atomic_size_t next;
-    atomic_int result; /* the first error; its thread writes the text */
+    atomic_int result; /* the first error; the thread that sets it also writes the error's text */
 };
 
 struct record_pile {
@@ -283,8 +283,8 @@ static int replay_group(struct replay *replay, const char *name)
     return result;
 }
 
-/* Erases a group whose first open was interrupted. It has neither members nor records, so only the options of that open
- * could start it. */
+/* Erases a group whose first open was interrupted. Its directory has neither a list of members
+ * nor records. The group could therefore be started only with the options of that first open. */
 static int replay_drop_unfinished(struct replay *replay, const char *name)
 {
     const struct group_folders *folders = replay->options->folders;

@@ -1,17 +1,19 @@
 /* SPDX-License-Identifier: MIT */
-/* shared_replay.h -- at the start of a process, moves the records that only the shared journal has to their groups' own journals.
- * Afterwards each group starts like any node.
+/* shared_replay.h -- at the start of a process, moves the records that only the shared journal has to
+ * their groups' own journals. Afterwards each group starts like any node.
  *
  *     lock -> complete removals -> read the shared journal -> for each group: append what it lacks -> void all entries
  *
- * After a crash all steps are repeated, and a group skips the records that it has. A group whose first open was interrupted is
- * erased, so each listed group knows its members.
+ * After a crash all steps are repeated, and a group skips the records that it already has. A group
+ * whose first open was interrupted is erased, so each remaining group knows its members.
  *
  * DAMAGE. If the shared journal is damaged or missing, nobody knows which groups have lost records.
- * So all groups are marked as damaged (disk_journal_small.h), each with the records that were
- * salvaged for it, and their starts begin the usual repair. The files that were set aside stay
- * until then, and make the next start do the same. A group whose own journal is damaged, or ends
- * before a record that was durable there, is the only one to be marked.
+ * So all groups are marked as damaged (disk_journal_small.h), and each gets the records that were
+ * salvaged for it. Their starts then begin the usual repair. The damaged files are set aside, and
+ * stay until all groups are marked. So after a crash, the next start finds them and marks again.
+ *
+ * If a group's own journal is damaged, or ends before a record that was durable in it, only that
+ * group is marked.
  */
 #ifndef DECREE_GROUPS_SHARED_REPLAY_H
 #define DECREE_GROUPS_SHARED_REPLAY_H
@@ -29,8 +31,10 @@ struct replay_options {
     void (*run_together)(void (*work)(void *context), void *context);
 };
 
-/* Returns the shared journal, open and recovered. Errors: those of disk_journal_open(); FULL: the disk has no room for
- * the records. Then *ret_disk is set too, but only holds the lock: the caller may remove groups, close it, and try again. */
+/* Replays the shared journal, and returns it open in *ret_disk. Errors: those of
+ * disk_journal_open(); FULL: the disk has no room for the records. After FULL, *ret_disk is set
+ * too, but serves only to keep the directory locked. The caller may then remove groups, close
+ * *ret_disk, and try again. */
 int shared_replay(const struct replay_options *options, struct disk_journal **ret_disk,
                   struct store_error *ret_error);
 

@@ -39,8 +39,8 @@ static void sharing_on_persisted(void *context, decree_lsn lsn)
 static void sharing_on_fetched(void *context, decree_node_id to,
                                const struct decree_pvalue *pvalues, uint32_t count)
 {
-    (void)context, (void)to, (void)pvalues,
-        (void)count; /* Nothing is fetched from the shared journal. */
+    /* Nothing is fetched from the shared journal. */
+    (void)context, (void)to, (void)pvalues, (void)count;
 }
 
 static void sharing_on_trouble(void *context, int system_errno, const char *what)
@@ -75,8 +75,9 @@ struct journal_sink sharing_journal_sink(struct sharing *sharing)
                                  .checkpointed = sharing_on_checkpointed};
 }
 
-/* Cuts the shared journal at lsn by writing a checkpoint. That journal has no state, so the checkpoint holds one byte, and
- * only says where a start begins to read. */
+/* Cuts off the shared journal's records before lsn. A journal discards records only after a
+ * checkpoint, so this writes one. There is no state to save, so the checkpoint holds a single
+ * byte. It serves only to say where the next start begins to read. */
 static void sharing_write_cut(struct sharing *sharing, decree_lsn lsn)
 {
     struct decree_value *piece = decree_value_copy("", 1);
@@ -116,8 +117,9 @@ void sharing_flush_journal(struct sharing *sharing)
 
 /* ---- the transport ---- */
 
-/* Schedules group_clerk_work() if it has something to do. The caller holds the lock. After a failed
- * write of the disk numbers, that function retries by itself. */
+/* Schedules group_clerk_work() if it has something to do. The caller holds the lock. A failed
+ * write of the disk notes (disk_notes.h) is no reason to schedule it, because it retries that
+ * write by itself. */
 static void sharing_wake_clerk_if_due(struct sharing *sharing)
 {
     const struct shared_links *links = &sharing->links;
@@ -185,8 +187,8 @@ static void sharing_send(struct sharing *sharing, struct transport *transport, d
     decree_value_unref(&bundle->value);
 }
 
-/* Only the thread that calls this removes neighbours, so they stay in place while the lock is
- * released. */
+/* The loop releases the lock while it sends. The neighbours cannot vanish meanwhile, because
+ * only the calling thread ever removes them. */
 void sharing_flush_links(struct sharing *sharing, struct transport *transport)
 {
     struct shared_links *links = &sharing->links;

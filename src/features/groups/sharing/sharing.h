@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: MIT */
-/* sharing.h -- what the groups of a process have in common, without threads, sockets or clock. Four kinds of work use it:
+/* sharing.h -- the state that the groups of a process have in common. It has no threads, sockets or
+ * clock of its own. Four kinds of work use it:
  *
- *     the centre       one at a time: polls the shared journal and the transport, and calls the functions below
- *     a group's turn   one at a time for each group; see group.h
- *     a group's disk   likewise; see group_journal.h
- *     the clerk        one at a time; see group_clerk.h
+ *     the centre       polls the shared journal and the transport, and calls the functions below
+ *     a group's turn   runs the group's member; see group.h
+ *     a group's disk   writes the group's own journal; see group_journal.h
+ *     the clerk        answers other processes' inquiries about groups; see group_clerk.h
  *
- * An executor runs them under one lock, which is never held during a system call or a call of the user: threads
- * (threads/), or a simulation. The four never share a reference-counted value, and only pass bytes
- * to each other.
+ * An executor runs this work: either the threads in threads/, or a simulation. It never runs the same
+ * piece of work twice at once. One lock guards the common state. The lock is never held during a
+ * system call, or during a call of the user's code. The four kinds pass only bytes to each other, and
+ * never share a reference-counted value.
  */
 #ifndef DECREE_GROUPS_SHARING_H
 #define DECREE_GROUPS_SHARING_H
@@ -41,8 +43,8 @@ struct sharing_executor {
 struct sharing_limits {
     struct shared_log_limits log;
     struct shared_links_limits links;
-    /* These limits are for the groups' own journals. Their checkpoint_bytes is the smallest size
-     * that a group's default can have. */
+    /* These limits are for the groups' own journals. own.checkpoint_bytes is a lower bound for
+     * the default that each group computes. */
     struct schedule_limits own;
     uint64_t segment_bytes; /* The segments of those journals grow to this size. */
     /* A group's own journal writes without a sync when this many records wait. */
@@ -75,7 +77,8 @@ struct sharing {
     /* Only the centre (see the head of this file) uses the following fields. */
     struct journal *journal; /* the shared journal; the owner sets it */
     bool is_cutting;
-    /* The shared journal is cut at this record, once it has written the checkpoint for that. */
+    /* A checkpoint is being written to cut the shared journal. Once it is complete, the records
+     * before this one are discarded. */
     decree_lsn cut_lsn;
 };
 

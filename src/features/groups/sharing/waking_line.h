@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* waking_line.h -- lets only some groups at a time wake for work that no request waits for. It is pure.
+/* waking_line.h -- limits how many sleeping groups wake at once for work that no request waits
+ * for. It does no I/O.
  *
- * A start, or the failure of another process, concerns all groups at once. If thousands woke, their heartbeats would be late,
- * which causes elections and so more work. So such a group stays asleep until it gets one of a few places.
+ * A start, or the failure of another process, concerns all groups at once. If thousands woke,
+ * their heartbeats would be late. That would cause elections, and so more work. Therefore each
+ * of these groups waits in a line, asleep, until it gets one of a few places.
  *
- * Requests and messages never wait for a place. So processes need not agree on an order, and no two wait for each other.
+ * A request or a message wakes its group without a place. So the processes need not wake their
+ * groups in the same order, and cannot block each other.
  */
 #ifndef DECREE_GROUPS_WAKING_LINE_H
 #define DECREE_GROUPS_WAKING_LINE_H

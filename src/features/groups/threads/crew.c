@@ -24,11 +24,12 @@
 #define HELPERS_MAX 8u
 /* The disk counts as slow if one run of a writer's task takes this long. */
 #define SLOW_DISK_NS (20 * MS_NS)
-/* A timer is rounded to a multiple of grid_ns if it is this many such steps away. */
+/* A timer that is more than FAR_STEPS * grid_ns away is rounded up to a multiple of grid_ns. */
 #define FAR_STEPS 4u
 
-/* A group counts as slow if one of eight turns is long, or one is very long. A single long turn is not enough, because the
- * system may stop any thread for some milliseconds. */
+/* A group counts as slow if about one in eight of its turns is long, or if a single turn is very
+ * long. A single long turn is not enough, because the system may stop any thread for some
+ * milliseconds. */
 #define LONG_TURN_NS (2 * MS_NS)
 #define VERY_LONG_TURN_NS (100 * MS_NS)
 #define LONG_TURN_POINTS 8u
@@ -139,8 +140,9 @@ static struct crew_task *crew_take(struct list_link *list)
     return task;
 }
 
-/* Ends a run of the task, and schedules the next. A timer that is set for an earlier time stays: a needless run costs less
- * than moving it after each run. */
+/* Ends a run of the task, and schedules the next one for due_ns. If the task's timer is already
+ * set for an earlier time, it is left alone. One needless run costs less than moving the timer
+ * after every run. */
 static void crew_finish(struct crew *crew, struct crew_task *task, uint64_t due_ns, uint64_t now_ns)
 {
     struct timer_heap *timers = &task->queue->timers;
@@ -268,8 +270,8 @@ static void crew_lead(struct crew *crew)
     }
 }
 
-/* Watches the lead thread. Returns when that is stuck in a turn, and then clears crew->lead so that another thread takes
- * over. It also returns when the crew stops. */
+/* Watches the lead thread until it is stuck in a turn, or the crew stops. In the first case this
+ * clears crew->lead before it returns, so that another thread can become the lead. */
 static void crew_watch(struct crew *crew)
 {
     uint64_t seen = crew->lead_turns;
@@ -427,8 +429,8 @@ void crew_init(struct crew *crew, const struct crew_centre *centre, uint64_t gri
     list_init(&crew->slow);
 }
 
-/* If only one thread for turns can be started, everything still works, but a slow turn delays the
- * others. */
+/* Starts the writer threads, and two threads that run the groups' turns. If only one of those
+ * two starts, everything still works, but a slow turn then delays the other groups. */
 int crew_start(struct crew *crew)
 {
     bool has_started;

@@ -6,8 +6,9 @@
  *     helpers     run the turns of groups that are often slow
  *     writers     do the work on the groups' own files; more start if the disk is slow, so that their syncs overlap
  *
- * So a command crosses no more threads than in a node, and an apply that blocks still stops only its own group. Lead, watcher
- * and helpers are the same threads in changing roles; further ones start when a group needs them.
+ * Because the lead both polls and runs turns, a command passes through no more threads than in a
+ * single node. Because of the watcher, an apply() that blocks stops only its own group. Lead, watcher
+ * and helpers are the same threads in changing roles. More of them start when a group needs them.
  */
 #ifndef DECREE_IO_CREW_H
 #define DECREE_IO_CREW_H
@@ -26,8 +27,8 @@
 /* Work that the threads run again and again. Only one thread at a time runs a task. */
 struct crew_task {
     struct timer_node timer; /* must be first */
-    /* Runs the task. Returns the time when it is due again unless it is woken earlier, or 0 for at
-     * once. Tasks of the writer threads are called with the lock held. */
+    /* Runs the task. Returns the time of its next run, or 0 to run again at once. A wake can
+     * start that run earlier. The writer threads call their tasks with the lock held. */
     uint64_t (*run)(struct crew_task *task, uint64_t now_ns);
     struct crew_queue *queue;
     struct list_link link;
@@ -93,15 +94,14 @@ void crew_unlock(struct crew *crew);
 
 /* ---- with the lock ---- */
 
-/* Adds a task. It counts as running on the caller's thread until crew_let_run(). Returns false without memory. */
+/* Adds a task. No thread runs it until crew_let_run(), because until then it counts as running
+ * on the caller's thread. Returns false when out of memory. */
 bool crew_add(struct crew_queue *queue, struct crew_task *task,
               uint64_t (*run)(struct crew_task *task, uint64_t now_ns));
 void crew_let_run(struct crew *crew, struct crew_task *task);
 
-/*
- * Removes the task, and waits until it does not run. It must not be woken afterwards. is_held says
- * that crew_let_run() was never called.
- */
+/* Waits until the task is not running, and removes it. The task must not be woken afterwards.
+ * Pass is_held if crew_let_run() was never called for it. */
 void crew_end(struct crew *crew, struct crew_task *task, bool is_held);
 
 void crew_wake(struct crew *crew, struct crew_task *task);

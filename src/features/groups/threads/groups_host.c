@@ -19,13 +19,11 @@
 #define SECOND_NS (1000 * MS_NS)
 #define KIB (UINT64_C(1) << 10)
 #define MIB (UINT64_C(1) << 20)
-/* Timers that are far away are rounded (crew.h). A heartbeat interval has this many steps of that
- * rounding. */
+/* Distant timers are rounded to multiples of grid_ns (crew.h). grid_ns is the heartbeat interval
+ * divided by this number. */
 #define GRID_STEPS 8u
-/*
- * The heap is trimmed when at least this many groups, and three quarters of those awake, have
- * fallen asleep.
- */
+/* Free heap memory is returned to the system when the number of awake groups has fallen to a
+ * quarter of its peak, and by at least this many. */
 #define TRIM_GROUPS 32u
 #define CUT_BYTES (32 * MIB)
 /* The transport is asked for a link's backlog once the estimate reaches this size. */
@@ -59,10 +57,8 @@ static void executor_wake_centre(struct sharing *sharing)
     crew_wake_centre(&host_of(sharing)->crew);
 }
 
-/*
- * A group that still asks for its roster has no turns yet, so the thread that opens it is woken
- * instead.
- */
+/* Schedules a turn of the group. A joining group that is still asking its peers for the roster
+ * has no turns yet. For such a group, the thread that is opening it is woken instead. */
 static void executor_wake_group(struct sharing *sharing, struct group *group)
 {
     if (group->has_entered && group->tenant.self == 0)
@@ -222,8 +218,9 @@ static uint64_t host_run_clerk(struct crew_task *task, uint64_t now_ns)
     return group_clerk_work(&host->sharing, &host->folders);
 }
 
-/* Returns free heap memory to the system. Groups free their buffers when they fall asleep. These lie between blocks that
- * stay, so the C library would not return them by itself. */
+/* Returns free heap memory to the system. Groups free their buffers when they fall asleep. The C
+ * library would not return that memory by itself, because it lies between blocks that are still
+ * in use. */
 static uint64_t host_trim(struct crew_task *task, uint64_t now_ns)
 {
     struct crew *crew = &list_owner(task, struct groups_host, trim)->crew;
@@ -264,10 +261,8 @@ static void host_tick(struct groups_host *host, uint64_t now_ns)
     host->journal_bytes = metrics.journal_bytes;
 }
 
-/*
- * Messages are flushed before the journal, because the peers' writes also have to cross the
- * network.
- */
+/* Sends the waiting messages, and then writes the shared journal. The messages go first, because
+ * they must cross the network before the peers can begin their own writes. */
 static uint64_t centre_flush(void *context, uint64_t now_ns)
 {
     struct groups_host *host = context;
@@ -377,8 +372,9 @@ static struct decree_value *give_no_roster(void *context)
     return NULL;
 }
 
-/* Opens the transport that all groups share. The links accept unknown senders only if they have a source of rosters. The
- * cluster id differs from that of a plain node, so none can connect by mistake. */
+/* Opens the transport that all groups share. It must accept unknown senders, and a transport
+ * does so only if it has a source of rosters. So it gets a source that returns none. The cluster
+ * id differs from that of a plain node, so that a plain node cannot connect by mistake. */
 static int host_open_transport(struct groups_host *host, char *sentence)
 {
     static const struct transport_ops nobody_ops = {
@@ -482,8 +478,8 @@ static int host_open_journal(struct groups_host *host, char *sentence)
     return 0;
 }
 
-/* After an error other than FULL, the process no longer has the lock of its directory, and must
- * touch no file. */
+/* Retries a start that has found the disk full. After an error other than FULL, the process has
+ * lost the lock on its directory. All groups then fail, because they must not touch any file. */
 int groups_host_complete_start(struct groups_host *host, char *sentence)
 {
     struct store_error failure;

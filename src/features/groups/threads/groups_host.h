@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* groups_host.h -- gives the shared state of all groups (sharing.h) a real clock, disk and network,
- * and runs it on the threads of crew.h. hosted_group.h has the single groups.
- */
+/* groups_host.h -- gives the shared state of all groups (sharing.h) a real clock, disk and
+ * network, and runs it on the threads of crew.h. For an individual group, see hosted_group.h. */
 #ifndef DECREE_IO_GROUPS_HOST_H
 #define DECREE_IO_GROUPS_HOST_H
 
@@ -51,13 +50,12 @@ struct groups_host {
     struct crew crew;
     atomic_uint open_files, awake;
 
-    /*
-     * A start on a full disk leaves the records in the shared journal, and only keeps the directory
-     * locked. This mutex is held for each further attempt, and for each removal of a group until an
-     * attempt has succeeded. It is taken before the lock of the crew.
-     */
+    /* A start on a full disk cannot move the records out of the shared journal, and must be
+     * retried. This mutex is held during each retry. Until a retry has succeeded, it is also
+     * held while a group is removed. Take it before crew.lock. */
     pthread_mutex_t starting;
-    /* This journal only holds the lock after a start on a full disk. It is NULL once the start is complete, or has failed for good. */
+    /* After a start on a full disk, this is the shared journal, which stays open only to keep
+     * the directory locked. It is NULL once the start is complete, or has failed for good. */
     struct disk_journal *unreplayed;
 
     pthread_mutex_t folding;
@@ -98,11 +96,13 @@ int groups_host_open(struct groups_host *host, const struct groups_host_options 
  * sentence: FULL, and those of groups_host_open(). */
 int groups_host_complete_start(struct groups_host *host, char *sentence);
 
-/* Deletes the files of a group that the caller has claimed. Errors: as group_folder_remove(). */
+/* Deletes the files of a group. The caller must have reserved its name with
+ * hosted_group_claim(). Errors: as group_folder_remove(). */
 int groups_host_remove(struct groups_host *host, const char *name, struct store_error *ret_error);
 
-/* Offers a group's log line for a summary (log_fold.h). Returns true if the process writes it
- * later, together with equal lines of other groups. Any thread may call this. */
+/* Offers a group's log line to be merged with equal lines of other groups (log_fold.h). If this
+ * returns true, the line will be part of a later summary, and the caller must not write it. Any
+ * thread may call this. */
 bool groups_host_fold(struct groups_host *host, const struct group_line *line);
 
 /*

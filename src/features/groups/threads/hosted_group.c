@@ -36,7 +36,8 @@ struct hosted_group {
     char name[GROUP_NAME_BYTES];
     char *path;
     uint64_t life;
-    struct group_logger host_logger, journal_logger; /* the journal may outlive the node's logger */
+    /* The journal has a logger of its own, because it may outlive the node and its logger. */
+    struct group_logger host_logger, journal_logger;
 
     /* Only the group's turns use the following fields. */
     struct host *host; /* NULL: not open */
@@ -113,8 +114,8 @@ static int carrier_start(struct host_carrier *carrier, const struct host_carried
     parked_fs_park(&group->fs, true); /* The writer threads may not get to this group soon. */
     crew_lock(crew_of(group));
     group->has_journal = true;
-    pages_trim(pages_system(), group,
-               sizeof(*group)); /* No other thread writes to the group now. */
+    /* No other thread writes to the group now. */
+    pages_trim(pages_system(), group, sizeof(*group));
     crew_let_run(crew_of(group), &group->listed.disk);
     crew_unlock(crew_of(group));
     *ret_journal = &group->journal.driver.port;
@@ -189,7 +190,8 @@ static void group_close_host(struct hosted_group *group)
     crew_unlock(crew_of(group));
 }
 
-/* Runs one turn of the group's host. A host that has ended only fails its requests, and its peers hear that it is absent. */
+/* Runs one turn of the group's host. Once the host has ended, the group leaves the shared links,
+ * which tells its peers that it is absent. Later turns then only fail its requests. */
 static uint64_t group_turn_host(struct hosted_group *group, uint64_t now_ns, bool is_called,
                                 const struct store_error *failure)
 {
@@ -280,7 +282,9 @@ static bool group_is_done(const struct hosted_group *group)
     return !group->has_journal || group->journal.state == GROUP_JOURNAL_GONE;
 }
 
-/* Claims a group that is still listed. Only a removal may claim a closed group whose journal is stuck. */
+/* Reserves the name of a group that is still listed. That fails if another caller has reserved
+ * it. Otherwise the group is closed, but its journal still waits for the disk. Only a removal
+ * may claim such a group, and it makes the journal give up. */
 static int group_claim_closed(struct hosted_group *group, bool for_removal, char *sentence)
 {
     if (group->is_claimed)
@@ -454,9 +458,10 @@ static int group_ask_peers(struct hosted_group *group, const struct host_options
     return error;
 }
 
-/* Finds out whether the group exists, and chooses its generation (group_folders.h). A member that
- * joins has a new id, so it may take any generation. A founder's id may have voted in one that was
- * removed here. */
+/* Finds out whether the group exists here, and chooses its generation (group_folders.h). A
+ * member that joins takes the generation that its peers report. With a new id, any generation is
+ * safe. But a founder is refused a generation that was removed here, because its id may have
+ * voted in it. */
 static int group_prepare(struct hosted_group *group, const struct host_options *options,
                          struct admission *admission, bool *ret_exists, char *sentence)
 {
@@ -587,8 +592,9 @@ static void group_begin_close(struct hosted_group *group)
     crew_wake(crew_of(group), &group->listed.disk);
 }
 
-/* The directory of a member that turned out to have lost its data is erased. It has never voted, and its next start must
- * find none. */
+/* If the member has turned out to have lost its data, closing also erases its new directory.
+ * That is safe, because the member has not voted with this directory. Its next start must find
+ * no directory. */
 void hosted_group_close(struct hosted_group *group)
 {
     struct crew *crew = crew_of(group);

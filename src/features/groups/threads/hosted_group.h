@@ -1,10 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* hosted_group.h -- one group of a groups_host: an ordinary host (host.h) without a loop, whose turns the crew runs.
+/* hosted_group.h -- one group of a groups_host. It is an ordinary host (host.h), except that it has
+ * no event loop of its own. The shared threads of crew.h run its turns.
  *
- *     claim   reserves the name            then either:  open, run ... close
- *                                          or:           remove, or work on the closed directory; and close
+ * A caller first claims the group, which reserves its name. It then does one of these:
  *
- * A group whose journal waits for a full disk keeps its name after the close, until that journal is done.
+ *     open, run, and later close the group
+ *     remove the group or work on its directory, and then close it to release the name
+ *
+ * If the group's journal still waits for a full disk at the close, the name stays reserved until the
+ * journal is done.
  */
 #ifndef DECREE_IO_HOSTED_GROUP_H
 #define DECREE_IO_HOSTED_GROUP_H
@@ -39,10 +43,11 @@ void hosted_group_run(struct hosted_group *group, const struct host_owner_calls 
 /* Deletes the files of a claimed group. Errors: as group_folder_remove(). */
 int hosted_group_remove(struct hosted_group *group, char *sentence);
 
-/* Waits until the host is closed, and its journal is synced or stuck. */
+/* Closes the group. Waits until its struct host is closed, and its journal is either synced or
+ * unable to write. */
 void hosted_group_close(struct hosted_group *group);
 
-/* Closes all groups, stops the host, and frees them. */
+/* Closes all groups, stops the threads of `host`, and then frees the groups. */
 void hosted_groups_close(struct groups_host *host);
 
 #endif

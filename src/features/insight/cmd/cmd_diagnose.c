@@ -50,8 +50,9 @@ static error_t diagnose_parse_option(int key, char *argument, struct argp_state 
     return command_line_default(options, key, argument, state);
 }
 
-/* Sends one command through the log, to test that it is decided. Release 0.3.0 lacks the method Probe. There the lease 0
- * is revoked instead, which never exists. */
+/* Sends one command through the log, to test that the cluster decides it. A server of release
+ * 0.3.0 lacks the method Probe. It is asked instead to revoke the lease 0, which never exists,
+ * so the command changes nothing. */
 static enum grpc_status probe_once(struct client *client)
 {
     Decree__V1__ProbeRequest probe = DECREE__V1__PROBE_REQUEST__INIT;

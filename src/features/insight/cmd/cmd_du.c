@@ -93,10 +93,8 @@ static void du_begin_table(struct table *table, const char *last_head)
     table_init(table, heads, sizeof(heads) / sizeof(heads[0]));
 }
 
-/*
- * Returns the largest entry of this depth that is not shown yet, between `first` and the end of its
- * parent. Returns SIZE_MAX if all are shown.
- */
+/* Returns the index of the largest entry at `depth` that is not shown yet, or SIZE_MAX if all
+ * are shown. It looks only at the children of one parent, which begin at the index `first`. */
 static size_t du_next_child(const Decree__V1__UsageReport *report, const bool *is_shown,
                             size_t first, uint32_t depth)
 {
@@ -115,8 +113,9 @@ static size_t du_next_child(const Decree__V1__UsageReport *report, const bool *i
     return best;
 }
 
-/* Adds the entries of this depth and their children to the table, the largest first. `rest` starts with the parent's sums.
- * The recursion is as deep as the tree, which has at most USAGE_LIMIT_MAX entries. */
+/* Adds the entries of this depth and their children to the table, the largest first. `rest` is
+ * the parent's entry. Whatever its children do not account for gets the row "(the rest)". The
+ * recursion is as deep as the tree, which has at most USAGE_LIMIT_MAX entries. */
 static void du_add_children(struct table *table, const Decree__V1__UsageReport *report,
                             bool *is_shown, size_t first, uint32_t depth,
                             Decree__V1__UsageEntry rest)

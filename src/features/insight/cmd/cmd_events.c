@@ -105,10 +105,8 @@ static bool entry_is(const struct timeline_entry *entry, const char *kind, const
            (subject == NULL || strcmp(entry->event->subject, subject) == 0);
 }
 
-/*
- * entries[back] says that a member has found a peer again. This drops the earlier entry in which it
- * lost that peer.
- */
+/* entries[back] is a member's event peer_back. This drops that member's last earlier peer_lost
+ * for the same peer. */
 static void entries_drop_loss(struct timeline_entry *entries, size_t back)
 {
     for (size_t i = back; i-- > 0;) {
@@ -120,8 +118,9 @@ static void entries_drop_loss(struct timeline_entry *entries, size_t back)
     }
 }
 
-/* Drops the entries that only follow from the stall in entries[at], by setting their event to NULL. The peers of a member
- * that stalls lose it, and find it again afterwards. Only the member's own event names the cause. */
+/* entries[at] reports that a member has stalled. This drops the entries that are mere effects of
+ * the stall, by setting their event to NULL. Such an effect is that the peers lose the member
+ * and find it again. The member's own entry stays, because only it names the cause. */
 static void entries_fold_stall(struct timeline_entry *entries, size_t count, size_t at)
 {
     const Decree__V1__MemberEvent *stall = entries[at].event;
@@ -142,10 +141,9 @@ static void entries_fold_stall(struct timeline_entry *entries, size_t count, siz
     }
 }
 
-/*
- * Returns another member's earlier entry for the same event, or NULL. A change of leader may match
- * after any time, because a member that was away learns of it late.
- */
+/* Finds an earlier entry in which another member has reported the same event, or returns NULL.
+ * The two must be at most SAME_EVENT_MS apart. That limit does not apply to a change of leader,
+ * because a member that was away learns of it late. */
 static struct timeline_entry *timeline_find_same(const struct timeline *timeline,
                                                  const struct timeline_entry *entry)
 {

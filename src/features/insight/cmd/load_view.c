@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* load_view.c -- see load_view.h. The members' reports cover different lengths of time, so their rates are added, and not
- * their sums.
- */
+/* load_view.c -- see load_view.h. The members' reports cover different lengths of time. So each
+ * member's totals are turned into rates before the members are added up. */
 #include "load_view.h"
 
 #include <inttypes.h>
@@ -271,8 +270,9 @@ int load_view_print(const struct load_view *view, enum load_section section, FIL
 
 /* ---- JSON ---- */
 
-/* Prints a row as a JSON object. The messages have only strings, 64-bit numbers and booleans. For a LoadRow, the merged
- * numbers are printed. */
+/* Prints a row as a JSON object. Its message must have no fields other than strings, 64-bit
+ * numbers and booleans. For a LoadRow, it prints the sums over all members instead of the
+ * message's own numbers. */
 static void print_row_json(const struct view_row *row)
 {
     const ProtobufCMessageDescriptor *descriptor = row->message->descriptor;

@@ -67,8 +67,8 @@ static const Decree__V1__MemberView *status_view_of(const struct status_row *row
     return NULL;
 }
 
-/* Returns true if the member is not among the endpoints, and the member with the best view
- * (judgement.best) does not hear it. */
+/* Returns true if the member seems to be down: none of the endpoints is this member, and `view`,
+ * which is another member's report on it, says that it is not heard. */
 static bool status_is_missed(const struct status_rows *rows, const Decree__V1__MemberView *view)
 {
     for (size_t i = 0; i < rows->count; i++)

@@ -204,8 +204,9 @@ int survey_ask(struct survey *survey, const ProtobufCMessage *request)
     return status;
 }
 
-/* If no member has answered, one that refuses says more than one that is down. So its error is
- * printed last, and gives the exit status. */
+/* If no member has answered in full, this prints the errors of all. A refusal tells more than a
+ * failed connection. So if a member has refused, its error is printed last, and determines the
+ * exit status. */
 int survey_check(const struct survey *survey)
 {
     const struct survey_member *failed = &survey->members[0];

@@ -21,7 +21,8 @@ struct survey_settings {
     bool is_local;                 /* Ask only the given endpoints, and not the other members. */
 };
 
-/* Commands without arguments use these options in place of client_options_alone. */
+/* The argp children for a command that fills struct survey_settings, and has no arguments of its
+ * own. */
 extern const struct argp_child survey_options[];
 
 struct survey_member {
@@ -45,7 +46,8 @@ struct survey {
 /* The functions that return an int return 0, or print an error and return an exit status. */
 int survey_open(struct survey **ret_survey, const struct survey_settings *settings);
 
-/* Asks each member for its diagnosis, and then sends it the request, unless that is NULL. A member that fails is no error. */
+/* Asks each member for its diagnosis, and then sends it `request`, unless that is NULL. The
+ * function succeeds even if calls to members fail; see survey_error(). */
 int survey_ask(struct survey *survey, const ProtobufCMessage *request);
 
 /*

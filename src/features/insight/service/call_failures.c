@@ -9,8 +9,9 @@
 /* A method counts as recovered after this time without a failure. */
 #define RECOVERED_MS 3000u
 
-/* Returns true if the status is a normal answer of the method. That includes some errors: a register has no version, an
- * election has no leader, or a revoked lease had already ended. For other methods, a missing object is a mistake. */
+/* Returns true if the status is a normal answer of the method. Three errors count as normal: a
+ * register has no version, an election has no leader, or a revoked lease had already ended. For
+ * other methods, NOT_FOUND means that the client has made a mistake. */
 static bool is_ordinary_answer(const char *path, enum grpc_status status)
 {
     if (status == GRPC_NOT_FOUND || status == GRPC_ALREADY_EXISTS)
@@ -19,8 +20,9 @@ static bool is_ordinary_answer(const char *path, enum grpc_status status)
            (status == GRPC_UNKNOWN && strstr(path, ".Election/Leader") != NULL);
 }
 
-/* Classifies a call's status. A cancellation is a failure, because a client whose time is up cancels its call. But it is
- * the usual end of a stream, and of the wait for a lock. */
+/* Classifies a call as served, failed or refused. A cancelled call counts as failed, because
+ * clients cancel when they time out. If is_stream is set, it counts as served, because
+ * cancelling is the usual end of a stream, and of the wait for a lock. */
 static enum call_end call_end_of(const char *path, bool is_stream, enum grpc_status status)
 {
     if (is_ordinary_answer(path, status) ||

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* call_failures.h -- counts how the calls of each method have ended within the last minute.
  *
- * It follows the counters that the server keeps for its metrics, so a call costs nothing more.
+ * The counts are derived from the counters that the server already keeps for its metrics, so
+ * they add no work to a call.
  */
 #ifndef DECREE_ETCD_CALL_FAILURES_H
 #define DECREE_ETCD_CALL_FAILURES_H
@@ -24,7 +25,8 @@ struct call_failures {
     /* For each enum call_end, this is the status of the latest call that has ended so. */
     enum grpc_status latest[CALL_REFUSED + 1];
     uint64_t period; /* the number of the present period */
-    /* For each enum call_end, these say when the last such call ended, and how many there were since a call was served. */
+    /* Both are indexed by enum call_end. last_ms is when the last call ended in that way. in_row
+     * counts the calls that have ended in that way since the last served call. */
     uint64_t last_ms[CALL_REFUSED + 1], in_row[CALL_REFUSED + 1];
 };
 
@@ -37,11 +39,10 @@ void call_failures_take(struct call_failures *failures, const char *path, bool i
 
 uint64_t call_failures_count(const struct call_failures *failures, enum call_end end);
 
-/*
- * Returns true if many calls have ended in this way, and the method has not recovered since. Many
- * means three failures, in a row or as a tenth of all calls. For refusals it means twenty, in a row
- * or as half of all calls.
- */
+/* Returns true if many calls have failed, or were refused (as `end` selects), and the method has
+ * not recovered since. Many failures are at least three, which must be consecutive or make up a
+ * tenth of the calls. Many refusals are at least twenty, which must be consecutive or make up
+ * half of the calls. */
 bool call_failures_are_grave(const struct call_failures *failures, enum call_end end,
                              uint64_t now_ms);
 

@@ -11,7 +11,7 @@
 #define EVENT_BYTES 512u
 #define FIGURES_BYTES 128u
 #define FIGURES_AT (CHRONICLE_PLACES * EVENT_BYTES)
-/* Only events within this time can be folded as repeats. */
+/* A repeated event is merged into an earlier entry only if that entry is at most this old. */
 #define FOLD_MS 300000u
 #define UNFOLDED_MAX 3u
 #define NUMBER_MAX (UINT64_C(1) << 62)
@@ -238,7 +238,8 @@ void chronicle_load(struct chronicle *chronicle, const uint8_t *data, size_t siz
             chronicle->next_figures = (i + 1) % CHRONICLE_PLACES;
         }
     }
-    /* The whole file is written early, while the disk still has room. */
+    /* If the file is short, write all of it now. Later writes then need no new room, and succeed
+     * even on a full disk. */
     if (size < CHRONICLE_BYTES)
         chronicle->changed_pages = (UINT64_C(1) << CHRONICLE_PAGES) - 1;
 }

@@ -11,8 +11,9 @@
 #define WARN DECREE_LOG_WARN
 #define FAULT DECREE_LOG_ERROR
 
-/* In the subject and the text, $n, $p, $t and $# stand for the event's node, peer, text and number. The kinds are the names of
- * the log's lines. Events that clients can cause are not among these. */
+/* The sentence for each kind of event. In the subject and the text, $n, $p, $t and $# stand for
+ * the event's node, peer, text and number. Each kind has the same name as its line in the log.
+ * Events that clients can cause are left out. */
 static const struct chronicle_news SENTENCES[MEMBER_EVENT_KINDS] = {
     [MEMBER_STARTED] = {INFO, "started", "",
                         "$n has started, with decree " DECREE_VERSION_STRING "."},
@@ -90,9 +91,9 @@ static void sentence_fill(const char *pattern, const struct member_event *event,
     ret_text[used] = '\0';
 }
 
-/* Returns true if the chronicle already names this leader, so that no event is needed. A member
- * that has stalled or missed some heartbeats finds the same leader again, which is worth an event
- * only after a reported loss. */
+/* Returns true if the history already names this leader, so that no new event is needed. A
+ * member that has stalled or missed some heartbeats finds the same leader again. That is worth
+ * an event only if the history shows a loss of the leader, or a start, in between. */
 static bool chronicle_knows_leader(const struct chronicle *chronicle, const char *text)
 {
     const struct chronicle_event *known = chronicle_latest(chronicle, "leader_changed");

@@ -9,12 +9,14 @@
 #include "memory_budget.h"
 #include "publisher.h"
 
-/* A finding is reported after this many recent broken links, replaced connections, changes of leader, or starts. */
+/* These are the numbers of recent events that give a finding. In order, the events are broken
+ * links, replaced connections, changes of leader, and starts. */
 #define BREAKS_MANY 3u
 #define REPLACEMENTS_MANY 2u
 #define LEADERS_MANY 3u
 #define STARTS_MANY 3u
-/* A disk is reported as slow from this mean sync time on. A shorter one would be printed as 10 ms, which is healthy. */
+/* A disk is reported as slow from this mean sync time on. A lower mean would be printed as "10
+ * ms", which is a healthy figure and would confuse the reader. */
 #define DISK_NOTABLE_US 10500u
 /* A disk counts as stuck when a write has waited this long. */
 #define DISK_STUCK_MS 500u
@@ -107,8 +109,9 @@ static const char *undecided_advice(const struct vitals *vitals)
                : "Check the disks of the voters, and the proxies and firewalls between them.";
 }
 
-/* Adds a finding if the cluster has no quorum or leader, or decides nothing. A new member that is still catching up is
- * excused, because it learns of the leader only when it has its checkpoint. */
+/* Adds a finding if the cluster has no quorum or no leader, or decides nothing. A new member
+ * that is still catching up reports only a missing quorum, because it learns of the leader only
+ * once it has fetched a checkpoint. */
 static void find_no_quorum(struct findings *findings, struct backend *backend,
                            const struct backend_status *status)
 {

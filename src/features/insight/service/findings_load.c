@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* findings_load.c -- reports the clients that load this member most, and the keys that fill the store.
+/* findings_load.c -- reports the clients that load this member most, and the keys that fill the
+ * store.
  *
- * A cluster may well have one busy client. So a large share alone gives a notice, and a warning needs more: ranges
- * that are read again and again, or one connection with a rate that few programs intend. Watches
- * are what clients should use, so their bytes give no finding.
+ * It is normal for a cluster to have one busy client. So a large share of the load gives only a
+ * notice. A client gives a warning if it reads ranges again and again, or if one connection
+ * calls at a rate that is probably unintended. The bytes of watches give no finding, because
+ * watching is what clients should do.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -34,8 +36,8 @@
 #define REFUSALS_NOTABLE 10u
 
 #define KEY_WRITES_MIN 5u
-/* A key counts as growing after its size has risen this many times in a row. A size that varies at
- * random does that once in 40,000 times. */
+/* A key counts as growing after its size has risen this many times in a row. If the size only
+ * varies at random, the chance of such a series is 1 in 40,000. */
 #define KEY_RISES_MIN 7u
 #define KEY_RISE_BYTES 2000u
 #define KEY_BYTES 1000000u
@@ -153,8 +155,9 @@ static bool has_slowing_finding(const struct findings *findings)
     return harmless < findings->count;
 }
 
-/* Looks for clients that cause much load, by flow (host, user, method and prefix) and by connection. A client that spreads
- * its calls over many prefixes, or shares a flow with others, shows only by its connection. */
+/* Looks for clients that cause much load. It searches the load per flow (host, user, method and
+ * prefix), and then per connection. The second search is for a client that no flow singles out,
+ * because it uses many prefixes, or shares its flow with other clients. */
 static void find_heavy_clients(struct findings *findings)
 {
     const struct load_meter *meter = &findings->insight->meter;
@@ -219,7 +222,8 @@ static void find_lagging_watchers(struct findings *findings)
                  shown_bytes(lags[at].key.data, lags[at].key.size).text, lags[at].revisions);
 }
 
-/* Adds a finding if many calls of the method fail or are refused. Anybody may read it, because /metrics has these counts too. */
+/* Adds a finding if many calls of the method fail or are refused. The finding is shown to any
+ * caller. It reveals nothing secret, because /metrics has the same counts. */
 static void find_failing_calls(struct findings *findings, size_t method, enum call_end end)
 {
     const struct insight *insight = findings->insight;
@@ -313,8 +317,9 @@ static uint64_t find_growing_key(struct findings *findings, const struct growth_
     return bytes;
 }
 
-/* Adds a finding if the prefix grows fast. named_bytes were written to single keys that already
- * have a finding. A prefix with little more than these bytes is not reported. */
+/* Adds a finding if the prefix grows fast, and then returns true. named_bytes is the amount that
+ * was written to keys that already have their own finding. The prefix is reported only if it has
+ * received at least PREFIX_BYTES more than that. */
 static bool find_growing_prefix(struct findings *findings, const struct growth_search *search,
                                 const struct hitter *row, uint64_t named_bytes)
 {

@@ -7,7 +7,9 @@
 #include "insight_inside.h"
 #include "kv_usage.h"
 
-/* A disk is nearly full if it has no room for the journal and a copy of the store. On a small disk, a fifth of its size is enough. */
+/* A disk counts as nearly full if its free space is less than JOURNAL_ROOM_BYTES plus the size
+ * of the store. That threshold is capped at a fifth of the disk, but is at least
+ * DISK_FREE_BYTES_MIN. */
 #define JOURNAL_ROOM_BYTES (UINT64_C(350) << 20)
 #define DISK_FREE_BYTES_MIN (UINT64_C(16) << 20)
 
@@ -19,8 +21,8 @@
 
 /* ---- certificates ---- */
 
-/* Returns a number that identifies a certificate or revocation list. It is the same at all members that have it, as they
- * do with a CA. */
+/* Returns a number that identifies a certificate or revocation list. Members that use the same
+ * one, such as a common CA, compute the same number. */
 static uint64_t certificate_identity(const struct certificate_figures *certificate)
 {
     return certificate->end == 0 ? 0
@@ -28,8 +30,9 @@ static uint64_t certificate_identity(const struct certificate_figures *certifica
                                        (uint64_t)certificate->end;
 }
 
-/* Adds a finding if the certificate expires soon, or has expired. An expiry is critical only in the member's own chain,
- * and only if somebody checks it. A file of CAs may have an old one that nobody uses. */
+/* Adds a finding if the certificate expires soon, or has expired. It is critical only if the
+ * expired certificate is in the member's own chain, and there are clients or peers to check it.
+ * An expired CA is only a warning, because a file of CAs may hold an old one that nobody uses. */
 static void find_in_tls_file(struct findings *findings,
                              const struct certificate_figures *certificate,
                              enum certificate_file file, const char *users)
@@ -116,8 +119,9 @@ static void find_little_space(struct findings *findings, const struct machine_fi
 
 /* ---- leases ---- */
 
-/* Adds a finding if there are very many leases, or many without keys. Leases lie in the order of a hash, so the first ones
- * are a fair sample. */
+/* Adds a finding if there are very many leases, or many without keys. Only the first
+ * LEASES_SAMPLED leases are checked for keys. They are a fair sample, because the leases are
+ * ordered by a hash. */
 static void find_leases(struct findings *findings, const struct kv *kv)
 {
     uint64_t sampled = 0, keyless = 0;

@@ -6,7 +6,8 @@
 
 #include "request_keys.h"
 
-/* Up to this many changes a second, each one is counted, so no finding depends on chance. */
+/* The first this many changes of each second are all counted, without sampling. So under a light
+ * load, no finding depends on chance. */
 #define EXACT_CHANGES_PER_SECOND 256u
 #define GAP_BYTES_MIN 4096u
 #define GAP_BYTES_MAX 262144u
@@ -63,10 +64,16 @@ static bool growth_on_change(void *context, const struct kv_change *change)
     return --growth->changes_left > 0;
 }
 
-/* Takes a sample of an applied command of this size. A command that is at least as large as the
- * mean gap between samples stands only for itself, and the bytes of smaller commands stay pending
- * for the next sample. It widens later gaps only as much as any sample does. Otherwise one large
- * value would hide all other keys for the rest of the second. */
+/* Counts the changes of the command that was just applied, as a sample. `size` is the command's
+ * size.
+ *
+ * A sample normally stands for all bytes since the previous sample. A large command, of at least
+ * the mean gap between samples, stands only for itself. The bytes before it stay pending for the
+ * next sample.
+ *
+ * The gaps widen with the bytes sampled in this second, to which a large command adds only one
+ * mean gap. Otherwise one large value would hide all other keys for the rest of the second.
+ */
 __attribute__((noinline)) static void growth_sample(struct growth *growth, size_t size)
 {
     const struct kv *kv = growth->backend->ops->kv(growth->backend);
@@ -103,10 +110,9 @@ static void growth_on_command(void *context, size_t size, const struct kv_result
 
 /* ---- the prefix that has filled the store ---- */
 
-/*
- * Returns the deepest folder with more than half of the bytes, or else the largest one. Returns
- * NULL if the keys outside of folders have more.
- */
+/* Returns the folder that has filled the store. That is the deepest folder with more than half
+ * of the recent bytes, or else the largest folder. Returns NULL if the keys outside of all
+ * folders have more than twice its bytes. */
 static const struct usage_entry *culprit_folder(const struct usage_scan *scan)
 {
     const struct usage_entry *best = NULL;
@@ -172,8 +178,9 @@ static void growth_continue_scan(struct task *task)
     growth->has_scanned = true;
 }
 
-/* Starts the scan for the prefix that has filled the store. A store may be full although its keys are below three quarters
- * of the quota, because of registers or of memory. The scan then counts all keys. */
+/* Starts the scan for the prefix that has filled the store. It normally counts only what was
+ * written after calm_revision. But registers or a lack of memory can make a store full while its
+ * keys take less than three quarters of the quota. In that case the scan counts all keys. */
 static void growth_begin_scan(struct growth *growth)
 {
     const struct usage_options options = {.separator = '/',
@@ -219,8 +226,8 @@ static void growth_follow_compactions(struct growth *growth, uint64_t now_ms)
     growth->compacted = compacted;
 }
 
-/* A compaction usually keeps the history since the compaction before it, so room is freed only
- * after two intervals. */
+/* The estimate is twice the interval between compactions. A compaction usually keeps the history
+ * since the previous one, so only the second compaction from now frees what is written now. */
 uint64_t growth_horizon_ms(const struct growth *growth)
 {
     uint64_t since_ms = tasks_now_ms(growth->tasks) - growth->compacted_ms;

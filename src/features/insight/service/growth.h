@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* growth.h -- finds the keys and prefixes that fill the store. Each member sees all writes, whichever has received them.
+/* growth.h -- finds the keys and prefixes that fill the store. It watches the applied commands,
+ * so it sees all writes, also those that other members have received.
  *
- * Applied commands are sampled by their bytes, so a large one always counts.
+ * Commands are sampled in proportion to their size, so a large one is always counted.
  *
- * The prefix that has filled the store is the one with most of the bytes that were added since the store was last
- * below three quarters of its quota. Samples give a first answer at once. They also count bytes that a compaction has
- * freed since, and a restart loses them. So when the alarm is raised, a scan of the store gives the final answer.
+ * A full store is blamed on the prefix that has received the most bytes since the store was last
+ * below three quarters of its quota. The samples name a prefix at once, but they are imprecise:
+ * they include bytes that a compaction has freed since, and a restart loses them. So when the
+ * alarm NOSPACE is raised, a scan of the store gives the final answer.
  */
 #ifndef DECREE_ETCD_GROWTH_H
 #define DECREE_ETCD_GROWTH_H
@@ -38,9 +40,8 @@ static inline uint64_t growth_rises(const struct hitter *row)
 
 struct growth {
     int64_t revision; /* the revision of the last command */
-    /*
-     * These count the bytes since the last sample, and the bytes between that sample and the next.
-     */
+    /* pending_bytes counts the applied bytes that no sample stands for yet. The next sample is
+     * taken when it reaches gap_bytes. */
     uint64_t pending_bytes, gap_bytes;
     uint64_t second_ms, second_bytes, second_samples, period_ms;
     /* These are valid only while a sample is taken. */
@@ -64,8 +65,8 @@ struct growth {
     char culprit[GROWTH_TEXT_BYTES];
     bool has_scanned;
     struct hitters keys, prefixes;
-    /* This sums the written bytes by prefix since calm_revision. It never advances to a new period,
-     * so its sums do not age. */
+    /* The bytes that were written to each prefix since calm_revision. hitters_advance() is never
+     * called for this table, so old writes stay in its sums. */
     struct hitters filling;
 };
 

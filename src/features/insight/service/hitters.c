@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* hitters.c -- see hitters.h. The search for a row is linear, so a client cannot slow it down by
- * its choice of labels.
- */
+/* hitters.c -- see hitters.h. Rows are found by a linear search. Unlike with a hash table, a
+ * client cannot slow that down by choosing labels that collide. */
 #include "hitters.h"
 
 #include <assert.h>

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* insight.c -- monitors a member's load, the growth of its store, its links and its disk, for decree.v1.Insight. New findings go
- * to the log and to the history of events (chronicle.h). All this takes less than a MiB.
+/* insight.c -- monitors a member's load, the growth of its store, its links and its disk, for
+ * decree.v1.Insight. New findings go to the log and to the history of events (chronicle.h). All
+ * this takes less than a MiB.
  *
- * An idle member writes nothing. So figures are stored only along with an event or with writes of the journal, and
- * the chronicle does not record the end of a load.
+ * An idle member must not write to its disk. So the history's metrics are written only when an
+ * event or the journal is written too, and no event is recorded when a load ends.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -36,8 +37,9 @@ static void insight_record(struct insight *insight, const struct chronicle_news 
 
 /* ---- large deletions ---- */
 
-/* Records an event if a call has deleted many keys. If the client has left before the answer, its address and its request
- * are no longer known. Events with the same subject are merged, so each deletion has its revision as the subject. */
+/* Records an event if a call has deleted many keys. The event names the client and the first
+ * key, unless the client has already left. Its subject is the revision. That keeps two deletions
+ * apart, because the history merges events that have the same subject. */
 static void insight_note_deletion(const struct grpc_call *call, int64_t revision, uint64_t keys)
 {
     struct insight *insight = insight_of(call_services(call));
@@ -72,8 +74,9 @@ static void insight_note_deletion(const struct grpc_call *call, int64_t revision
 
 /* ---- links, disk and leaders ---- */
 
-/* Handles the end of a slow disk. Returns true if the slowness was recorded as an event, because only then is the recovery
- * worth one. The finding is then forgotten, so that the next one counts as new. */
+/* Call this when a slow disk has recovered. Returns true if the recovery should become an event,
+ * which is so only if the slowness was one. In that case the finding disk_slow is also
+ * forgotten, so that it counts as new if it returns. */
 static bool insight_end_slow_disk(struct insight *insight)
 {
     const struct chronicle *chronicle = insight_lock(insight);
@@ -304,7 +307,7 @@ static void record_finding(struct insight *insight, const struct finding *findin
         return;
     memcpy(text, finding->text, sizeof(text));
     for (char *quote = text; (quote = strchr(quote, '"')) != NULL;)
-        *quote = '\''; /* a double quote could end the value */
+        *quote = '\''; /* a double quote would end reason="..." in the log */
     logger_write(insight->logger, level, finding->kind, "reason=\"%s\" hint=\"%s\"", text,
                  finding->advice);
 }
@@ -404,8 +407,9 @@ static void insight_on_tick(struct task *task)
 
 /* ---- opening ---- */
 
-/* Writes a hint that the disk is nearly full, or returns false if it is not the cause of NOSPACE. Other programs may have
- * filled the disk, so the hint blames no prefix. */
+/* If a lack of disk space has caused the error NOSPACE, this writes a hint that says so, and
+ * returns true. The hint names no prefix as the cause, because other programs may have filled
+ * the disk. */
 static bool hint_at_disk(struct backend *backend, char ret_hint[GRPC_HINT_BYTES])
 {
     struct backend_status status;
@@ -419,7 +423,8 @@ static bool hint_at_disk(struct backend *backend, char ret_hint[GRPC_HINT_BYTES]
     return true;
 }
 
-/* Explains the error NOSPACE to root. The cause goes into a separate hint, because clients compare the error's text. */
+/* Supplies a hint on the cause of the error NOSPACE, if the caller is root. The cause cannot go
+ * into the error's text, because clients recognize the error by that exact text. */
 static bool insight_hint(const struct grpc_call *call, const char *text,
                          char ret_hint[GRPC_HINT_BYTES])
 {

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 /* insight_inside.h -- what the files of the service decree.v1.Insight share.
  *
- *     insight_service.c    the calls
- *     insight.c            takes readings, keeps figures, and records what begins
- *     findings.c           puts what is wrong into sentences: the cluster and this member
- *     findings_load.c      ... clients and keys
- *     findings_upkeep.c    ... certificates, free space and leases
- *     findings_list.c      the list of findings
+ *     insight_service.c    answers the calls
+ *     insight.c            takes measurements, keeps metrics, and records new findings as events
+ *     findings.c           describes troubles of the cluster and of this member
+ *     findings_load.c      describes troubles with clients and keys
+ *     findings_upkeep.c    describes troubles with certificates, free space and leases
+ *     findings_list.c      keeps the list of findings
  *     load_meter.h   call_failures.h   growth.h   vitals.h   chronicle.h   judgement.h   margin.h
  *
  * Each file calls only those below it.
@@ -51,7 +51,8 @@ struct findings {
 struct known_finding {
     const char *kind;
     uint64_t subject, other;
-    /* since_ms is 0 while the finding is absent for a time. */
+    /* These say when the finding began, and when it was last seen. findings_end_episodes() may
+     * reset since_ms to 0. */
     uint64_t since_ms, seen_ms;
     uint64_t recorded_ms; /* when it was recorded as an event; 0: not yet */
 };
@@ -120,7 +121,8 @@ void insight_take_reading(struct insight *insight);
  */
 void findings_judge(struct insight *insight, enum audience audience, bool with_watchers);
 
-/* Returns true if the member counts as a running voter. */
+/* Returns true if the member counts toward a quorum: it is a voter, it is heard, and it is not
+ * known or suspected to have lost data. */
 bool insight_is_counted(struct backend *backend, const struct roster_member *member);
 struct quorum_view insight_quorum(struct backend *backend, const struct backend_status *status);
 void quorum_describe(struct quorum_view quorum, const char *self, char *text, size_t size);
@@ -148,7 +150,8 @@ __attribute__((format(printf, 3, 4))) void findings_add(struct findings *finding
                                                         const struct finding *head,
                                                         const char *format, ...);
 
-/* Marks the findings about free space as ended if they are no longer in the list. One that returns then gets a new since_ms. */
+/* Resets since_ms of each remembered finding about free space that is no longer in the list. If
+ * the finding returns, its age then counts from the return. */
 void findings_end_episodes(struct insight *insight);
 
 /* Returns the service's state, or NULL if the member lacks the service. */

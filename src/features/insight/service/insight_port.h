@@ -67,9 +67,9 @@ struct insight_port {
      * for a disk. May be NULL. */
     void (*read_machine)(void *machine, struct machine_figures *figures);
     void *machine;
-    /* lock() returns the member's history of events (chronicle.h), which the service may use until
-     * unlock(), because other threads add to it too. Neither waits for a disk. If they are NULL,
-     * the service keeps its own history in memory. */
+    /* lock() returns the member's history of events (chronicle.h). The service may use it until
+     * unlock(). The lock is needed because other threads add events too. Neither function waits
+     * for a disk. If they are NULL, the service keeps its own history in memory. */
     struct chronicle *(*lock)(void *context);
     void (*unlock)(void *context);
     void *context;

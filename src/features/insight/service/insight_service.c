@@ -59,8 +59,9 @@ static const void *insight_request(struct grpc_call *call,
     return NULL;
 }
 
-/* Returns true if the call's token comes from a login without a quorum. That may have used an outdated password, so the
- * call must not even reveal the names of keys. */
+/* Returns true if the call's token comes from a login that a member has checked alone, without a
+ * quorum. Such a login may have used an outdated password. The answer must then not reveal even
+ * the names of keys. */
 static bool login_may_be_stale(const struct grpc_call *call)
 {
     struct kv_bytes token;
@@ -71,8 +72,9 @@ static bool login_may_be_stale(const struct grpc_call *call)
            auth_tokens_verify_alone(&call_services(call)->auth->tokens, token, &caller);
 }
 
-/* Decides how much the caller may see. A member that rebuilds its store passes through states in which authentication was
- * still off, so nobody counts as root then. */
+/* Decides how much the caller may see. Without authentication, every caller counts as root. The
+ * exception is a member that is rebuilding its store: it passes through old states, in which
+ * authentication may still have been off. */
 static enum audience audience_of(const struct grpc_call *call)
 {
     if (!kv_auth_is_enabled(call_kv(call)))
@@ -290,8 +292,9 @@ static void insight_on_probed(void *argument, int error, decree_slot slot, void 
     grpc_reply_end(call);
 }
 
-/* Tests the log by revoking the lease 0, which never exists. That needs the written votes of a quorum like any command,
- * and members of all releases apply it. */
+/* Answers the method Probe, which tests that the cluster decides commands. The test command
+ * revokes the lease 0, which never exists. It changes nothing, but needs the written votes of a
+ * quorum like any other command. Members of all releases can apply it. */
 int insight_probe_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     const struct command revoke = {.op = COMMAND_LEASE_REVOKE};

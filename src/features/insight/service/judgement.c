@@ -17,8 +17,9 @@
 #define DECISION_RECENT_MS 7000u
 #define DECISION_AFTER_MS 500u
 
-/* A leader counts as deciding now and then if it has decided within this time. A stuck connection is replaced within
- * seconds, and each new one may pass some commands. */
+/* A leader whose connections keep getting stuck is described as deciding "now and then" if its
+ * last decision is at most this old. Such a connection is replaced within seconds, and each new
+ * one may carry a few commands. */
 #define DECISION_LATELY_MS 30000u
 
 #define BIT(place) (UINT32_C(1) << (place))
@@ -66,8 +67,9 @@ const char *judgement_state(const struct judgement *judgement, uint32_t place)
 
 /* ---- the views ---- */
 
-/* Returns the age of a finding plus 1, or 0 if it is unknown. It uses only one member's clock, so it is right even if that
- * clock is off. */
+/* Returns the age of a finding, or 0 if it is unknown. 1 ms is added, so that a known age is
+ * never 0. Both times come from the same member's clock, so the age is right even if that clock
+ * is off. */
 static uint64_t finding_age_ms(const Decree__V1__Diagnosis *diagnosis,
                                const Decree__V1__Finding *finding)
 {
@@ -122,7 +124,7 @@ static void views_add(struct views *views, const Decree__V1__Diagnosis *diagnosi
         views->missed[self] |= views_lost_in(views, diagnosis->findings[i]) & ~BIT(self);
 }
 
-/* Returns the members that have had a finding of this kind for so long. */
+/* Returns the set of members that have had a finding of this kind for at least age_ms. */
 static uint32_t views_with(const struct views *views, const char *kind, uint64_t age_ms)
 {
     uint32_t set = 0;
@@ -158,8 +160,9 @@ static uint32_t views_reached_by(const struct views *views, uint32_t place)
     return views->alive & ~views_cuts_of(views, place);
 }
 
-/* Returns true if the member has a working leader. A follower needs no quorum of its own, because any peer that it reaches
- * passes its commands on. */
+/* Returns true if the member can have commands decided through a leader. A leader must reach
+ * enough voters. A follower need only know a leader and reach one peer, because any peer passes
+ * its commands on. */
 static bool views_is_led(const struct views *views, uint32_t place)
 {
     const Decree__V1__Diagnosis *own = views->own[place];
@@ -230,8 +233,9 @@ static uint32_t views_failed_disks(const struct views *views)
     return views_with(views, "disk_full", 0) | views_with(views, "disk_stuck", DISK_FAILED_MS);
 }
 
-/* Computes how many more of these voters may fail. A member that has not answered is assumed to hear those that have. With
- * is_hopeful, it also hears the other silent ones. */
+/* Computes how many more of these voters may fail. The links of a member that has not answered
+ * are unknown. It is assumed to hear the members that have answered, or all members if
+ * is_hopeful is set. */
 static struct margin views_margin(const struct views *views, uint32_t voters, bool is_hopeful)
 {
     uint32_t needed = views->best->quorum->needed;
@@ -262,8 +266,10 @@ static struct shown margin_outlook(const struct views *views, struct margin marg
     return outlook;
 }
 
-/* Returns true if the leader still decides with these voters, although the views show no quorum for an election. With flexible quorums it
- * needs fewer. And a leader that has not answered may reach voters that no view shows. */
+/* Returns true if the present leader can still decide with these voters. Call it when the
+ * members' reports show no quorum for an election. The leader may go on in two cases. With
+ * flexible quorums, it needs fewer voters than an election does. And if it has not answered, it
+ * may reach voters that no report shows. */
 static bool leader_goes_on(const struct views *views, uint32_t voters)
 {
     uint32_t leader = views_place(views, views->best->leader_id);
@@ -316,7 +322,9 @@ static uint32_t views_decider(const struct views *views)
     return views->count;
 }
 
-/* Returns why writes have stopped, or "" if they have not. Unlike `voters`, `voting` includes members whose disks have failed. */
+/* Returns why writes have stopped ("disks" or "no_quorum"), or "" if they have not. `voting` is
+ * the set of members that can vote. `voters` is the same set without the members whose disks
+ * have failed. */
 static const char *views_stop(const struct views *views, uint32_t voters, uint32_t voting)
 {
     if (leader_goes_on(views, voters) || views_decider(views) < views->count)
@@ -324,8 +332,9 @@ static const char *views_stop(const struct views *views, uint32_t voters, uint32
     return views_margin(views, voting, true).works ? "disks" : "no_quorum";
 }
 
-/* Returns true if the leader's commands are not decided. A follower whose own commands wait may still vote, so the
- * followers' reports count only if the leader has not answered. */
+/* Returns true if the leader gets no commands decided. If the leader has answered, its own
+ * report settles that. The followers' reports are used only otherwise, because a follower whose
+ * own commands wait may still vote. */
 static bool leader_decides_nothing(const struct views *views, uint32_t voters)
 {
     uint32_t undecided = views_with(views, "undecided", 0);
@@ -496,8 +505,9 @@ static const char *diagnosis_own_name(const Decree__V1__Diagnosis *diagnosis)
     return "";
 }
 
-/* Chooses the advice for a member without a quorum. `decree recover` may lose writes, so the member's own advice stays
- * only if the cluster really lacks running voters. */
+/* Chooses the advice for a member that reports no quorum. That member's own advice suggests
+ * `decree recover`, which may lose writes. So it is kept only if the cluster really has too few
+ * running voters. */
 static const char *advice_without_quorum(const struct judgement *judgement,
                                          const struct views *views, const char *own_advice)
 {
@@ -510,8 +520,10 @@ static const char *advice_without_quorum(const struct judgement *judgement,
     return own_advice;
 }
 
-/* Returns true if the other members' views show that the finding is wrong, or describe it better. For example, a peer that
- * runs is not lost. And a member of 0.3.0 reports that it has no quorum even while it serves through its leader. */
+/* Returns true if a member's finding should be dropped, because the other members' reports
+ * disprove it or describe the trouble better. For example, a member may report a peer as lost
+ * that is still running. Or a member of release 0.3.0 may report no quorum while it serves
+ * through its leader. */
 static bool finding_is_overruled(const struct judgement *judgement, const struct views *views,
                                  const Decree__V1__Diagnosis *diagnosis,
                                  const Decree__V1__Finding *finding)
@@ -565,8 +577,8 @@ void judgement_add_silence(struct judgement *judgement, uint64_t member_id)
 
 /* ---- cut links ---- */
 
-/* A group of one member's links that are cut in the same direction. So either `senders` or
- * `receivers` has a single member. */
+/* A set of cut links that all lead from one member, or all lead to one member. So either
+ * `senders` or `receivers` has a single member. */
 struct cut {
     uint32_t senders, receivers;
     bool is_mutual;

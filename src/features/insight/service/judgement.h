@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* judgement.h -- combines the diagnoses of several members. The result is one list of findings, and
- * the margin: how many more failures the cluster survives.
+/* judgement.h -- combines the diagnoses of several members. The result is one list of findings,
+ * and the margin: how many more failures the cluster survives.
  *
- * A member cannot tell a peer that is down from a link that is cut, and does not know the links between its peers. All
- * views together show both. The commands call this code themselves, and the console has a member run it (Insight.Judge).
- * Anybody may make that call, so no field of a diagnosis is trusted.
+ * A single member cannot tell a peer that is down from a link that is cut. Nor does it know the
+ * state of the links between its peers. The diagnoses of all members together show both.
+ *
+ * The commands of `decree` run this code themselves. The console sends the diagnoses to a member
+ * instead (Insight.Judge). Anybody may make that call, so no field of a diagnosis is trusted.
  */
 #ifndef DECREE_ETCD_JUDGEMENT_H
 #define DECREE_ETCD_JUDGEMENT_H
@@ -31,8 +33,14 @@ struct judgement {
      * leader's. If it is NULL, all other fields are empty.
      */
     const Decree__V1__Diagnosis *best;
-    /* These sets have a bit for each of best->members. A member is alive if it has answered, or if another one hears it. A living member
-     * with a cut link is cut off if that keeps it from serving, and indirect otherwise. */
+    /* These are sets of members, with one bit for each of best->members.
+     *
+     *     answered       its diagnosis has arrived
+     *     alive          it has answered, or another member hears it
+     *     indirect       it is alive and has a cut link, but still serves
+     *     cut_off        it is alive, but cut links keep it from serving
+     *     failed_disks   its disk counts as failed
+     */
     uint32_t answered, alive, indirect, cut_off, failed_disks;
     struct margin margin;
     /* This says why the cluster takes no writes, as Verdict.stop in insight.proto does. It may be
@@ -58,10 +66,8 @@ struct judgement {
 void judgement_of(struct judgement *ret_judgement, Decree__V1__Diagnosis *const *diagnoses,
                   size_t count);
 
-/*
- * Records that the member did not answer a client's call. That becomes a finding if its peers hear
- * it.
- */
+/* Reports that a member has given no answer at its address for clients. This adds a finding if
+ * the member's peers still hear it. */
 void judgement_add_silence(struct judgement *judgement, uint64_t member_id);
 
 /* Returns the state of the member at this index of best->members, as a value of MemberVerdict.state

@@ -202,8 +202,8 @@ static struct slow_request *quickest_of_period(struct load_meter *meter)
     return quickest;
 }
 
-/* Returns true if this slow request may be logged. One host and method gets only a part of the log lines, so that it
- * cannot hide the others. */
+/* Returns true if this slow request may be logged. Each pair of host and method gets only a few
+ * of the allowed log lines, so that one pair cannot crowd out the others. */
 static bool slow_line_is_allowed(struct load_meter *meter, const struct grpc_call *call)
 {
     const char *address;
@@ -316,8 +316,9 @@ static void begin_period(struct load_meter *meter)
     meter->slowest_ms = 1;
 }
 
-/* Resets the sampling for a new second. The calls since the last sample are dropped, because the next call may be another
- * client's. */
+/* Resets the sampling for a new second. The calls that were skipped since the last sample stay
+ * uncounted. Otherwise they would be charged to the next sample, which may come from another
+ * client. */
 static void begin_second(struct load_meter *meter)
 {
     meter->unusual_ms = 10 + 4 * meter->second_time_ms / (meter->second_calls + 1);
@@ -343,8 +344,8 @@ void load_meter_tick(struct load_meter *meter, uint64_t now_ms)
     update_notable(meter);
 }
 
-/* Returns the duration from which a request counts as slow. The clock has steps of a millisecond,
- * so a limit of 1 ms selects all requests. */
+/* Converts the configured limit for slow requests into the duration from which a request counts
+ * as slow. A limit of 1 ms selects all requests, because the clock cannot measure shorter times. */
 static uint64_t slow_limit(uint64_t ms)
 {
     return ms > 1 ? ms : 0;

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* load_meter.h -- counts the calls of the last minute by client, user, method and prefix, keeps the slowest, and
- * logs slow ones.
+/* load_meter.h -- counts the calls of the last minute by client, user, method and prefix. It
+ * also keeps the slowest calls, and logs slow ones.
  *
- * Counting a call in all tables costs a tenth of a put. So after the first calls of each second, only one in several
- * is counted, with the weight of those that were skipped. The gaps are random, so no pattern of calls can hide in
- * them. A call that is large, or much slower than the others, is always counted by itself.
+ * Counting a call in all tables costs a tenth as much as a put. So only the first calls of each
+ * second are all counted. The later ones are sampled, and each sample also stands for the calls
+ * that were skipped before it. The gaps between samples are random, so no regular pattern of
+ * calls can escape them. A call that is large, or much slower than the others, is always
+ * counted, and stands only for itself.
  */
 #ifndef DECREE_ETCD_LOAD_METER_H
 #define DECREE_ETCD_LOAD_METER_H
@@ -71,8 +73,8 @@ struct load_meter {
     struct hitters tables[LOAD_TABLES];
 };
 
-/* The client, user, prefix and method that a row stands for. Those by which its table does not
- * count are empty. */
+/* The client, user, prefix and method that a row of a table stands for. A field is empty if the
+ * table does not group by it. */
 struct load_row {
     struct shown client, user, prefix;
     const char *method;

@@ -17,8 +17,9 @@ static bool set_can_decide(const uint32_t *reaches, uint32_t set, uint32_t neede
     return false;
 }
 
-/* Returns the size of the largest set of voters that cannot decide. A set of a quorum's size or more is stuck only if each
- * of its voters has a cut link. */
+/* Returns the size of the largest set of voters that could not decide if only they were left.
+ * Any set that is smaller than a quorum cannot. Among the other sets, only those are searched in
+ * which every voter has a cut link, because a voter without one would reach the whole set. */
 static uint32_t largest_stopped_set(const uint32_t *reaches, uint32_t voters, uint32_t needed)
 {
     uint32_t largest = needed - 1, with_cuts = 0, cuts_most = 0;

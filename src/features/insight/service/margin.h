@@ -21,7 +21,8 @@ struct margin_links {
 
 struct margin {
     bool works; /* some voter reaches a quorum */
-    /* The number of voters that a possible leader reaches. If there is none, it is the most that any voter reaches. */
+    /* The number of voters that are reached by some voter that could lead. If none could lead,
+     * it is the largest number that any one voter reaches. */
     uint32_t running;
     uint32_t survives; /* the number of further failures that the cluster survives */
     uint32_t critical; /* the set of the voters whose loss alone stops a working cluster */

@@ -88,8 +88,8 @@ static size_t prefix_without_folder(const uint8_t *key, size_t size)
     return size;
 }
 
-/* The key's second path segment is left out if it has a digit, because it is then probably one of
- * many. */
+/* The prefix includes the key's second path segment, unless that has a digit. Such a segment is
+ * probably an id, of which there are many. */
 struct kv_bytes key_prefix(struct kv_bytes key)
 {
     size_t size = key.size < KEY_PREFIX_BYTES_MAX ? key.size : KEY_PREFIX_BYTES_MAX;

@@ -13,10 +13,9 @@ struct request_keys {
     struct kv_bytes key, range_end;
 };
 
-/*
- * Finds the keys in an encoded request, which may be invalid or cut off. A txn has the keys of its
- * first operation, or else of its first compare. Both results are empty if there are no keys.
- */
+/* Finds the key and the range end in an encoded request, which may be invalid or cut off. For a
+ * txn, they come from its first operation, or else from its first compare. Both are empty if the
+ * request has no keys. */
 struct request_keys request_keys_find(enum method_keys place, struct kv_bytes message);
 
 /*

@@ -4,11 +4,11 @@
 
 /* A gap of this length between two measurements counts as a stall of the member. */
 #define STALL_MS 1500u
-/* After a gap of this length between two measurements, the silence of peers may be this member's
- * fault. */
+/* A gap of this length between two measurements means that this member itself was held up. The
+ * silence of its peers is then ignored for a while. */
 #define LATE_MS 450u
-/* A lost leader is reported only after this time. A link that has come back needs as long to count
- * as stable. */
+/* A lost leader is reported only if none is found within this time. Also, a connection that ends
+ * within this time after its link came back does not count as a new break. */
 #define SETTLE_MS 1000u
 /* A lack of disk space still counts for this long after it has ended. */
 #define ROOM_SETTLE_MS 5000u
@@ -43,8 +43,9 @@ uint32_t occasions_recent(const struct occasions *occasions, uint64_t now_ms)
 
 /* ---- peers ---- */
 
-/* Counts the breaks of the link to a peer. One outage may show as silence first, and as the end of the connection when it
- * is over. It counts once. */
+/* Counts the breaks of the link to a peer. One outage can show twice: first the peer falls
+ * silent, and the old connection ends only when the peer is back. Such an outage counts as one
+ * break. */
 static void follow_link(const struct vitals *vitals, struct peer_vitals *peer, bool has_ended,
                         bool has_received)
 {
@@ -101,7 +102,8 @@ static void follow_peer(struct vitals *vitals, const struct vitals_reading *read
     if (vitals->now_ms < vitals->blind_until_ms)
         return;
     follow_hearing(vitals, seat, (reading->heard >> seat & 1) != 0);
-    /* A peer that is completely silent is reported in another way. */
+    /* Count a replaced connection only while the peer is otherwise heard. A silent peer is
+     * reported as lost instead. */
     if (was_replaced && !peer->is_broken && !peer->is_silent) {
         occasions_add(&peer->replacements, vitals->now_ms);
         vitals->on_change(vitals->context, VITALS_LINK_REPLACED, seat, 0);
@@ -147,8 +149,9 @@ struct disk_verdict vitals_disk(const struct vitals *vitals)
     return verdict;
 }
 
-/* Decides whether the disk is slow. A single sync counts only if it is long. A slow disk has recovered when its mean is
- * below half of the limit. */
+/* Decides whether the disk is slow, and reports its recovery. If there is only one recent sync,
+ * it must have taken NODE_LONG_SYNC_MS. A slow disk has recovered only when its mean sync time
+ * is below half of DISK_SLOW_US. */
 static void judge_disk(struct vitals *vitals)
 {
     struct disk_verdict disk = vitals_disk(vitals);
@@ -255,8 +258,9 @@ bool vitals_election_is_overdue(const struct vitals *vitals)
            vitals->now_ms - vitals->last_quorumless_ms >= vitals->grace_ms;
 }
 
-/* Tracks how long this member's commands have waited without a decision. An election, a stall of this member or a full
- * disk explains a wait, so the time restarts after these. */
+/* Tracks how long this member's commands have waited without a decision. The count starts again
+ * during an election, a stall of this member or a full disk, because each of these explains the
+ * wait. */
 static void follow_decisions(struct vitals *vitals, const struct vitals_reading *reading)
 {
     bool is_explained = !reading->has_leader || vitals->now_ms < vitals->blind_until_ms ||

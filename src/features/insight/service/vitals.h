@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* vitals.h -- follows a member's links, disk and leaders over time, and notices when they change.
+/* vitals.h -- follows a member's links, disk and leaders over time, and notices when they
+ * change.
  *
- * It gets measurements (struct vitals_reading) several times a second, and has no clock and no other input. A link has a break when its
- * connection ends, or when its peer counts as lost. A shorter silence is no break, because a busy peer causes
- * such silences too.
+ * Its only input is a struct vitals_reading, several times a second. It has no clock of its own.
+ *
+ * A link has a "break" when its connection ends, or when its peer has been silent for long
+ * enough to count as lost. A shorter silence is no break, because a busy peer causes such
+ * silences too.
  */
 #ifndef DECREE_ETCD_VITALS_H
 #define DECREE_ETCD_VITALS_H
@@ -119,7 +122,8 @@ bool vitals_disk_was_full(const struct vitals *vitals);
 /* Returns true if the disk was full so lately that the member may still be catching up. */
 bool vitals_may_catch_up(const struct vitals *vitals);
 
-/* Returns true if the disk is low or full, or was so lately that a measurement of its free space may be from that time. */
+/* Returns true if the disk is low on space or full, or was so a moment ago. In the latter case,
+ * the last measurement of free space may still show the shortage. */
 bool vitals_disk_lacked_room(const struct vitals *vitals);
 
 struct disk_verdict vitals_disk(const struct vitals *vitals);

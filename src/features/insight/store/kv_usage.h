@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_usage.h -- reads how much room each key of a range takes with its history, in the order of keys.
+/* kv_usage.h -- reads how much room each key of a range takes with its history, in the order of
+ * keys.
  *
- * A reader remembers its place by a copy of the key, and pins nothing. So it delays no compaction, and it may even
- * continue in another store. In return, it shows each key as it is when its turn comes.
+ * A reader remembers its position as a copy of a key, and holds no reference into the store. So
+ * it delays no compaction, and can even continue in another store. The price is that the result
+ * is not from one revision: each key is counted as it is when the reader reaches it.
  */
 #ifndef DECREE_KV_KV_USAGE_H
 #define DECREE_KV_KV_USAGE_H
@@ -31,9 +33,13 @@ struct kv_usage_reader { /* The owner sets the first three fields, and zeroes th
 /* Receives the usage of one key, which is borrowed for the call. Returns false to end the reading before this key. */
 typedef bool kv_visit_usage(void *context, struct kv_bytes key, const struct kv_usage *usage);
 
-/* Reads the next few dozen revisions, and calls `visit` for each finished key. Returns true if
- * there is more to do. Otherwise reader->key says why it has ended. It is empty at the end of the
- * range, has the key that `visit` has refused, or has failed for lack of memory. */
+/* Reads the next few dozen revisions, and calls `visit` for each finished key. Returns true if there
+ * is more to do. Otherwise the buffer reader->key shows why the reading has ended:
+ *
+ *     it is empty              the range is complete
+ *     it holds a key           `visit` has refused that key
+ *     its `failed` is set      memory has run out
+ */
 bool kv_usage_step(struct kv_usage_reader *reader, const struct kv *kv, kv_visit_usage *visit,
                    void *context);
 

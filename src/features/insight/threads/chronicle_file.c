@@ -19,7 +19,8 @@
 #define PAUSE_NS UINT64_C(50000000)
 /* The thread waits this long after a failed write. */
 #define RETRY_NS UINT64_C(5000000000)
-/* A process that ends at once waits about this long for the file to be written. */
+/* When the process has to exit at once, it still waits about this long for the file to be
+ * written. */
 #define END_NS UINT64_C(500000000)
 #define STACK_BYTES ((size_t)256 << 10)
 

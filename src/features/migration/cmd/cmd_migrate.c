@@ -100,8 +100,9 @@ static int show(const struct run *run)
     return output_finish();
 }
 
-/* Prints the status, then `text` as an error, and returns EXIT_FAILED. If `text` is the report's
- * own failure, the plain status omits it, so that it shows only once. */
+/* Prints the status, then `text` as an error, and returns EXIT_FAILED. If `text` is
+ * report->failure, the status in text form leaves that field out, so that it is not printed
+ * twice. */
 static int refuse(const struct run *run, const char *text)
 {
     Decree__V1__MigrationReport report = *run->report;
@@ -218,8 +219,8 @@ static void print_progress(struct run *run)
 
     migrate_describe_progress(run->report, line);
     activity = strcspn(line, ":");
-    /* Do not repeat the last line. A line that only lacks the error after the ';' counts as a
-     * repeat, because during retries the two forms would alternate. */
+    /* Do not print the same line twice. The previous line without its error (the part from ';'
+     * on) also counts as the same. Otherwise the two forms would alternate during retries. */
     if (strncmp(line, run->line, strlen(line)) == 0 &&
         (run->line[strlen(line)] == '\0' || run->line[strlen(line)] == ';'))
         return;
@@ -385,8 +386,9 @@ static bool names_known_etcd(struct run *run)
     return false;
 }
 
-/* Orders the cluster to follow etcd. etcd is checked first only for a new migration, or with
- * --check, because a running migration may have fenced it. */
+/* Orders the cluster to follow etcd. The checks of etcd run only for a new migration, or with
+ * --check. A migration that is under way may already have fenced etcd, that is, made it refuse
+ * writes. */
 static int begin_to_follow(struct run *run)
 {
     if (!is_in(run, "none passing") && !names_known_etcd(run))
@@ -459,8 +461,9 @@ static int order_back(struct run *run)
                                              : "the way back was called off");
 }
 
-/* Refuses --back if the old etcd lacks too many revisions, or has changes that decree lacks. Going
- * back would overwrite these changes, and the operator may want to look at them first. */
+/* Refuses --back if the old etcd lacks too many revisions. It also refuses if etcd has changes
+ * that decree lacks, because the operator may want to look at them before the way back
+ * overwrites them. */
 static int check_old_etcd(const struct run *run)
 {
     const Decree__V1__MigrationProgress *progress = run->report->progress;
@@ -492,8 +495,8 @@ static int go_back(struct run *run)
     return status;
 }
 
-/* Carries out --cancel. It fails if the move between etcd and decree is already committed, because
- * the side that serves is then not the one that the operator expects. */
+/* Carries out --cancel, which should leave the clients with the side that served before the
+ * move. It fails if the move is already committed, because the other side serves then. */
 static int cancel(struct run *run)
 {
     bool was_outward = is_in(run, "returning closed opening recalling");
@@ -577,8 +580,9 @@ static int serve_without_etcd(struct run *run)
     return show(run);
 }
 
-/* Fails unless the cluster of decree is really gone. A cluster that refuses the operator's login is still there. A cluster
- * that has never had a migration is a new one at the old addresses. */
+/* Checks that the cluster of decree is really lost, and fails otherwise. If the operator's login
+ * is refused, the cluster is still there. If a cluster answers that has never had a migration,
+ * it is a new one at the old addresses, and the old one counts as lost. */
 static int check_decree_is_lost(struct run *run)
 {
     enum grpc_status code = ask_status(run);

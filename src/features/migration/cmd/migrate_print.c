@@ -37,8 +37,9 @@ static const Decree__V1__MigrationProgress *progress_of(const Decree__V1__Migrat
     return report->progress != NULL ? report->progress : &none;
 }
 
-/* Returns by how many revisions decree is behind etcd, or etcd behind decree on the way back. The
- * result is never negative, although etcd's revision is recorded only twice a second. */
+/* Returns by how many revisions decree is behind etcd, or etcd behind decree on the way back.
+ * The report's figure for etcd is updated only twice a second, so the difference can be
+ * negative. That counts as 0. */
 static int64_t lag_of(const Decree__V1__MigrationReport *report)
 {
     int64_t lag = progress_of(report)->etcd_revision - report->revision;
@@ -127,7 +128,9 @@ void migrate_describe_progress(const Decree__V1__MigrationReport *report, char *
         (void)snprintf(line, MIGRATE_LINE_BYTES, "%s", activity);
 }
 
-/* The command names etcd's address, because etcdctl would otherwise ask decree, whose revisions have the same numbers. */
+/* Warns that etcd has made revisions that decree lacks, and prints an etcdctl command that lists
+ * them. That command names etcd's address. Otherwise etcdctl would ask decree, and show decree's
+ * own revisions of the same numbers. */
 static void print_strays(const Decree__V1__MigrationReport *report)
 {
     const Decree__V1__MigrationProgress *progress = progress_of(report);

@@ -17,11 +17,12 @@ void migrate_print_line(FILE *stream, const char *prefix, const char *text);
  * `line` has room for MIGRATE_LINE_BYTES. */
 void migrate_describe_progress(const Decree__V1__MigrationReport *report, char *line);
 
-/* Returns true if the member that sent the report cannot pass calls on to any etcd. Errors of the
- * copying are ignored, because many of them occur while etcd serves its clients. */
+/* Returns true if the member that sent the report cannot pass calls on to any etcd. Errors in
+ * copying the data do not count, because etcd often still serves its clients when they occur. */
 bool migrate_etcd_is_away(const Decree__V1__MigrationReport *report);
 
-/* Prints which side serves. With names_next_step it also prints what usually comes next, which does not fit after a refusal. */
+/* Prints which side serves. With names_next_step, it also suggests the operator's usual next
+ * step. Pass false after a refused order, where that advice would not fit. */
 void migrate_print_status(const Decree__V1__MigrationReport *report, bool names_next_step);
 void migrate_print_json(const Decree__V1__MigrationReport *report);
 

@@ -63,8 +63,9 @@ static bool set_alarm(struct remote *remote, uint64_t id, Etcdserverpb__AlarmTyp
     return remote_tell(remote, &request.base);
 }
 
-/* The CORRUPT alarms are disarmed first. If a new fence is raised meanwhile, CORRUPT is then the
- * kind of alarm that began last, and etcd obeys it. */
+/* Disarms this cluster's CORRUPT alarms, and then its NOSPACE alarms. The order matters if a new
+ * fence is raised meanwhile. etcd before 3.6 obeys only the kind of alarm that began or ended
+ * last, and with this order that kind is CORRUPT. */
 bool alarm_fences_lift(struct remote *remote, const struct alarm_fences *fences,
                        uint64_t attempt_max)
 {

@@ -1,13 +1,17 @@
 /* SPDX-License-Identifier: MIT */
-/* alarm_fence.h -- fences etcd with an alarm. That makes it read-only, because etcd refuses all changes of keys and leases while
- * any CORRUPT alarm is raised.
+/* alarm_fence.h -- fences etcd with an alarm. That makes it read-only, because etcd refuses all
+ * changes of keys and leases while any CORRUPT alarm is raised.
  *
- * An alarm names a member id. For a fence, that id has 12 bits 0xdec, 28 bits of its owner's identity, and 24 bits of the
- * attempt. Each attempt raises its own alarm, so a late call that lifts an earlier one does no harm.
+ * Each alarm has a member id. For a fence, the id is made up: 12 bits are 0xdec, 28 bits come
+ * from the identity of the cluster that raises it, and 24 bits from the number of the attempt
+ * (migration.h). So each attempt has its own alarm, and a late call that lifts an earlier one
+ * does no harm.
  *
- * etcd 3.4 and 3.5 obey only the kind of alarm that began or ended last, and check no rights meanwhile. So an etcd of these
- * versions that has users gets a lock instead (etcd_lock.h). Without users, it gets a NOSPACE alarm with the same id just before
- * the CORRUPT one. Both kinds are then raised already, so other alarms cannot change which kind etcd obeys.
+ * etcd 3.4 and 3.5 have two faults. First, they check no rights while an alarm is raised. So if
+ * such an etcd has users, it gets a lock instead (etcd_lock.h). Second, they obey only the kind
+ * of alarm that began or ended last. So such an etcd without users gets a NOSPACE alarm with the
+ * same id just before the CORRUPT one. Both kinds are then raised, and no other alarm can make a
+ * kind begin or end.
  *
  * Functions that return false leave the reason in remote->text.
  */

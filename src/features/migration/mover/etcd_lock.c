@@ -51,9 +51,9 @@ static void changes_add(struct changes *changes, enum auth_action action, struct
             .action = action, .user = user, .role = role};
 }
 
-/* Moves the remote's deadline earlier after a batch of changes, because undoing the batch takes as
- * long again. If the next batch, which needs next_ms, could not be made and undone in time, the
- * deadline is now. */
+/* Reserves time for undoing a batch of changes that took took_ms, by moving remote->deadline_ms
+ * that much earlier. The next batch is expected to take next_ms. If too little time is left to
+ * make and undo that one too, the deadline is set to now. */
 static void set_time_aside(struct remote *remote, uint64_t took_ms, uint64_t next_ms)
 {
     uint64_t now_ms = remote_now_ms(remote);
@@ -170,8 +170,9 @@ static void write_grants(struct writer *writer, const struct kv *users)
     }
 }
 
-/* Computes the flags of the lock's record. The first record decides whether the lock changes root's password, because only
- * then is the operator's password known to be root's. */
+/* Computes the flags of the lock's record. The lock changes root's password only if the operator
+ * has logged in as root with a password. That is decided for the first record, and later records
+ * copy the flag, because the operator's password is known to be root's only at that first time. */
 static uint8_t flags_of(const struct etcd_lock *lock, const struct kv *users)
 {
     const Decree__V1__MigrationSource *source = lock->remote->source;
@@ -231,7 +232,8 @@ bool etcd_lock_record(struct etcd_lock *lock, const struct kv *users)
 
 /* ---- the migration's own user, and root ---- */
 
-/* The user may still exist from an earlier lock, with another password. */
+/* If the migration's own user is left over from an earlier lock, it may have another password.
+ * Its password is then set again. */
 bool etcd_lock_add_own_user(struct etcd_lock *lock, const struct kv *present)
 {
     struct remote *remote = lock->remote;

@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_lock.h -- fences etcd by taking its users' rights away. Authentication is on, and only the migration's own user has a role.
+/* etcd_lock.h -- fences etcd by taking its users' rights away. In a locked etcd, authentication is on,
+ * and only the migration's own user has a role.
  *
- * etcd does not let the user root lose its role. If the operator has given root's password, the lock changes that too.
+ * The user root is the exception, because etcd does not let it lose its role. So the lock changes
+ * root's password instead, if the operator has given that password.
  *
- * Before it takes any rights, the lock stores a record of them in etcd. So it can be opened without decree, with the access that
- * the migration had. This record is the key of a permission of the role "decree-migration-" and 7 hexadecimal digits of the
- * owner's identity. Nobody has that role. Of several records, the one with the highest serial counts.
+ * Before it takes any rights, the lock stores a record of them in etcd. So etcd can be unlocked
+ * without decree, with the credentials that the migration had. The record is stored as the key of a
+ * permission, in a role that no user has. The role's name is "decree-migration-" and 7 hexadecimal
+ * digits of the owner's identity. Of several records, the one with the highest serial counts.
  *
- * Commit 2bde2604 is the first that writes it.
+ * Commit 2bde2604 is the first that writes the record.
  *
  *     RECORD   byte 1, varint serial, byte flags, and for each role of each user: BYTES user, BYTES role
  *     flags    1 authentication is to be on, 2 the user root is to exist, 4 the lock changes root's password

@@ -34,8 +34,9 @@ static bool open_locks(struct remote *remote, bool *ret_had_lock)
     return is_done;
 }
 
-/* This first waits, because the last calls of decree's members may still be on their way. The migration's own user is
- * deleted last, because it may be the only one with the rights for the earlier steps. */
+/* Waits for REMOTE_DOUBT_MS, because the last calls of decree's members may still be on their
+ * way to etcd. Then it lifts the alarms and opens the locks. It deletes the migration's own user
+ * last, because that may be the only user with the rights for these steps. */
 bool etcd_rescue_run(struct remote *remote, struct etcd_rescue *ret_rescue)
 {
     uint64_t until_ms = remote_now_ms(remote) + REMOTE_DOUBT_MS;

@@ -14,7 +14,8 @@
     "etcd has the fence of another cluster of decree, which may serve these data; if that cluster is gone for good, open " \
     "etcd with `decree migrate --without decree`"
 
-/* While etcd is being upgraded, the version of its oldest member decides. */
+/* While etcd is being upgraded, it counts as old as long as any of its members is older than
+ * 3.6. */
 bool fence_finds_old_etcd(struct mover *mover, bool *ret_is_old)
 {
     struct remote *remote = &mover->remote;
@@ -56,8 +57,8 @@ bool fence_refuse_foreign(struct mover *mover, enum mover_verdict verdict)
 /* ---- raising ---- */
 
 /* Raises the CORRUPT alarm that fences etcd. An etcd before 3.6 also gets a NOSPACE alarm (see
- * alarm_fence.h), unless a member of decree runs the release 0.3.0. Such a member would neither
- * lift that alarm, nor hide it from its clients. */
+ * alarm_fence.h). That second alarm is left out if a member of decree runs release 0.3.0, which
+ * would neither lift it nor hide it from clients. */
 bool fence_raise_alarm(struct mover *mover, bool is_old_etcd)
 {
     return mover_may_act(mover) && (alarm_fence_raise(&mover->remote, &mover->owner, mover->attempt,
@@ -75,15 +76,18 @@ bool fence_close_lock(struct mover *mover, const struct kv *present)
     return is_done || mover_fail_remote(mover);
 }
 
-/* Disarms etcd's own NOSPACE alarms. Under such an alarm, an etcd before 3.6 checks no rights and accepts deletions, which
- * defeats a lock. */
+/* Disarms the NOSPACE alarms that etcd has raised by itself. While such an alarm is raised, an
+ * etcd before 3.6 checks no rights, and still accepts deletions. Clients could then change keys
+ * although etcd is locked. */
 static bool end_fullness(struct mover *mover)
 {
     return mover_may_act(mover) &&
            (alarm_fences_end_fullness(&mover->remote, &mover->owner) || mover_fail_remote(mover));
 }
 
-/* An alarm that etcd lists but does not obey is lifted first, because a new one would have no effect otherwise. */
+/* Locks etcd if it has a lock already, or is older than 3.6 and has authentication on. Otherwise
+ * it raises an alarm. If etcd lists an alarm of this cluster but still accepts writes, that
+ * alarm is lifted first, or the new one would have no effect. */
 bool fence_raise(struct mover *mover)
 {
     struct kv *present = NULL;
@@ -104,9 +108,10 @@ bool fence_raise(struct mover *mover)
 
 /* ---- lifting ---- */
 
-/* Disarms all of this cluster's alarms in etcd, even those of later attempts. That is safe because
- * the mover confirms its attempt after it has listed the alarms. A later attempt can then only stem
- * from a part of the log that `decree recover` has lost. */
+/* Disarms all alarms that this cluster has raised in etcd, even those with a later attempt than
+ * the mover's. That is safe, because the mover confirms that its attempt is the current one
+ * after it has listed the alarms. So no listed alarm belongs to a newer mover. One with a later
+ * attempt can only stem from a part of the log that `decree recover` has lost. */
 bool fence_lift_alarms(struct mover *mover)
 {
     struct alarm_fences fences;
@@ -120,8 +125,9 @@ bool fence_lift_alarms(struct mover *mover)
            (alarm_fences_lift(&mover->remote, &fences, UINT64_MAX) || mover_fail_remote(mover));
 }
 
-/* A delayed call of an earlier mover may still take a role from a user. So the record of the users'
- * roles stays in etcd until no such call can arrive. */
+/* Gives the users their roles back at once, but removes the lock's record only later. A delayed
+ * call of an earlier mover could still take a role away, and the record is then needed to
+ * restore it. So the record stays in etcd until no such call can arrive. */
 bool fence_open_lock(struct mover *mover, bool *ret_is_gone)
 {
     struct remote *remote = &mover->remote;
@@ -146,9 +152,9 @@ bool fence_open_lock(struct mover *mover, bool *ret_is_gone)
 
 /* ---- guarding ---- */
 
-/* Checks whether the lock still keeps clients out of etcd. No call shows whether somebody has given
- * root a usable password again. So after each change of etcd's users, this replaces root's
- * password. */
+/* Checks whether the lock still keeps clients out of etcd. One thing cannot be checked: whether
+ * somebody has given root a usable password again. So whenever etcd's users have changed, this
+ * also replaces root's password. */
 static bool check_lock(struct mover *mover, struct etcd_lock *lock, bool *ret_holds)
 {
     struct remote *remote = &mover->remote;
@@ -216,9 +222,9 @@ static void log_breach(void *argument, const struct member_view *view)
         "etcd has lost its fence or has changed, although decree serves; stop etcd, and see `decree migrate --status`");
 }
 
-/* Returns false if a failed test of the fence is an error. An etcd that does not answer is fine,
- * because the operator is meant to stop it. An etcd that refuses the mover's login may be open to
- * others. */
+/* Decides whether a failed test of the fence is an error, and returns false if so. It is an
+ * error if etcd has refused the mover's login, because etcd may then be open to others. It is
+ * none if etcd does not answer, because the operator is expected to stop etcd. */
 static bool judge_failed_test(struct mover *mover)
 {
     enum grpc_status status = mover->remote.status;

@@ -40,9 +40,10 @@ static void drop_known_leases(void *argument, const struct member_view *view)
     rows->count = count;
 }
 
-/* Copies the TTLs of the leases that the changes in the batch refer to, because a watch does not
- * show TTLs. The store must get a TTL before the lease's first key. Otherwise the loss of etcd
- * could leave a client's lock that never expires. */
+/* Asks etcd for the TTLs of the leases that the changes in the batch refer to, and copies them
+ * to the store. The watch does not deliver TTLs. Each TTL must reach the store before its
+ * lease's first key. Otherwise, if etcd were lost in between, a client's lock could be left with
+ * a lease that never expires. */
 static bool copy_named_leases(struct mover *mover)
 {
     struct lease_rows *rows = &mover->named_leases;
@@ -250,7 +251,9 @@ bool first_copy_download(struct mover *mover, struct bolt_file *ret_file)
     char reason[LINK_TEXT_BYTES] = "";
     int64_t revision;
 
-    /* This read renews the login token if needed, and makes etcd's member catch up with all that decree has copied. */
+    /* The revision is not needed, but the read has two effects. It renews the login token if
+     * necessary. And it makes this member of etcd catch up, so that the snapshot has all that
+     * decree has copied so far. */
     if (!remote_revision(&mover->remote, &revision))
         return mover_fail_remote(mover);
     if (link->snapshot(link->context, mover->remote.token, on_download, mover, ret_file, reason)) {
@@ -271,9 +274,9 @@ void first_copy_drop_download(struct mover *mover)
     mover->progress.done_bytes = mover->progress.total_bytes = 0;
 }
 
-/* Downloads a snapshot of etcd, and copies from it. The version of etcd's users
- * (remote_users_mark()) is read first. If they change before the snapshot, that only costs one more
- * snapshot. */
+/* Downloads a snapshot of etcd, and copies it into the store. It notes the version of etcd's
+ * users (remote_users_mark()) before the download. If the users change in between, the copy
+ * merely seems out of date, and another snapshot is taken. */
 bool first_copy_run(struct mover *mover, bool takes_keys)
 {
     struct copy copy = {.mover = mover};

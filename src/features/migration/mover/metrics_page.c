@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /* metrics_page.c -- see metrics_page.h.
  *
- * etcd counts each call in two metrics: by its method, and by the version that its client names. decree names a version of
- * its own, but only in calls for data (keys, watches, leases and locks). So foreign_calls is the number of calls with any
- * other version, minus the number of calls that are not for data.
+ * foreign_calls is computed from two of etcd's metrics. One counts calls by method. The other
+ * counts them by the API version that the client names. In its calls for data (keys, watches,
+ * leases and locks), decree names a special version. All remaining calls are either not for
+ * data, or come from other clients. So foreign_calls is the number of calls without the special
+ * version, minus the number of calls that are not for data.
  */
 #include "metrics_page.h"
 

@@ -169,8 +169,10 @@ static bool measure(struct migration_check *check, struct etcd_size *size)
     return is_done;
 }
 
-/* Tests whether etcd accepts a txn of this size, because no call shows etcd's limits. The txn can change nothing: it
- * requires a negative version of a key. It has no put either, which could raise the alarm of a nearly full etcd. */
+/* Finds out whether etcd accepts a txn of this size by sending one, because no call shows etcd's
+ * limits. The txn changes nothing, because its compare demands a negative version, and so always
+ * fails. Its ops are deletions, because a put could make a nearly full etcd raise its NOSPACE
+ * alarm. */
 static bool takes_txn(struct remote *remote, size_t bytes, size_t op_count)
 {
     Etcdserverpb__Compare never = ETCDSERVERPB__COMPARE__INIT, *compares = &never;

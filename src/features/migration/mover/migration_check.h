@@ -22,9 +22,9 @@ struct migration_check {
      * etcd's data. */
     bool must_be_empty;
     void *context;
-    void (*found)(void *context, enum finding_kind kind,
-                  const char *text); /* The text may contain any bytes. */
-    size_t obstacles;                /* the number of obstacles that were found */
+    /* The text may contain any bytes. */
+    void (*found)(void *context, enum finding_kind kind, const char *text);
+    size_t obstacles; /* the number of obstacles that were found */
 };
 
 /* Runs all checks, and calls found() for each finding. Returns false if etcd cannot be asked;

@@ -18,8 +18,9 @@
 #define MISMATCHES_MAX 3u
 #define SHORT_LEASE_SECONDS 15
 #define LONG_LEASES_IN_PAUSE_MAX 256u
-/* After etcd has changed its leader, the mover waits this long. By then, the revocations of leases
- * that the former leader has begun have failed, because etcd is fenced. */
+/* After making etcd change its leader, the mover waits this long. The former leader may have
+ * begun to revoke expired leases. The wait lets those revocations fail while etcd is still
+ * fenced. */
 #define REVOKED_MS 200u
 
 /* ---- checking that etcd holds an earlier state of this store ---- */
@@ -62,8 +63,9 @@ static void look_for_sample(void *argument, const struct member_view *view)
         kv_unpin(sample->walk.kv);
 }
 
-/* Checks that some of etcd's keys occur in decree's history. That is enough to keep the mover from changing an unrelated
- * etcd. The hashes are compared later. */
+/* Reads a sample of etcd's keys, and checks that each occurs in decree's history. That is enough
+ * to keep the mover from changing an unrelated etcd. The full comparison, by hashes, comes
+ * later. */
 static bool check_keys(struct mover *mover)
 {
     Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
@@ -146,8 +148,8 @@ static bool change_leader(struct mover *mover)
         "leases have run out in etcd, and it would delete their keys; restart etcd, which renews them");
 }
 
-/* Gives etcd's leases their full time again before the fence is lifted. Otherwise etcd would revoke an expired lease, and
- * so make a revision that decree lacks. */
+/* Gives etcd's leases their full TTL again, before the alarm that fences etcd is lifted. Without
+ * the alarm, etcd would revoke an expired lease, and so make a revision that decree lacks. */
 static bool check_leases(struct mover *mover)
 {
     struct lease_rows rows = {0};
@@ -163,9 +165,10 @@ static bool check_leases(struct mover *mover)
     return is_fine;
 }
 
-/* Records in the log that the way back is about to change etcd, and whether etcd's authentication
- * is on. An etcd without a fence was restored from a snapshot of decree. If it has version 3.4, its
- * auth revision shows which of decree's passwords it has. */
+/* Records in the log that the way back is about to change etcd, and whether etcd's
+ * authentication is on. It also records which of decree's passwords etcd has. An etcd without a
+ * fence was restored from a snapshot of decree. For such an etcd of version 3.4, its auth
+ * revision tells how recent its passwords are. */
 static bool touch(struct mover *mover, bool is_fenced)
 {
     uint64_t mark, passwords_revision = mover->state.passwords_revision;
@@ -242,8 +245,9 @@ static bool call_for_missing(struct mover *mover, enum lease_action action,
     return is_done;
 }
 
-/* Brings etcd up to the store's present revision and leases. Revoking the leases that decree lacks
- * deletes nothing, because at that revision they have no keys in etcd either. */
+/* Brings etcd up to the store's present revision, and makes its leases match the store's.
+ * Revoking a lease that the store lacks deletes no keys in etcd, because at this revision etcd
+ * has the same keys as the store. */
 static bool run_round(struct mover *mover)
 {
     struct lease_rows here = {0};
@@ -272,9 +276,9 @@ static bool note_comparing(struct mover *mover)
     return mover_note(mover, COMPARING);
 }
 
-/* Compares the hashes of decree's store and etcd's. etcd's hash is computed from a snapshot,
- * although etcd has no writers now. An etcd that computes a hash itself may answer no renewals
- * meanwhile, so short leases would expire. */
+/* Compares the hashes of decree's store and etcd's. It downloads a snapshot of etcd and hashes
+ * that, instead of asking etcd for the hash. While etcd computes a hash, it may answer no
+ * renewals, so short leases would expire. */
 static bool prove(struct mover *mover)
 {
     struct store_hash here, there;
@@ -317,9 +321,13 @@ static bool list_leases_by_length(struct mover *mover, struct lease_rows *short_
 }
 
 /* Renews etcd's leases while clients are paused. A client counts a TTL from its last renewal in
- * decree, so etcd must count from a later time. If there are many long leases, they are renewed
- * after the pause: mover_tend() has left each lease three quarters of its TTL. The migration's own
- * user stays in etcd until then, because the operator's user may have lost its rights in decree. */
+ * decree, so the lease must not end earlier than that in etcd.
+ *
+ * If there are many long leases, those are renewed only after the pause. They can wait, because
+ * mover_tend() has left each of them three quarters of its TTL. The migration's own user stays
+ * in etcd for these renewals, because the operator's user may have lost its rights while decree
+ * served.
+ */
 static bool renew_in_pause(struct mover *mover)
 {
     struct lease_rows short_ones = {0}, long_ones = {0};
@@ -376,8 +384,9 @@ bool move_back_renew_the_rest(struct mover *mover)
            mover_note(mover, "");
 }
 
-/* Waits about as long as clients need to log in at etcd, by logging in at the same time as they do.
- * Clients with passwords have to log in again, because etcd does not know decree's tokens. */
+/* Waits about as long as clients need to log in at etcd. It does so by logging in itself, at the
+ * same time as they do. Clients with passwords have to log in again after the hand-over, because
+ * etcd does not know decree's tokens. */
 static void await_logins(struct mover *mover)
 {
     if (mover->is_auth_enabled && mover_note(mover, MOVER_AWAITS_LOGINS))
@@ -457,8 +466,10 @@ static bool hand_over(struct mover *mover)
     return mover_fail(mover, verdict, "the hand-over was taken back: %s", trouble);
 }
 
-/* Hands over, unless limited writers first need the shorter delay of pace_last_delay_ms(). The hand-over then waits until no
- * write with an earlier, longer delay is held any more. */
+/* Hands over to etcd, or prepares for that. While writers are being slowed, a write could wait
+ * both for its delay and for the pause. If that sum would be too long, this only switches to the
+ * shorter delay of pace_last_delay_ms(). The hand-over follows in a later call, once the longer
+ * delays have run out. */
 static bool approach_hand_over(struct mover *mover)
 {
     uint64_t longest_ms = migration_longest_delay_ms(&mover->state);
@@ -474,9 +485,9 @@ static bool approach_hand_over(struct mover *mover)
     return true;
 }
 
-/* Sends etcd one round of changes, and hands over to etcd if the round was short. The last round,
- * for which clients are paused, takes about as long as the one before it. The limit for "short"
- * rises with each round, so that a hand-over is tried in the end. */
+/* Sends etcd one round of changes, and hands over to etcd if that round was short. Its duration
+ * predicts that of the final round, during which clients are paused. The limit for "short" rises
+ * with each round, so that a hand-over is tried in the end. */
 static bool go_back(struct mover *mover)
 {
     struct mover_work *work = &mover->work;
@@ -535,7 +546,8 @@ static bool fence_again(struct mover *mover)
 }
 
 /* Does the next piece of work on the way back to etcd. If the phase is CLOSED here, an earlier
- * mover has begun a hand-over. This mover does not know how far that came, so it takes it back. */
+ * mover has left a hand-over unfinished. This mover cannot know how far it got, so it undoes the
+ * hand-over. */
 bool move_back_step(struct mover *mover)
 {
     uint64_t now_ms = mover_now_ms(mover);

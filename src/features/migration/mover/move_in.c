@@ -32,8 +32,9 @@ static void close_watch(struct mover *mover)
     byte_buffer_reset(&mover->batch, 0);
 }
 
-/* Opens a watch of all keys. Before etcd 3.4.36 and 3.5.18, a watch that begins at a compacted revision lacks that
- * revision's deletions. So the hashes must be compared again after each new watch. */
+/* Opens a watch of all keys, and notes that the hashes must be compared again. That is needed
+ * because a new watch can miss changes. Before etcd 3.4.36 and 3.5.18, a watch that begins at
+ * the compacted revision lacks that revision's deletions. */
 static bool open_watch(struct mover *mover, int64_t revision)
 {
     Etcdserverpb__WatchCreateRequest create = ETCDSERVERPB__WATCH_CREATE_REQUEST__INIT;
@@ -173,9 +174,9 @@ static bool compact_to(struct mover *mover, int64_t revision)
            mover_propose(mover, MIGRATION_COMPACT, (uint64_t)revision, 0, 0, (struct kv_bytes){0});
 }
 
-/* Catches up with etcd's changes if a lease of the store has ended there, because these changes
- * delete the lease's keys. The store would otherwise keep the lease, without a TTL, for as long as
- * it has keys. */
+/* If etcd no longer has one of the store's leases, this first copies etcd's latest changes,
+ * which include the deletion of the lease's keys. Without that, the lease would still have keys
+ * in the store. The store would then keep it, without a TTL, until they are gone. */
 static bool catch_up_with_ended_leases(struct mover *mover, const struct lease_rows *here)
 {
     int64_t revision;
@@ -187,9 +188,10 @@ static bool catch_up_with_ended_leases(struct mover *mover, const struct lease_r
     return true;
 }
 
-/* Copies etcd's new and ended leases. A client can also revoke a lease and grant its id again with
- * another TTL. So the call during the cut-over (is_last) asks for the TTLs of all leases, unless
- * they are so many that clients would be paused for longer. */
+/* Copies etcd's new and ended leases to the store. Comparing the ids misses a lease that was
+ * revoked and granted again with another TTL. So during the cut-over (is_last), this asks etcd
+ * for the TTL of every lease. It skips that if there are so many leases that it would lengthen
+ * the clients' pause. */
 static bool follow_leases(struct mover *mover, bool is_last)
 {
     struct lease_rows here = {0}, changed = {0}, *there = &mover->leases;
@@ -239,9 +241,9 @@ static bool follow_users(struct mover *mover)
                           (!is_unlocked || first_copy_run(mover, false))));
 }
 
-/* Keeps the copy of etcd's users up to date while etcd serves, because calls that decree answers
- * itself are checked against it. Copying takes a snapshot of etcd, so it is skipped while
- * authentication is off. */
+/* Keeps the store's copy of etcd's users up to date while etcd serves. decree needs the copy to
+ * check the rights for the calls that it answers itself. Each update downloads a snapshot of
+ * etcd, so none is made while authentication is off. */
 bool move_in_keep_users(struct mover *mover)
 {
     bool is_enabled = false;
@@ -274,8 +276,8 @@ static bool do_chores(struct mover *mover, bool is_last)
            (is_last || follow_users(mover));
 }
 
-/* Compares the hashes of etcd's store and decree's. They differ briefly if etcd compacts a store
- * without keys, so a single mismatch only leads to a retry. */
+/* Compares the hashes of etcd's store and decree's. A single mismatch leads only to a retry,
+ * because the hashes differ for a moment when etcd compacts a store that has no keys. */
 static bool prove(struct mover *mover)
 {
     uint64_t order = mover->state.order;
@@ -325,8 +327,8 @@ static bool check_alarms(struct mover *mover, bool needs_own)
            mover_fail(mover, MOVER_TRIES_AGAIN, "somebody has disarmed the alarm that fences etcd");
 }
 
-/* Fails this try of the cut-over if etcd's users have changed, because users are never copied from
- * a fenced etcd. */
+/* Fails this try of the cut-over if etcd's users differ from the store's copy. The copy cannot
+ * be updated now, because users are never copied from a fenced etcd. */
 static bool check_users(struct mover *mover, const struct cut *cut)
 {
     bool are_equal = false;
@@ -373,8 +375,8 @@ static bool note_fence(struct mover *mover)
     return mover_note(mover, "taking over");
 }
 
-/* Fences etcd, and copies its last changes. The checks at the end show that the fence has held all
- * the time, and that no other cluster of decree takes over as well. */
+/* Fences etcd, and copies its last changes. Then it checks that the fence has held all the time,
+ * and that no other cluster of decree is taking over from this etcd too. */
 static bool take_the_rest(struct mover *mover, const struct cut *cut, uint64_t began_ms)
 {
     return raise_fence(mover, cut) && do_chores(mover, true) &&
@@ -388,9 +390,10 @@ static bool take_the_rest(struct mover *mover, const struct cut *cut, uint64_t b
             mover_fail(mover, MOVER_TRIES_AGAIN, "the watch of etcd broke during the pause"));
 }
 
-/* Takes back a cut-over that has failed. If etcd is locked, it is unlocked before calls are passed
- * on again, because clients would believe its "permission denied". An alarm can be lifted
- * afterwards, because the relay recognizes calls that it has blocked, and repeats them. */
+/* Undoes a failed cut-over, so that decree passes clients' calls on to etcd again. A lock is
+ * opened before calls resume, because clients would take its "permission denied" for a real
+ * answer. An alarm is lifted only afterwards, because the relay (relay.h) recognizes the calls
+ * that an alarm has blocked, and repeats them. */
 static bool withdraw(struct mover *mover)
 {
     bool is_unlocked;
@@ -452,9 +455,9 @@ static bool check_time_for_lock(struct mover *mover, struct cut *cut)
                       needed_ms);
 }
 
-/* Checks that etcd can be locked, and renews its leases, because they still expire in a locked etcd. If one expired before
- * the members begin to renew them, etcd would make a revision that decree lacks, and decree could
- * not go back to it. */
+/* Checks that etcd can be locked, and renews its leases. Leases still expire in a locked etcd,
+ * and decree's members begin to renew them only after the cut-over. An expiry in between would
+ * make a revision in etcd that decree lacks, and so prevent the way back. */
 static bool prepare_lock(struct mover *mover, struct cut *cut)
 {
     if (!mover_has_new_peers(mover))
@@ -528,8 +531,8 @@ static bool cut_over(struct mover *mover)
 
 /* ---- steps ---- */
 
-/* Begins a new attempt, so that no earlier mover gets permission to unlock etcd after this one has
- * locked it. */
+/* Begins a new attempt (migration.h), which makes the attempts of earlier movers void. Otherwise
+ * one of them could unlock etcd after this mover has locked it. */
 static bool begin_own_attempt(struct mover *mover)
 {
     if (!mover_enter(mover, MIGRATION_FOLLOWING, 0))
@@ -557,8 +560,9 @@ static void look_at_wish(void *argument, const struct member_view *view)
     remote_free(note);
 }
 
-/* Drops the operator's request for a cut-over if `decree recover` has run since. After the loss of most of the cluster,
- * the operator must decide again whether it is to serve. */
+/* Drops the operator's request for a cut-over if `decree recover` has run since the request. A
+ * recovered cluster has lost most of its members, so the operator must decide anew whether it
+ * should take over from etcd. */
 static bool keep_wish(struct mover *mover)
 {
     Decree__V1__MigrationProgress *progress = &mover->progress;

@@ -17,8 +17,8 @@
 #define LEADERLESS_MS 60000u
 
 /* This is the callback remote.may_act. It returns true if the mover may change etcd now. It
- * confirms the attempt anew, because only a confirmation after etcd has read the calls' headers
- * counts; see remote_act(). */
+ * always confirms anew that the mover's attempt is current. remote_act() needs a confirmation
+ * that was made after etcd has read the calls' headers, so an earlier one would not do. */
 static bool may_act_now(void *actor)
 {
     struct mover *mover = actor;
@@ -81,8 +81,9 @@ static bool bound_history(struct mover *mover)
     return mover_propose(mover, MIGRATION_HOLD, 0, 0, true, (struct kv_bytes){0});
 }
 
-/* Returns true in the phases in which any member may lift fences. All fences up to the present attempt are then obsolete
- * for ever, however old this member's state is. */
+/* Returns true in the phases in which any member may lift fences. In these phases, the fences of
+ * the present attempt and of all earlier ones are obsolete. They stay obsolete for ever, so even
+ * a member with an outdated state may lift them. */
 static bool lifts_fences(enum migration_phase phase)
 {
     return phase == MIGRATION_COPYING || phase == MIGRATION_FOLLOWING ||
@@ -91,8 +92,8 @@ static bool lifts_fences(enum migration_phase phase)
 
 static bool work_in_phase(struct mover *mover)
 {
-    /* This phase never locks etcd. So after REMOTE_DOUBT_MS, no delayed call from an earlier phase
-     * can lock it any more. */
+    /* No mover locks etcd in these phases. Only a delayed call from an earlier phase still
+     * could, and none can take effect after REMOTE_DOUBT_MS. */
     if (mover->work.alone_ms == 0 && lifts_fences((enum migration_phase)mover->state.phase))
         mover->work.alone_ms = mover_now_ms(mover) + REMOTE_DOUBT_MS;
     if (mover->state.owes_renewals != 0 && migration_relays(&mover->state))
@@ -134,8 +135,9 @@ static void log_trouble(void *argument, const struct member_view *view)
              mover->attempt, mover->verdict >= MOVER_DROPS_WISH, mover->trouble);
 }
 
-/* Calls the cut-over off, and continues to follow etcd. `decree migrate` ends when it sees that, so
- * the length of the last pause is published first. */
+/* Calls the cut-over off, and continues to follow etcd. It publishes the progress first, with
+ * the length of the last pause. `decree migrate` would miss a later update, because it exits
+ * when it sees that the cut-over is off. */
 static void drop_wish(struct mover *mover)
 {
     char reason[MOVER_TEXT_BYTES];
@@ -158,7 +160,8 @@ static void report_trouble(struct mover *mover)
 
     if (checksum(text.data, text.size, 0) != mover->logged_sum) {
         (void)mover_visit(mover, log_trouble, mover);
-        /* A new error is published at once, because the next step forgets it. */
+        /* Make the next mover_note() publish at once. Otherwise the next step could clear the
+         * new error before it was published. */
         mover->noted_ms = 0;
     }
     mover->logged_sum = checksum(text.data, text.size, 0);
@@ -238,8 +241,9 @@ static void renew_due_leases(struct mover *mover)
     lease_rows_release(&due);
 }
 
-/* Returns true if etcd has this cluster's fence. While decree serves, another etcd may have taken the addresses, and only
- * the fence identifies the original one. */
+/* Returns true if etcd has this cluster's fence. That shows that it is still the original etcd.
+ * While decree serves, another etcd may have been started at the same addresses, and nothing but
+ * the fence tells the two apart. */
 static bool has_own_fence(struct mover *mover)
 {
     struct alarm_fences fences;
@@ -274,8 +278,9 @@ static bool lift_void_alarms(struct mover *mover)
            alarm_fences_lift(&mover->remote, &fences, mover->attempt);
 }
 
-/* Returns true if this member renews etcd's leases while decree serves. Leases expire in a locked etcd, so with
- * authentication all members do it, and not only the leader. */
+/* Returns true if this member should renew etcd's leases while decree serves. Normally only the
+ * leader does. With authentication, etcd may be locked, and leases still expire in a locked
+ * etcd. So then all members renew them. */
 static bool tends_while_serving(const struct mover *mover)
 {
     return mover->state.holds != 0 && (mover->view.leads || mover->is_auth_enabled);

@@ -20,8 +20,8 @@
  * then prints how to restore one. */
 #define MOVER_RESTORE "; go back to an etcd that is restored from a new snapshot of decree"
 
-/* The mover reports this activity just after etcd serves again, for at most MOVER_LOGINS_MS. The
- * length of the clients' pause is published only afterwards. */
+/* The mover reports this activity just after etcd serves again, for at most MOVER_LOGINS_MS. It
+ * publishes how long clients were paused only when this activity has ended. */
 #define MOVER_AWAITS_LOGINS "waiting for clients to log in at etcd"
 #define MOVER_LOGINS_MS 10000u
 

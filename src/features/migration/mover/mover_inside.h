@@ -1,15 +1,20 @@
 /* SPDX-License-Identifier: MIT */
 /* mover_inside.h -- struct mover, and the functions that the mover's files share. These are the files, from the top down:
  *
- *     mover.c           tell_users.c           what to do in each phase; renewals; etcd's users for the relay
- *       move_in.c         move_back.c          following and the cut-over; returning
- *         first_copy.c      replay.c   return_users.c       the snapshot; decree's changes as txns; locking etcd
- *         snapshot_hash.c                      etcd's hash, computed from a snapshot
- *         other_clients.c                      whether etcd has clients of its own
- *           fence.c                            which fence etcd gets; guarding it
- *             mover_leases.c   mover_base.c    lists of leases; the member, steps, hashes
- *               alarm_fence.h   etcd_lock.h    the two kinds of fences
- *                 remote.h
+ *     mover.c              decides what to do in each phase, and renews etcd's leases
+ *     tell_users.c         reads etcd's users for the relay
+ *       move_in.c          follows etcd, and cuts over to decree
+ *       move_back.c        returns to etcd
+ *         first_copy.c     copies a snapshot of etcd
+ *         replay.c         sends decree's changes to etcd as txns
+ *         return_users.c   locks etcd for the way back, and gives it decree's users
+ *         snapshot_hash.c  computes etcd's hash from a snapshot
+ *         other_clients.c  finds out whether clients still call etcd directly
+ *           fence.c        chooses the fence that stops writes to etcd, and guards it
+ *             mover_leases.c   lists leases
+ *             mover_base.c     reads the member's state, proposes steps, and computes hashes
+ *               alarm_fence.h, etcd_lock.h   the two kinds of fence
+ *                 remote.h                   the client of etcd
  *
  * A function that returns false has left the reason in `trouble`. The mover then tries again, unless `verdict` says otherwise.
  */
@@ -76,7 +81,8 @@ struct mover_work {
     /* After this time, no delayed call of an earlier mover can change etcd. It is 0 if unknown. */
     uint64_t alone_ms;
 
-    /* While decree serves, the mover checks etcd's fence regularly. It last did so at this time. */
+    /* While decree serves, the mover regularly checks that etcd still refuses writes. This is
+     * the time of the last check. */
     uint64_t guarded_ms;
     /* This was the version of etcd's users (remote_users_mark()) when etcd was last found
      * locked. */
@@ -113,15 +119,16 @@ struct mover_work {
     /* This was decree's auth revision when etcd was locked. 0 means that etcd has to be locked
      * again. */
     uint64_t locked_revision;
-    /* Locking etcd has revoked `revocations` roles in revocations_ms. opening_ms is the time that
-     * unlocking is estimated to take. */
+    /* Locking etcd has taken `revocations` roles away from users, which took revocations_ms.
+     * opening_ms estimates how long unlocking will take. */
     uint64_t revocations, revocations_ms, opening_ms;
-    /* After the hand-over, await_logins() waits at most this long. Postponed renewals of leases
-     * come after that, so this is at most a quarter of their shortest TTL. */
+    /* After the hand-over, await_logins() waits at most this long. If the renewal of long leases
+     * was postponed, it has to wait for that too. The limit is then at most a quarter of their
+     * shortest TTL. */
     uint64_t login_wait_ms;
     struct pace pace;
-    /* Until this time, decree's writers stay slowed even if the mover meets an error. At full speed
-     * they would undo minutes of etcd's catching up in a few seconds. */
+    /* Until this time, decree's writers stay slowed even if the mover meets an error. A few
+     * seconds of writes at full speed could take etcd minutes to catch up on. */
     uint64_t limited_until_ms;
     /* The writers have the short delay that comes before a hand-over, and `pace` does not change it. */
     bool has_last_delay;
@@ -189,8 +196,9 @@ static inline void mover_rest(struct mover *mover, uint64_t ms)
 
 bool mover_visit(struct mover *mover, member_look *look, void *argument);
 
-/* Both copy the member's state into the mover. mover_is_current() then fails if a new attempt has
- * begun, if another member leads, or if clients have been paused until remote.deadline_ms. */
+/* Both copy the member's state into the mover. mover_is_current() also checks that the mover may
+ * go on. It fails if a new attempt has begun, if another member leads, or if the time for the
+ * clients' pause (remote.deadline_ms) is up. */
 bool mover_look(struct mover *mover);
 bool mover_is_current(struct mover *mover);
 
@@ -243,7 +251,9 @@ bool lease_rows_add(struct lease_rows *rows, int64_t id, int64_t number);
 void lease_rows_sort(struct lease_rows *rows);
 void lease_rows_release(struct lease_rows *rows);
 
-/* Both replace the rows with a list of leases. The member's list has their TTLs, and shows the store at *ret_revision. */
+/* These replace `rows` with the leases of the member's store, and with those of etcd. The first
+ * also gives each lease's TTL, and sets *ret_revision to the revision at which it has read the
+ * store. */
 bool mover_list_leases_here(struct mover *mover, struct lease_rows *rows, int64_t *ret_revision);
 bool mover_list_leases_of_etcd(struct mover *mover, struct lease_rows *rows);
 
@@ -292,8 +302,9 @@ void first_copy_drop_download(struct mover *mover);
 /* Computes the same hash as mover_hash_etcd(), but from a snapshot, so that etcd goes on answering. */
 bool snapshot_hash(struct mover *mover, struct store_hash *ret_hash);
 
-/* Checks that no client has a stream open directly at etcd. To see that, it makes decree's members
- * close the streams that they pass on to etcd. New streams still wait when it returns. */
+/* Checks that no client has a stream open directly at etcd. etcd's metrics do not show whose
+ * streams are open. So this first makes decree's members close the streams that they pass on to
+ * etcd. After it has returned, the members still hold back new streams. */
 bool other_clients_have_no_streams(struct mover *mover);
 bool other_clients_are_gone(struct mover *mover, bool *ret_are_gone);
 bool other_clients_stay_away(struct mover *mover, uint64_t paused_at_ms);
@@ -315,9 +326,9 @@ enum users_goal { USERS_LOCKED = 1, USERS_OPEN, USERS_AS_BEFORE };
 bool return_users_can_travel(struct mover *mover, uint64_t passwords_revision);
 bool return_users_set(struct mover *mover, enum users_goal goal);
 
-/* Returns true if the migration's own user was deleted from etcd, which a refused login shows. If
- * the operator has just given new addresses, a refusal proves nothing, because it may come from
- * another etcd. */
+/* Returns true if the migration's own user has been deleted from etcd. A refused login is taken
+ * as proof of that. But it proves nothing if the operator has just given new addresses, because
+ * the refusal may come from another etcd. */
 static inline bool mover_own_user_is_gone(const struct mover *mover)
 {
     return mover->remote.lacks_own_user && mover->state.is_on_trial == 0;

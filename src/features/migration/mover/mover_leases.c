@@ -136,8 +136,9 @@ static bool take_answer(enum lease_action action, const struct remote_call *call
     return true;
 }
 
-/* Applies the action to each lease in etcd. Renewals go on after a failure, because etcd does not answer for an expired
- * lease. All other actions stop at a failure. */
+/* Applies the action to each of these leases in etcd, in batches. It stops after a batch with a
+ * failure, unless the action is a renewal. Renewals go on, because a failure may only mean that
+ * one lease has expired: etcd does not answer for such a lease. */
 bool mover_call_for_leases(struct mover *mover, enum lease_action action, struct lease_rows *rows)
 {
     union lease_request requests[REMOTE_BATCH];

@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* other_clients.c -- finds out from etcd's metrics whether any client still talks to it directly; see mover_inside.h.
+/* other_clients.c -- finds out from etcd's metrics whether any client still talks to etcd
+ * directly; see mover_inside.h.
  *
- * A fenced etcd answers reads and renewals, so such a client would read old data, or believe in a lock that decree has ended.
- * Calls show in counters, which must stand still for a while. A watch can be silent, so it shows only when decree has
- * closed the streams that it passes on. It does that just before the pause, while writes go on.
+ * After the cut-over, etcd refuses writes, but still answers reads and renewals. A client that
+ * stayed there would read old data, or believe that it holds a lock that has ended in decree.
+ *
+ * Calls show in etcd's counters, so these must not rise for a while. A silent watch shows only
+ * in the number of open streams, which includes the streams that decree passes on. So decree
+ * closes those just before it pauses the clients, while writes still go on.
  */
 #include <inttypes.h>
 
@@ -35,9 +39,10 @@ static struct watched_member *watched(struct other_clients *clients, uint64_t id
     return NULL;
 }
 
-/* Reads the metrics of a member of etcd. The calls of other clients are the difference of two counters, which do not rise
- * at the same instant. So a page can show a call of decree as another client's. A real call stays in the count, so a page
- * with new calls is read again. */
+/* Reads the metrics of a member of etcd. If they show new calls by other clients, it reads them
+ * again to rule out a false alarm. That count is the difference of two counters, which do not
+ * rise at the same instant. So one of decree's own calls can appear in it for a moment, whereas
+ * a real call stays. */
 static bool read_page(struct mover *mover, size_t url, struct metrics_page *ret_page)
 {
     for (unsigned reads = 1; remote_metrics(&mover->remote, url, ret_page); reads++) {
@@ -64,7 +69,8 @@ static int64_t count_calls(struct watched_member *member, const struct metrics_p
     return calls > 0 ? calls : 0;
 }
 
-/* Returns false if the pages name a peer whose own metrics were not read. */
+/* Returns true if the metrics of every connected member of etcd were read. Each page lists its
+ * member's peers, and each of these peers must have given a page too. */
 static bool has_seen_all(struct other_clients *clients, const struct metrics_page *pages,
                          size_t count)
 {
@@ -105,7 +111,9 @@ static bool look_at_members(struct mover *mover, const char **ret_busy)
         if (count_calls(member, &pages[count++]) > 0)
             *ret_busy = mover->remote.urls[url];
     }
-    /* A member that is cut off lists no peers, so the member that the mover uses must be among those seen. */
+    /* The member that the mover is connected to must have given a page too. has_seen_all() is
+     * not enough, because a single page from a member that is cut off lists no peers, and would
+     * pass. */
     return has_seen_all(clients, pages, count) &&
            watched(clients, mover->remote.member_id) != NULL &&
            watched(clients, mover->remote.member_id)->runs;
@@ -160,7 +168,8 @@ static bool await_silence(struct mover *mover, struct watched_member *member, ui
         if (mover_now_ms(mover) >= until_ms || !mover_is_current(mover))
             break;
     }
-    /* A client with an open stream seldom leaves by itself, so give up sooner. */
+    /* Count this failure as several tries, so that the cut-over is given up sooner. A client
+     * with an open stream seldom leaves by itself. */
     mover->work.tries += MOVER_TRIES_MAX / 2;
     return mover_fail(mover,
                       mover->work.tries >= MOVER_TRIES_MAX ? MOVER_DROPS_WISH : MOVER_TRIES_AGAIN,
@@ -177,8 +186,10 @@ static bool await_all(struct mover *mover, uint64_t until_ms)
     return true;
 }
 
-/* The check is skipped if a member may run the release 0.3.0, which closes its streams to etcd only
- * once clients are paused. */
+/* Closes the streams that decree passes on to etcd, and waits until etcd's metrics show no other
+ * stream. It does nothing if the operator has chosen to ignore clients. It also does nothing if
+ * a member may run release 0.3.0, because such a member cannot close its streams before clients
+ * are paused. */
 bool other_clients_have_no_streams(struct mover *mover)
 {
     return mover->state.ignores_clients != 0 || !mover_has_new_peers(mover) ||

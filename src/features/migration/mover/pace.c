@@ -2,7 +2,8 @@
 /* pace.c -- see pace.h. */
 #include "pace.h"
 
-/* If etcd lags by fewer revisions than this, it often waits for the writers. Its rate then does not show what it could take. */
+/* If etcd lags by fewer revisions than this, it is often idle, waiting for new ones. Its
+ * measured rate is then lower than the rate that it could sustain. */
 #define SMALL_LAG 128
 /* After a longer time between two updates, no rates are measured, because the mover has done other
  * work meanwhile. */
@@ -12,7 +13,8 @@
 #define FAILED_TRIALS_MAX 2u
 #define GAP_US_MIN 20u
 #define GAP_US_MAX 200000u
-/* The delay and the pause together may take this long. That leaves 100 ms of 2 s for the write itself. */
+/* A write's delay and the pause of the hand-over may together take this long. A write should end
+ * within 2 s, and this leaves 100 ms for the write itself. */
 #define HELD_MS_MAX 1900u
 #define LAST_DELAY_MS_MIN 100u
 
@@ -29,8 +31,10 @@ static uint64_t next_gap_us(const struct pace *pace)
     return gap_us < GAP_US_MIN ? 0 : gap_us > GAP_US_MAX ? GAP_US_MAX : gap_us;
 }
 
-/* Estimates how long etcd needs to catch up; 0 means unknown. A limit on writers takes some updates
- * to work, so this assumes the limited rate already, unless the gap is at its maximum. */
+/* Estimates how long etcd needs to catch up; 0 means unknown. If the writers are limited, it
+ * assumes that they write at no more than half of etcd's rate. That is the limit's target, which
+ * the measured rate reaches only after some updates. If the gap between writes is already at its
+ * maximum, it uses the measured rate. */
 static uint64_t estimate_ms(const struct pace *pace, uint64_t lag)
 {
     bool limit_works = pace->gap_us > 0 && pace->gap_us < GAP_US_MAX;

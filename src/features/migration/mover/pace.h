@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* pace.h -- decides how much decree's writers are slowed while a migration goes back to etcd, and whether etcd can catch up
- * at all.
+/* pace.h -- decides how much decree's writers are slowed while a migration goes back to etcd,
+ * and whether etcd can catch up at all.
  *
- * If the writers' rate exceeds two thirds of the rate at which etcd applies revisions, they are limited to half of etcd's
- * rate. The gap between writes is adjusted from the measured rate, so it does not matter how the writers spread over the
- * members.
+ * If the writers' rate exceeds two thirds of the rate at which etcd applies revisions, they are
+ * limited to half of etcd's rate. To limit them, each member leaves a gap between two writes.
+ * The gap is adjusted by the measured rate of the whole cluster, so it does not matter how the
+ * writers are spread over the members.
  */
 #ifndef DECREE_ETCD_PACE_H
 #define DECREE_ETCD_PACE_H
@@ -32,9 +33,10 @@ struct pace {
  * decree's. */
 void pace_update(struct pace *pace, uint64_t now_ms, int64_t position, int64_t revision);
 
-/* A write that is held when a hand-over begins waits for the pause too. This returns the delay that limited writes get before a
- * hand-over, so that the sum stays below 2 s. It returns 0 if their longest delay is short enough already, or if the operator
- * allows so long a pause that no useful delay is left. */
+/* Returns the delay that slowed writes should get just before a hand-over. A write that is being
+ * delayed when the pause begins must wait for both, and the result keeps that sum below 2 s.
+ * Returns 0 if the present delay can stay. That is so if longest_delay_ms is short enough
+ * already, or if pause_ms is so long that no useful delay would be left. */
 uint64_t pace_last_delay_ms(uint64_t pause_ms, uint64_t longest_delay_ms);
 
 #endif

@@ -11,7 +11,9 @@
 #define CALL_MS 3000u
 #define LOGIN_MS 10000u
 #define METRICS_MS 1000u
-/* One call may log in as the same user again, then as the other user, and once more after a change of users. */
+/* If etcd refuses a call for lack of a login, the call is retried after each of at most three
+ * logins. The first is as the same user. The second switches between the operator's user and the
+ * migration's own. The third is for the case that etcd's users have changed meanwhile. */
 #define LOGINS_MAX 3u
 
 _Static_assert(REMOTE_DOUBT_MS > CALL_MS, "the clocks of both sides may differ in speed");
@@ -112,8 +114,9 @@ static void fail_call(struct remote_call *call, enum grpc_status status, const c
     (void)snprintf(call->wire.text, sizeof(call->wire.text), "%s", text);
 }
 
-/* Encodes the request. Callers rely on a header in every response, but etcd 3.4 leaves some out. So each answer begins
- * with an empty header, which the real one replaces. */
+/* Encodes the request, and puts an empty response header at the start of the buffer for the
+ * answer. If etcd sends a header, the decoder merges it with the empty one. So callers can rely
+ * on a header in every response, although etcd 3.4 leaves some out. */
 static bool pack_call(struct remote_call *call)
 {
     size_t size = protobuf_c_message_get_packed_size(call->request);
@@ -324,9 +327,9 @@ static bool exchange_here(struct remote *remote, struct remote_call *calls, size
 {
     for (unsigned logins = 0;; logins++) {
         uint64_t timeout_ms = remote->timeout_ms > 0 ? remote->timeout_ms : CALL_MS;
-        /* A change gets its full timeout even near the deadline, which only may_act() checks. A
-         * change that timed out would block all others for REMOTE_DOUBT_MS, because it might still
-         * take effect. */
+        /* The timeout of a read is cut to the deadline, but a change gets its full timeout. If a
+         * change timed out, it might still take effect, and so would block all other changes for
+         * REMOTE_DOUBT_MS. For changes, may_act() checks the deadline instead. */
         const struct link_terms terms = {remote->token,
                                          acts ? timeout_ms : remote_left_ms(remote, timeout_ms),
                                          acts ? may_send_changes : NULL, remote};
@@ -400,8 +403,8 @@ bool remote_connect_to(struct remote *remote, size_t index)
     return remote->is_connected;
 }
 
-/* If all members fail, an error that one of them has answered is reported in preference to
- * "unavailable", because it says more. */
+/* Tries the members of etcd in turn. If all fail, it reports the first error other than
+ * UNAVAILABLE, if there is one, because such an error says more. */
 bool remote_connect(struct remote *remote)
 {
     char refusal[REMOTE_TEXT_BYTES] = "";
@@ -518,7 +521,8 @@ bool remote_count(struct remote *remote, struct kv_bytes key, struct kv_bytes ra
     return true;
 }
 
-/* This is a binary search for the oldest revision that can be read. If nothing has changed, the first read ends it. */
+/* Finds the oldest revision that etcd can still read, by binary search. It tries `known` first,
+ * so one read is enough if etcd has not compacted since. */
 bool remote_compacted(struct remote *remote, int64_t known, int64_t revision,
                       int64_t *ret_compacted)
 {

@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* remote.h -- the migration's client of etcd. It picks a member of etcd, logs in, and encodes and decodes the messages.
+/* remote.h -- the migration's client of etcd. It picks a member of etcd, logs in, and encodes
+ * and decodes the messages.
  *
- * All calls go to the same member until a call fails. That failure is always reported, so successive calls that succeed were
- * all answered by one member. Functions that return false leave the reason in `text`.
+ * All calls go to the same member until a call fails. The caller always sees that failure,
+ * because the call is never silently retried at another member. So a series of successful calls
+ * was answered by one member.
+ *
+ * Functions that return false leave the reason in `text`.
  */
 #ifndef DECREE_ETCD_REMOTE_H
 #define DECREE_ETCD_REMOTE_H
@@ -96,9 +100,13 @@ bool remote_connect(struct remote *remote);
 /* Connects to the URL with this index, and tries no other. */
 bool remote_connect_to(struct remote *remote, size_t index);
 
-/* Returns the password of REMOTE_OWN_USER. It is the source's password if there is one, so that the
- * operator knows it without decree. Otherwise, with authentication on in decree, it is key_secret,
- * or else `secret`. In all other cases it is the user's name. */
+/* Returns the password of REMOTE_OWN_USER, which is the first of these that exists:
+ *
+ *  1. the operator's password for etcd, so that the operator can log in even if decree is lost
+ *  2. key_secret, if authentication is on in decree
+ *  3. `secret`, if authentication is on in decree
+ *  4. the user's name
+ */
 const char *remote_own_password(const struct remote *remote);
 void remote_derive_secret(struct kv_bytes bytes, char secret[REMOTE_SECRET_BYTES]);
 bool remote_become_own_user(struct remote *remote);
@@ -117,9 +125,10 @@ void remote_leave(struct remote *remote);
 bool remote_exchange(struct remote *remote, struct remote_call *calls, size_t count);
 void remote_release(struct remote_call *calls, size_t count);
 
-/* Works like remote_exchange(), for changes that would do harm if they came late. They are sent only if may_act() agrees
- * after etcd has begun to count their timeout. So none arrives later than REMOTE_DOUBT_MS after that. A longer timeout_ms
- * weakens this. */
+/* Works like remote_exchange(), for changes that would do harm if they took effect late. It
+ * first sends only the calls' headers, which makes etcd start their timeouts. It sends the
+ * requests only if may_act() then agrees. So no change takes effect later than REMOTE_DOUBT_MS
+ * after that agreement. This bound does not hold if timeout_ms is longer than the default. */
 bool remote_act(struct remote *remote, struct remote_call *calls, size_t count);
 
 /* Makes one call. Returns its response, for remote_free(), or NULL. */
@@ -149,10 +158,13 @@ Etcdserverpb__MemberListResponse *remote_members(struct remote *remote);
 
 bool remote_metrics(struct remote *remote, size_t index, struct metrics_page *ret_page);
 
-/* Gets the mark, a version number of etcd's users and roles that changes whenever they do.
- * Switching authentication on may leave it unchanged, so *is_enabled is set too. On entry,
- * *is_enabled is what the caller believes. In etcd 3.4 a true value is not checked, because etcd
- * would log a warning. */
+/* Gets the "mark", a version number that changes whenever etcd's users or roles do. It also sets
+ * *is_enabled to whether authentication is on, because switching that on may leave the mark
+ * unchanged.
+ *
+ * On entry, *is_enabled must hold what the caller believes. If that is true, etcd 3.4 is not
+ * asked, because it would log a warning.
+ */
 bool remote_users_mark(struct remote *remote, uint64_t *ret_mark, bool *is_enabled);
 
 static inline ProtobufCBinaryData remote_bytes(struct kv_bytes bytes)

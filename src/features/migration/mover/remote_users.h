@@ -9,9 +9,9 @@
  * authentication stays off. If etcd exceeds a limit of decree, the remote's status is GRPC_OUT_OF_RANGE. */
 bool remote_users_read(struct remote *remote, struct kv *kv);
 
-/* Sends at most REMOTE_BATCH changes of users and roles to etcd at once. A new user gets
- * remote->secret as its password, or remote_own_password() if that is empty, unless it is to have
- * none. A change of a password sends the hash, which etcd 3.4 does not support. */
+/* Sends at most REMOTE_BATCH changes of users and roles to etcd at once. A new user that needs a
+ * password gets remote->secret, or remote_own_password() if `secret` is empty. A change of a
+ * password is sent as a hash, which etcd 3.4 does not support. */
 bool remote_users_change(struct remote *remote, const struct command_auth *changes, size_t count);
 
 /* Returns how many of these changes can go in one call of remote_users_change(). */

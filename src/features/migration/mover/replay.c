@@ -1,23 +1,30 @@
 /* SPDX-License-Identifier: MIT */
-/* replay.c -- sends each of decree's revisions to etcd as one txn, so that revisions and versions come out equal.
+/* replay.c -- sends each of decree's revisions to etcd as one txn, so that revisions and
+ * versions come out equal.
  *
- * A txn takes effect only if etcd is at the revision before it. It compares a key of that revision, which fails if etcd is not there
- * yet. And it compares one of its own keys with the state before, which fails if etcd is further. So a txn that comes twice
- * does no harm. A read at the revision before would be a simpler guard, but most versions of etcd
- * check it only on the member that answers, and the others would apply the txn.
+ * A txn must take effect only if etcd is at the previous revision. Two compares ensure that. One
+ * is on a key of the previous revision, and fails if etcd is not there yet. The other is on one
+ * of the txn's own keys, and fails if etcd is already further. So a txn that arrives twice does
+ * no harm. A read at the previous revision would be a simpler guard. But most versions of etcd
+ * check such a read only on the member that answers, and the other members would apply the txn.
  *
- * Calls that are under way together reach etcd's log in any order. Small revisions are still sent together, as a WINDOW. Their
- * txns are nested in each other's else branches, the latest first. This CHAIN is sent once for each revision. Each copy makes
+ * For speed, several small revisions are under way at once. They are called a WINDOW. Concurrent
+ * calls reach etcd's log in any order, so each call must be able to make any of these revisions.
+ * Therefore the txns are nested in each other's else branches, the latest outermost, which gives
+ * a CHAIN. The chain is sent as many times as the window has revisions. Each call makes
  * whichever revision is next.
  *
- * A window may be longer than a chain. Each copy then has only the txns around its own place, so a copy that comes far too early or
- * too late makes nothing, and the next window begins there. Such a window has no key that it creates and deletes again, because
- * a late copy would create it once more.
+ * A window may be longer than a chain can be. Each call then has only the txns near its own
+ * position. A call that arrives far too early or too late does nothing, and the next window
+ * begins with the first revision that was not made. A long window must not create a key and
+ * delete it again, because a late call would create the key once more.
  *
- * A revision that is too large with its compares goes alone and without them. remote_act() keeps it from coming twice.
+ * A revision that is too large with its compares is sent alone and without them. remote_act()
+ * keeps it from arriving twice.
  *
- * etcd takes 128 ops in a txn, and 1.5 MiB. A larger revision has nested txns, and a large deletion is sent as what it was: the
- * deletion of a range, or the end of a lease.
+ * etcd accepts 128 ops and 1.5 MiB in a txn. A revision with more ops is split into nested txns.
+ * A large deletion is sent in its original form: as the deletion of a range, or as the
+ * revocation of a lease.
  */
 #include <inttypes.h>
 
@@ -39,15 +46,18 @@
 #define REQUEST_BYTES ((size_t)1 << 20)
 #define CHANGES_PER_LOOK 1024u
 #define FLAT_OPS_MAX 120u
-/* A nested txn has so many ops. Three levels of such txns stay below etcd's limit. */
+/* A nested txn has at most this many ops. etcd adds up the ops of the nesting levels, and three
+ * such levels stay below its limit of 128. */
 #define NESTED_OPS 32u
 #define CHAIN_REVISIONS 16u
 #define WINDOW_GROWTH 8u
-/* In a window of more than CHAIN_REVISIONS revisions, each call has a chain of so many txns.
- * SHORT_CHAIN_AHEAD of them come after the call's own revision. */
+/* If more than CHAIN_REVISIONS revisions are sent at once, each call carries the txns of only
+ * SHORT_CHAIN of them. The chain of the n-th call ends SHORT_CHAIN_AHEAD revisions after the
+ * n-th revision. */
 #define SHORT_CHAIN 8u
 #define SHORT_CHAIN_AHEAD 2u
-/* If a long window of txns has made fewer revisions than a short one would, this many of the next windows stay short. */
+/* Sending more than CHAIN_REVISIONS revisions at once does not always pay. If it has made fewer
+ * revisions than that, it is not tried again for this many windows. */
 #define RESTING_WINDOWS 16u
 #define WINDOW_REVISIONS REMOTE_BATCH
 /* A chain of txns has at most about this size. */
@@ -61,10 +71,10 @@
 #define DELAY_MS_MAX 512u
 /* After an error, the limit on decree's writers ends once etcd has applied nothing for so long. */
 #define LIMIT_KEPT_MS 15000u
-/* Before etcd's rate is known, decree's writers are measured for AHEAD_WATCH_MS. If they exceed
- * AHEAD_PER_SECOND revisions, which is more than most etcds apply, they must leave AHEAD_GAP_US
- * between writes. If no etcd answers, that limit lasts for AHEAD_KEPT_MS, which is enough to
- * restore one. */
+/* At the start of the way back, etcd's rate is not known yet. So the rate of decree's writers is
+ * measured for AHEAD_WATCH_MS, and compared with AHEAD_PER_SECOND revisions, which is more than
+ * most etcds can apply. Faster writers must leave AHEAD_GAP_US between writes. If no etcd
+ * answers, this limit stays for AHEAD_KEPT_MS, which gives the operator time to restore an etcd. */
 #define AHEAD_WATCH_MS 200u
 #define AHEAD_PER_SECOND 1500u
 #define AHEAD_GAP_US 1000u
@@ -346,9 +356,11 @@ static void add_compare(struct revision_txn *txn, struct kv_bytes key,
     txn->txn.compare = txn->compare_list;
 }
 
-/* Adds the compares that let the txn apply only if etcd is at the previous revision. A key that exists and is older than
- * the revision proves that the txn has not run. A missing key proves nothing, because it could have been deleted again.
- * Then only remote_act() stops a late txn. */
+/* Adds the compares that let the txn apply only if etcd is at the previous revision. To show
+ * that the txn has not run yet, it prefers a key that existed before, and requires that key to
+ * be older than this revision. If the txn only creates keys, it can only require that one of
+ * them is missing. That is no proof, because the key may have been deleted again. Then only
+ * remote_act() stops a late txn. */
 static void add_guards(struct revision_txn *txn)
 {
     const struct kv_change *change = txn->changes;
@@ -380,9 +392,9 @@ static size_t run_at(const struct revision_txn *txn, size_t at)
     return end - at;
 }
 
-/* Checks whether the `run` deletions from `at` on can be sent as one range, which must hold no
- * other keys in etcd. *ret_end is the range's end, or empty if they cannot. etcd must be at the
- * previous revision. */
+/* Checks whether `run` deletions, from the index `at` on, can be sent as the deletion of one
+ * range. They can if etcd has no other keys in that range. *ret_end is set to the range's end,
+ * or is empty if they cannot. etcd must be at the previous revision. */
 static bool find_range(struct mover *mover, struct portion *portion, const struct revision_txn *txn,
                        size_t at, size_t run, struct kv_bytes *ret_end)
 {
@@ -404,8 +416,9 @@ static bool find_range(struct mover *mover, struct portion *portion, const struc
     return true;
 }
 
-/* Handles a revision that is too large for a txn. If it only deletes keys, this guesses that a lease has ended, and
- * revokes the first key's lease. The hashes show later whether the guess was right. */
+/* Handles a revision that is too large for a txn. If the revision only deletes keys, this
+ * guesses that it came from the end of a lease. The txn is then replaced with a revocation of
+ * the first key's lease. The next comparison of the hashes shows whether the guess was right. */
 static bool make_revocation(struct mover *mover, struct revision_txn *txn)
 {
     Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
@@ -544,8 +557,10 @@ static bool judge_answers(struct mover *mover, const struct remote_call *calls,
     return true;
 }
 
-/* Returns true if a compare of this change's key proves that etcd has applied it. For a deletion, that holds only if no
- * earlier change of the window, from `start` on, has the same key. */
+/* Returns true if a compare on this change's key can prove that etcd has applied the change. For
+ * a put it always can. For a deletion, the proof is that the key is missing. That is not
+ * reliable if an earlier change, from `start` on, has the same key, because the key may have
+ * been missing before that change too. */
 static bool shows_its_revision(const struct kv_change *start, const struct kv_change *change)
 {
     for (const struct kv_change *earlier = start; change->deleted && earlier < change; earlier++)
@@ -584,8 +599,9 @@ static const ProtobufCMessage *make_chain(struct arena *arena, const struct revi
 
 struct window_load {
     size_t ops, bytes;
-    /* has_large: a revision has too many ops or bytes for a full chain. has_passing_key: a key is
-     * changed and then deleted within the window. Either limits the window to one chain. */
+    /* has_large says that a revision has too many ops or bytes to be one of a full chain.
+     * has_passing_key says that a key is changed and then deleted within the window. If either
+     * is set, the window gets at most CHAIN_REVISIONS revisions. */
     bool has_large, has_passing_key;
 };
 
@@ -604,8 +620,9 @@ static void add_load(struct window_load *load, const struct kv_change *start,
         load->has_passing_key |= !shows_its_revision(start, &first[i]);
 }
 
-/* Builds the txns for the next revisions, from the change `at` on. Returns the number of txns, or 0 after a failure. The
- * ops of nested txns add up in etcd's limit, so a revision with many changes stays alone. */
+/* Builds the txns for the next revisions, from the change `at` on. Returns the number of txns,
+ * or 0 after a failure. A revision with many changes is sent alone, because etcd counts the ops
+ * of nested txns together against its limit. */
 static size_t make_window(struct mover *mover, struct portion *portion, size_t at,
                           struct revision_txn *txns)
 {

@@ -76,9 +76,10 @@ static bool plan_add(struct plan *plan, struct command_auth change)
     return true;
 }
 
-/* Adds a change to the plan, unless it sets a password or switches authentication on. Passwords come later, so that
- * changes of one kind go in one batch. Authentication comes last, or the loss of decree could leave an etcd whose root has
- * a password that nobody knows. */
+/* Adds a change to the plan, unless it sets a password or switches authentication on. These two
+ * are planned later. The passwords follow together, so that they fit into one batch.
+ * Authentication is switched on last. Otherwise, if decree were lost in between, etcd could
+ * demand a password for root that nobody knows. */
 static bool plan_difference(void *context, const struct command_auth *change)
 {
     return change->action == AUTH_USER_SET_PASSWORD || change->action == AUTH_ENABLE ||
@@ -113,8 +114,9 @@ static bool is_newer(const struct plan *plan, const struct kv_user *user)
            (user->no_password || plan->mover->remote.minor >= 5);
 }
 
-/* Plans to delete each user whose password has changed, so that it is added again. etcd cannot change whether a user has a
- * password. */
+/* Plans to delete each user whose password has changed in decree, so that the user is then added
+ * anew. Setting the password would not always be enough, because etcd cannot change whether a
+ * user has a password at all. */
 static bool delete_changed_users(struct plan *plan)
 {
     struct kv_user user, twin;
@@ -158,9 +160,9 @@ static bool plan_switch(struct plan *plan)
            plan_add(plan, (struct command_auth){.action = AUTH_ENABLE});
 }
 
-/* Writes the lock's record, and adds the migration's own user. That comes first, because the lock
- * takes the role of the operator's user too. If the migration's user exists and only needs another
- * password, reach_goal() sets that at the end. */
+/* Begins to lock etcd: writes the lock's record, and adds the migration's own user. That user
+ * must exist first, because the lock also takes away the role of the operator's user. If the
+ * migration's user exists and only needs another password, reach_goal() sets that at the end. */
 static bool begin_lock(struct plan *plan)
 {
     struct kv_user own;
@@ -206,10 +208,12 @@ static void estimate_opening(struct mover_work *work, uint64_t read_ms, uint64_t
                        (2 * work->revocations >= grants ? as_revocations_ms : as_reads_ms);
 }
 
-/* Changes etcd's users so that etcd is locked, open, or as before, according to `goal`. Unlocking
- * deletes the migration's own user last, so if that is gone, an earlier mover has done everything.
- * The user also counts as gone if its login is refused, because the operator's user may have lost
- * the rights to check. */
+/* Changes etcd's users so that etcd is locked, open, or as before, according to `goal`.
+ *
+ * Unlocking deletes the migration's own user last. So if that user is gone, an earlier mover has
+ * already unlocked etcd. A refused login of that user also counts as proof, because the
+ * operator's user may no longer have the right to list the users.
+ */
 static bool reach_goal(struct plan *plan, enum users_goal goal)
 {
     struct mover *mover = plan->mover;
@@ -240,8 +244,8 @@ static bool reach_goal(struct plan *plan, enum users_goal goal)
         !etcd_lock_set_root(&plan->lock, true) || !etcd_lock_record(&plan->lock, plan->open))
         return mover_fail_remote(mover);
     estimate_opening(&mover->work, read_ms, users, grants);
-    /* If etcd had fewer users than decree, the estimate is unreliable. 0 makes the mover lock etcd
-     * and estimate again. */
+    /* The estimate is unreliable if it was timed with fewer users than decree has. In that case
+     * locked_revision is set to 0, which makes the mover lock etcd and estimate once more. */
     mover->work.locked_revision = read_users >= users ? revision : 0;
     return mover_propose(mover, MIGRATION_TOUCH, mover->state.touch,
                          mover->remote.minor >= 5 ? revision : mover->state.passwords_revision, 0,

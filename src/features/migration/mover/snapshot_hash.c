@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* snapshot_hash.c -- computes etcd's HashKV from a snapshot of etcd; see mover_inside.h and etcd_hash.h.
+/* snapshot_hash.c -- computes etcd's HashKV from a snapshot of etcd; see mover_inside.h and
+ * etcd_hash.h.
  *
- * A member of etcd that computes the hash itself takes no writes meanwhile, but one that sends a snapshot does. Of the compacted
- * changes, the hash has only those that are the last of their key. So a first walk finds these, and a second one hashes.
+ * A snapshot is used because a member of etcd takes no writes while it computes the hash itself.
+ * While it sends a snapshot, it does take them.
+ *
+ * Below the compacted revision, the hash includes a change only if it is the last one of its
+ * key. So the snapshot is read twice: first to find these changes, and then to hash.
  */
 #include <decree/error.h>
 
@@ -153,8 +157,8 @@ static int hash_change(void *context, const struct kv_change *change)
     return 0;
 }
 
-/* Computes the hash from the snapshot's file. The hash of a compacted store without keys follows another rule, so etcd
- * itself is asked for that. */
+/* Computes the hash from the snapshot's file. If the store is compacted and has no keys, etcd is
+ * asked for the hash instead, because it computes that hash by a different rule. */
 static bool hash_file(struct hashing *hashing, struct store_hash *ret_hash)
 {
     if (!walk(hashing, note_change))

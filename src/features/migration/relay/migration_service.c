@@ -178,9 +178,10 @@ _Static_assert((int)DECREE__V1__MIGRATION_ORDER__KIND__FOLLOW == (int)MIGRATION_
                    (int)DECREE__V1__MIGRATION_ORDER__KIND__FINISH == (int)MIGRATION_FINISH,
                "orders have the same numbers in both");
 
-/* Completes an order's source (etcd's addresses and credentials) with the identity that marks this
- * cluster's fences, and with whether all members are newer than 0.3.0. A running migration keeps
- * its identity when the operator corrects the access to etcd. */
+/* Fills two fields of an order's source (etcd's addresses and credentials). fence_identity is
+ * the identity with which this cluster marks the alarms and locks that it puts on etcd.
+ * is_after_0_3 says that all members are newer than release 0.3.0. If the order only corrects
+ * the source of a running migration, the earlier fence_identity is kept. */
 static void stamp_source(const struct grpc_call *call, Decree__V1__MigrationSource *source,
                          bool keeps_release)
 {

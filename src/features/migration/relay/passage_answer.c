@@ -52,8 +52,10 @@ static void passage_fail_unknown(struct passage *passage)
         grpc_fail_unknown(call, "the store has moved from etcd to decree meanwhile");
 }
 
-/* Returns true if etcd's answer to a change of users may go to the client. A change that reached etcd just before a
- * cut-over may be missing in decree's copy. */
+/* Returns true if etcd's answer to a change of users may go to the client. It may if a
+ * linearizable read of decree shows that etcd still serves. During a pause the answer waits.
+ * After a cut-over, the call fails with an unknown outcome, because decree's copy of the users
+ * may lack the change. */
 static bool passage_settle_users(struct passage *passage)
 {
     const struct migration *migration = relay_migration(passage->relay);
@@ -117,8 +119,9 @@ static bool etcd_says(const struct passage *passage, const char *words)
     return passage->status != GRPC_OK && strstr(passage->text, words) != NULL;
 }
 
-/* If etcd has refused the way in which the call identified itself (see pick_proof()), this switches
- * to another one. Returns true if a retry may help. The refused call has done nothing. */
+/* Checks whether etcd has refused the way in which the call identified itself (see
+ * pick_proof()). If so, this switches to another way, and returns true so that the call is
+ * repeated. That is safe, because the refused call has done nothing. */
 static bool passage_change_proof(struct passage *passage)
 {
     if (passage->has_no_token && etcd_says(passage, "invalid auth token"))

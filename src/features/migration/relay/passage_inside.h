@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* passage_inside.h -- the state of a passage, which its files share. Callbacks only note what has happened, and passage_run() in
- * relay_passage.c acts on it. Each file below calls only those before it. */
+/* passage_inside.h -- the state of a passage, which is a client's call that decree passes on to
+ * etcd. Callbacks only note what has happened, and passage_run() in relay_passage.c acts on it.
+ * The declarations below are grouped by file, and each file calls only the groups above its own. */
 #ifndef DECREE_ETCD_PASSAGE_INSIDE_H
 #define DECREE_ETCD_PASSAGE_INSIDE_H
 
@@ -17,7 +18,8 @@ struct passage {
     struct relay *relay;
     struct grpc_call *call; /* NULL after it has ended, or was handed to the local store */
     struct relay_call *upstream;
-    /* If neither is set, the call waits for a lock or an election, which can take long. */
+    /* These give the kind of call. If both are false, it is a request for a lock or an election,
+     * which may wait for a long time. */
     bool is_unary, is_stream;
     struct byte_buffer request; /* A stream keeps a message here only until it is sent. */
     bool has_request;
@@ -38,8 +40,9 @@ struct passage {
     struct relay_spools spools;
     bool takes_pieces;
     size_t taken; /* the bytes of `queue` that were sent to the client */
-    /* The first `cleared` bytes of `queue` may go to the client. Answers to lease renewals first
-     * need a linearizable read of decree; the running read will raise `cleared` to `clearing`. */
+    /* The first `cleared` bytes of `queue` may go to the client. An answer to a lease renewal is
+     * cleared only by a linearizable read of decree. When the present read ends, `cleared` rises
+     * to `clearing`. */
     size_t cleared, clearing;
     /* A stream keeps the messages that it has sent before etcd's first answer, so that it can send them again to another
      * member. Each follows its gRPC prefix. */
@@ -91,8 +94,9 @@ void passage_fail(struct passage *passage, enum etcd_error error);
 void passage_go_home(struct passage *passage);
 void passage_on_backend(void *argument, int error, decree_slot slot, void *result);
 
-/* Returns true if a linearizable read of decree has ended since the last call. Otherwise it begins
- * a read, unless one is under way, and the passage runs again later. */
+/* Makes a linearizable read of decree, without blocking. The first call begins the read, and
+ * returns false. The passage then runs again later, and repeats the call. That returns true once
+ * for each read that has succeeded. */
 bool passage_confirm(struct passage *passage);
 
 /* ---- passage_queue.c ---- */
@@ -120,19 +124,21 @@ bool passage_changes_users(const struct grpc_call *call);
  * gap apart, so the total rate is limited, however many writers there are. */
 uint64_t passage_draw_due_ms(struct relay *relay, uint64_t now_ms);
 
-/* Decides whether the call goes to the local store, goes to etcd, waits or fails. A fenced etcd
- * still accepts changes of users, so these wait from the moment at which a cut-over is ordered. */
+/* Decides whether the call goes to the local store, goes to etcd, waits or fails. Changes of
+ * users already wait once a cut-over has been ordered, because the fence that stops other writes
+ * would not stop them. */
 void passage_depart(struct passage *passage);
 
 /* ---- passage_answer.c ---- */
 
-/* Returns true if the token was refused, but another member of etcd may know it. Each member of etcd forgets a token by
- * itself: at a restart, and if it has not seen the token for some minutes. */
+/* Returns true if a member of etcd has refused the call's token, but another member may still
+ * know it. The members forget tokens independently: at a restart, or after some minutes in which
+ * they have not seen the token. */
 bool passage_another_may_know_token(const struct passage *passage);
 
-/* Returns true if the call has failed, and repeating it is safe and may succeed. A change that etcd
- * may have begun is never repeated. Nor is "no leader" retried if the client requires a leader,
- * because it wants to know at once. */
+/* Returns true if the call has failed, and repeating it is safe and may succeed. A change that
+ * etcd may have begun is never repeated. The error "no leader" is not retried if the call has
+ * the option require-leader, with which the client asks to learn of that at once. */
 bool passage_is_worth_repeating(const struct passage *passage);
 
 void passage_answer(struct passage *passage);

@@ -7,11 +7,13 @@
 #define NO_TOKEN "none"
 #define UNHEARD_TEXT \
     "decree: cannot ask etcd for the rights of this certificate; try again, or see the log of this member"
-/* After this text of gRPC for Go, etcd's client knows that nothing was done, and repeats a write. */
+/* gRPC for Go reports a missing connection with this text. When etcd's client sees it, the
+ * client knows that nothing was done, and repeats even a write. */
 #define UNREACHABLE_TEXT "there is no connection available"
 
-/* Copies the call's token into `text`. Returns false if it has characters that etcd's never have.
- * Such a token might be cut short, and etcd would then go by decree's certificate. */
+/* Copies the call's token into `text`. Returns false if the token has a character that never
+ * occurs in etcd's tokens. Such a token might reach etcd cut short, and etcd would then use the
+ * rights of decree's certificate instead. */
 static bool copy_token(const struct grpc_call *call, char *text)
 {
     const uint8_t *token;
@@ -36,11 +38,15 @@ bool passage_needs_certificate(const struct grpc_call *call)
     return kv_auth_is_enabled(call_kv(call)) && passage_has_named_certificate(call);
 }
 
-/* Chooses how a relayed call identifies itself to etcd. The call may act as the user named in
- * decree's certificate only if decree has checked its rights. Any other call is marked as coming
- * from a gateway, so that etcd ignores that name. But etcd logs a warning for each marked call. So
- * while there are no users, a call without a token carries an invalid token instead of the mark.
- * etcd refuses that token as soon as authentication is on. */
+/* Chooses how a relayed call identifies itself to etcd. etcd sees decree's certificate, and
+ * could give the call the rights of the user that it names. That is allowed only if decree has
+ * checked the client's rights itself.
+ *
+ * Any other call is marked as coming from a gateway, which makes etcd ignore the certificate's
+ * name. But etcd logs a warning for each marked call. To avoid that while etcd has no users, a
+ * call without a token gets an invalid token instead of the mark. That is safe, because etcd
+ * refuses the token as soon as authentication is on.
+ */
 static void pick_proof(struct passage *passage, struct relay_request *request)
 {
     struct kv_user user;
@@ -66,8 +72,8 @@ bool passage_hear(struct passage *passage)
         verdict = passage->hearing.verdict;
     if (verdict == ETCD_NOT_MASTER &&
         passage_waited_ms(passage) < passage->relay->services->request_timeout_ms / 4 * 3) {
-        relay_hearing_end(
-            &passage->hearing); /* etcd may be electing a leader, so a retry can succeed. */
+        /* etcd may be electing a leader, so a retry can succeed. */
+        relay_hearing_end(&passage->hearing);
         tasks_add_in(passage_tasks(passage), &passage->task, PASSAGE_RETRY_MS);
     } else if (verdict == ETCD_NOT_MASTER) {
         passage_end(passage, GRPC_UNAVAILABLE, UNHEARD_TEXT);

@@ -17,8 +17,9 @@ static bool relay_takes(struct relay *relay, struct grpc_call *call)
     if (call->is_own || !method_moves_with_store(call_method(call)) ||
         (migration_serves(migration) && !passage_is_delayed(call, migration->delay_ms)))
         return false;
+    /* The result is ignored. The check only keeps the token from expiring in decree. */
     if (call->has_token && kv_auth_is_enabled(call_kv(call)))
-        (void)call_check_proof(call); /* Checking the token keeps it alive in decree too. */
+        (void)call_check_proof(call);
     grpc_detour(call);
     return true;
 }
@@ -50,9 +51,9 @@ static void end_local_stream(struct grpc_call *call)
         grpc_stream_end(call, GRPC_UNAVAILABLE, PASSAGE_MOVED_TEXT);
 }
 
-/* Reacts to changes of the migration's state, and wakes the calls that wait for them. Streams that
- * the local store serves are ended once it stops serving. In the phase CLOSED they stay open,
- * because the hand-over to etcd may still be taken back. */
+/* Reacts to changes of the migration's state, and wakes the calls that wait for them. When the
+ * local store stops serving, this ends the streams that it has served. In the phase CLOSED they
+ * still stay open, because the hand-over to etcd may yet be undone. */
 static void relay_turn(void *context)
 {
     struct relay *relay = context;
@@ -87,8 +88,8 @@ static void relay_stop(void *relay)
 }
 
 /* Returns why the member cannot serve clients during a migration, or NULL. The short pause of a
- * cut-over or hand-over does not count, unless etcd cannot be reached, so that the pause cannot
- * end. */
+ * cut-over or hand-over counts as an outage only if etcd cannot be reached, because then the
+ * pause cannot end. */
 static const char *relay_outage(const struct services *services)
 {
     const struct relay *relay = services->features[service_feature_place(&migration_services)];

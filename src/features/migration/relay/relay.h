@@ -30,8 +30,8 @@ struct relay {
     /* This many LeaseTimeToLive calls are under way to etcd, to check clients' rights for the keys
      * of a lease (relay_hearing.h). */
     unsigned questions;
-    /* asked_ms is when the relay last asked for etcd's users. `answered` is relay_users.answered as
-     * of its last turn. */
+    /* asked_ms is when the relay last asked for etcd's users. `answered` is a copy of
+     * relay_users.answered from the relay's last turn. */
     uint64_t asked_ms, answered;
     /* etcd has refused the dummy token of pick_proof(), so that is not sent again. */
     bool refuses_any_token;

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* relay_fence.h -- decides whether etcd's answer to a relayed call is valid, if a cut-over may have fenced etcd meanwhile.
+/* relay_fence.h -- decides whether etcd's answer to a relayed call is valid, if a cut-over may
+ * have fenced etcd meanwhile.
  *
- * If the fence is a CORRUPT alarm, etcd's errors say so. With a lock (mover/etcd_lock.h) they do not: etcd refuses as if the
- * client lacked a right, and it lets through root's certificate and the grants of leases. So such answers count only after a
- * linearizable read of decree has shown where the migration stands.
+ * If the fence is a CORRUPT alarm, etcd's errors show that. A lock (mover/etcd_lock.h) is harder
+ * to notice. A locked etcd refuses a call as if the client lacked a right. And it still accepts
+ * grants of leases, and any call with root's certificate. So these answers are trusted only
+ * after a linearizable read of decree has shown the phase of the migration.
  */
 #ifndef DECREE_ETCD_RELAY_FENCE_H
 #define DECREE_ETCD_RELAY_FENCE_H

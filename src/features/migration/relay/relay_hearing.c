@@ -4,7 +4,8 @@
 
 #include "protobuf_wire.h"
 
-/* A member has at most this many requests for the keys of a lease under way, because each answer lists all of those keys. */
+/* A member sends etcd at most this many concurrent requests for the keys of a lease. Their
+ * answers can be large, because each lists all keys of its lease. */
 #define QUESTIONS_MAX 8u
 #define QUESTION_MS 5000u
 #define RENEWALS_ASK_MS 1000u

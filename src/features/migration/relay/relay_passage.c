@@ -90,7 +90,8 @@ static void passage_stream(struct passage *passage)
         passage_go_on(passage);
 }
 
-/* Opens the stream to etcd again. It uses the same token or certificate as before, because its messages were checked for that. */
+/* Opens the stream to etcd again. It must use the same token or certificate as before, because
+ * the messages that it repeats were checked for that identity. */
 static void passage_reopen(struct passage *passage)
 {
     if (tasks_now_ms(passage_tasks(passage)) < passage->ended_ms + PASSAGE_RETRY_MS ||
@@ -119,9 +120,10 @@ static void passage_run(struct task *task)
         passage_stream(passage);
     else if (passage->has_end)
         passage_answer(passage);
+    /* The local store now serves the wait for the lock. It has a copy of the waiter's key, so
+     * the waiter keeps its place. */
     else if (!passage->is_unary && migration_serves(migration))
-        passage_go_home(
-            passage); /* A lock's key was copied too, so the call keeps its place in the queue. */
+        passage_go_home(passage);
 }
 
 static void passage_drop(struct task *task)
@@ -185,8 +187,9 @@ static void relay_on_open(struct grpc_call *call)
         passage_wake(*passage_place(call));
 }
 
-/* Receives a client's message. If the call waits for a lock, the message is copied but not consumed
- * (DECREE_FULL), so that the method's own handler can still get it if the local store takes over. */
+/* Receives a client's message. A request for a lock or an election is copied, but left
+ * unconsumed by returning DECREE_FULL. If the local store takes over while the call waits, the
+ * method's own handler can then still read the request. */
 static int relay_on_message(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     struct passage *passage = *passage_place(call);

@@ -42,7 +42,8 @@ struct relay_request {
     bool requires_leader;
     /* etcd is to ignore the user name in decree's certificate. */
     bool hides_certificate;
-    /* The call skips so many members of etcd, counted from the one that usually gets the calls. */
+    /* Selects another member of etcd than the usual one: 0 is the usual one, 1 the next, and so
+     * on. */
     size_t skipped_members;
     void *owner;
     void (*message)(void *owner, const uint8_t *message, size_t size);
@@ -60,8 +61,8 @@ struct relay_port {
     size_t (*member_count)(void *context); /* how many members of etcd can get a call now */
     /* Begins a call to etcd, always as a stream. Returns NULL, and makes no callback, if the call cannot begin now. */
     struct relay_call *(*begin)(void *context, const struct relay_request *request);
-    int (*send)(struct relay_call *call, const uint8_t *message,
-                size_t size); /* Errors: FULL, NOMEM. */
+    /* Errors: FULL, NOMEM. */
+    int (*send)(struct relay_call *call, const uint8_t *message, size_t size);
     void (*half_close)(struct relay_call *call);
     void (*cancel)(struct relay_call *call);
     /* Called after each turn in which the state of the migration has changed. */

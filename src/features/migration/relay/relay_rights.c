@@ -13,7 +13,7 @@
 
 #define DECODED_BYTES_MAX ((size_t)64 << 20)
 #define LEASES_MAX 1024u   /* A request may name at most this many leases. */
-#define TXN_OPS_MAX 65536u /* etcd applies its own, lower limit */
+#define TXN_OPS_MAX 65536u /* bounds decree's work; etcd checks its own, lower limit */
 
 #define IS(name) (((const ProtobufCMessage *)request)->descriptor == &name##__descriptor)
 #define AS(type) ((const type *)request)
@@ -106,8 +106,8 @@ static enum etcd_error judge_deletion(const struct judge *judge, ProtobufCBinary
 
 /* ---- locks and elections ---- */
 
-/* Returns true if the caller may use a lock or election of this name. etcd chooses a key below the name, so the caller
- * needs the right for all such keys. */
+/* Returns true if the caller may use a lock or election of this name. etcd creates a key for it
+ * with the name as a prefix, so the caller needs the right for all keys with that prefix. */
 static bool may_contend(const struct judge *judge, enum auth_access access,
                         ProtobufCBinaryData name, int64_t lease)
 {

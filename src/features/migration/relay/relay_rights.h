@@ -18,11 +18,12 @@ struct relay_leases {
     enum auth_access access;
 };
 
-/* Returns the user that the call's certificate names, borrowed from the call. A call with a token has none. */
+/* Returns the user that the call's certificate names, borrowed from the call. If the call has a
+ * token, its certificate is ignored, and no user is returned. */
 struct command_caller relay_rights_caller(const struct grpc_call *call);
 
-/* Checks the caller's rights for one message. The leases that it names are only added to `leases`, for
- * relay_rights_cover_lease(). */
+/* Checks the caller's rights for one message. It does not check the leases that the message
+ * names, but adds them to `leases`. Check each of them later with relay_rights_cover_lease(). */
 enum etcd_error relay_rights_judge(const struct kv *users, struct command_caller caller,
                                    const ProtobufCMessageDescriptor *type,
                                    struct byte_buffer *message, struct relay_leases *leases);

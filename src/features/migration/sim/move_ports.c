@@ -7,7 +7,9 @@
 
 /* ---- the link ---- */
 
-/* Returns false if the calls do not reach etcd, which drops them at their deadline if it has had their headers. */
+/* Decides whether the calls reach etcd, and returns true if so. It holds them up if world->hold
+ * says so. As in a real etcd, calls whose headers were sent ahead are dropped once their timeout
+ * has passed. */
 static bool calls_arrive(struct move_world *world, struct link_call *const *calls, size_t count,
                          const struct link_terms *terms)
 {
@@ -40,7 +42,8 @@ static bool calls_arrive(struct move_world *world, struct link_call *const *call
     return status == GRPC_OK;
 }
 
-/* Calls that are under way together arrive in any order. */
+/* Makes the calls. Concurrent calls can reach a real etcd in any order, so one of them may be
+ * moved to the front or to the end. */
 static void link_exchange(void *context, struct link_call *const *calls, size_t count,
                           const struct link_terms *terms)
 {
@@ -105,7 +108,8 @@ static void append_message(struct byte_buffer *buffer, const ProtobufCMessage *m
     byte_buffer_grew(buffer, protobuf_c_message_pack(message, byte_buffer_reserve(buffer, 256)));
 }
 
-/* Messages of Protocol Buffers merge when they are joined. */
+/* Appends a WatchResponse with one event to the buffer. Concatenated protobuf messages merge, so
+ * the buffer decodes as one response with all events. */
 static bool append_event(void *context, const struct kv_change *change)
 {
     const struct kv_pair *from = &change->pair;
@@ -128,7 +132,9 @@ static bool append_event(void *context, const struct kv_change *change)
     return true;
 }
 
-/* The model never frees its history, as if the link had kept the messages. */
+/* Returns the events of the next revision. They are read from the model's history, which
+ * compactions never free. That stands for the real link, which keeps the messages that it has
+ * received. */
 static enum link_news link_watch_next(void *context, uint64_t wait_ms, struct kv_bytes *ret_message,
                                       char *reason)
 {
@@ -167,7 +173,8 @@ static int read_snapshot(void *context, uint64_t at, uint8_t *data, size_t size)
     return 0;
 }
 
-/* etcd does not catch up while it sends a snapshot, so the user must see no time for that. */
+/* Checks that the status shows no estimate of when etcd will have caught up. etcd gets no
+ * changes while it sends a snapshot, so an estimate would be wrong. */
 static void check_no_estimate(struct move_world *world)
 {
     struct kv_bytes bytes = kv_migration(world->decree)->note;
@@ -248,7 +255,8 @@ static int member_confirm(void *context)
     return ((struct move_actor *)context)->is_dead ? DECREE_LOST : 0;
 }
 
-/* Notes how long a write that arrives now may be held. A write keeps its delay unless the limit ends. */
+/* Notes until when the limit on writers may hold a write. A shorter delay does not release the
+ * writes that are already held. Only the end of the limit does. */
 static void note_limit(struct move_world *world, const struct migration *state)
 {
     uint64_t delay_ms = (state->delay_ms & MIGRATION_GAP) != 0 ? migration_longest_delay_ms(state)

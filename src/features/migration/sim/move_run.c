@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* move_run.c -- `decree sim --migration`: a move to decree and back, with faults that a seed chooses, and the loss of a whole side.
+/* move_run.c -- `decree sim --migration`: simulates a move to decree and back. A seed chooses
+ * the faults, and the last fault is the loss of etcd or of decree.
  *
- * Never may two stores take writes; move_world.c checks that at each write. After the loss, the operator gives the one command
- * that the manual names. Then one side must serve, and the command must say truly what it has.
+ * The two sides must never both accept writes, which move_world.c checks at each write. After
+ * the loss, the simulated operator gives the one command that the manual names. The remaining
+ * side must then serve, and the command's report on its data must be true.
  */
 #include <assert.h>
 #include <stdlib.h>
@@ -13,22 +15,25 @@
 
 #define GAP_MAX 80u /* At most so many calls lie between two faults. */
 
-#define PHASES MIGRATION_RECALLING         /* NONE is not counted. */
-#define KINDS_OF_ETCD 4u                   /* It is old or new, and has users or none. */
-#define ROUND (KINDS_OF_ETCD * PHASES * 2) /* So many seeds aim at each loss once. */
+#define PHASES MIGRATION_RECALLING /* NONE is not counted. */
+#define KINDS_OF_ETCD 4u           /* It is old or new, and has users or none. */
+/* This many consecutive seeds cover each kind of etcd, each phase and each lost side once. */
+#define ROUND (KINDS_OF_ETCD * PHASES * 2)
 
 struct run {
     struct move_world world;
     struct remote remote; /* The operator's command reaches etcd with it. */
     struct prng faults;
     unsigned faults_left;
-    int64_t first_revision; /* etcd had it before the migration. */
+    int64_t first_revision; /* etcd's revision before the migration */
     /* The last fault of the run is this loss, in this phase. */
     enum move_fault loss;
     enum migration_phase loss_phase;
 };
 
-/* Only a cancellation leads to the phases LIFTING and RECALLING. Returns the phase for it, or NONE if none is needed. */
+/* Returns the phase in which the run must cancel the move, or NONE if it need not. A
+ * cancellation is needed if the loss is planned for LIFTING or RECALLING, because nothing else
+ * leads to these phases. */
 static enum migration_phase phase_to_cancel(struct run *run)
 {
     bool is_in_pause = prng_below(&run->faults, 2) == 0;
@@ -63,7 +68,8 @@ static void choose_fault(void *owner)
     world->after_fault = run->faults_left == 0 ? NULL : choose_fault;
 }
 
-/* The side that is left has every write up to its revision. The client goes on from there. */
+/* Checks the store that is left after the loss of the other side. Its keys must be exactly those
+ * that the client's writes had made at its revision. It must also accept a new write. */
 static void check_serves(struct run *run, struct kv *kv)
 {
     struct command put = {.op = COMMAND_PUT, .u.put.key = TEXT("k0")};
@@ -96,7 +102,8 @@ static bool run_rescue(struct run *run, struct etcd_rescue *ret_rescue)
     return is_done;
 }
 
-/* An answer of etcd may get lost, and then the operator repeats the command. */
+/* Plays the operator's `--without decree`, and checks the result. One answer of etcd may get
+ * lost, so the command may fail once, and is then repeated. */
 static void go_on_without_decree(struct run *run)
 {
     struct move_world *world = &run->world;
@@ -140,7 +147,8 @@ static void check_lease_can_end(void *context, const struct kv_pair *pair)
                     MOVE_DATA, "a key has a lease that never ends");
 }
 
-/* A lock whose lease has no end would never be free again. */
+/* Checks that no key in decree has a lease with an endless TTL. A client's lock with such a
+ * lease would never be released. */
 static void check_leases_can_end(struct move_world *world)
 {
     const struct kv_range_request keys = {.key = TEXT("k"), .range_end = TEXT("l")};
@@ -160,7 +168,8 @@ static int64_t reported_revisions(struct move_world *world)
     return count;
 }
 
-/* Only an etcd that is lost during a first copy leaves nothing that could serve. */
+/* Plays the operator's `--without etcd`, and checks the result. The order may be refused only if
+ * etcd was lost before decree had a complete copy. */
 static void go_on_without_etcd(struct run *run)
 {
     struct move_world *world = &run->world;
@@ -233,7 +242,8 @@ static void run_seed(struct run *run, uint64_t seed)
                world->has_users ? "with" : "without");
     run->loss_phase = (enum migration_phase)(1 + seed / KINDS_OF_ETCD % PHASES);
     run->loss = seed % ROUND < ROUND / 2 ? MOVE_FAULT_DECREE_LOST : MOVE_FAULT_ETCD_LOST;
-    /* After many faults, the early phases would be over. */
+    /* Choose fewer faults if the loss is planned for an early phase, which would otherwise be
+     * over before the last fault is due. */
     run->faults_left = (run->loss_phase >= MIGRATION_LIFTING ? 2 : 1) +
                        (unsigned)prng_below(&run->faults,
                                             run->loss_phase <= MIGRATION_SERVING ? 2 : 4);

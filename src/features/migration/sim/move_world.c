@@ -92,7 +92,9 @@ static bool root_logs_in(struct move_world *world)
     return move_etcd_answers(world, "/etcdserverpb.Auth/Authenticate", &login.base, "");
 }
 
-/* A lock does not stop calls for leases. These come only through decree, whose relay repeats what a lock has swallowed. */
+/* Offers a client's write to etcd. A locked etcd would still accept calls for leases. But
+ * clients send those only through decree, whose relay repeats them after a cut-over. So with
+ * users, they are applied here only while decree passes calls on to etcd. */
 static enum kv_error write_to_etcd(struct move_world *world, struct command command, bool is_root)
 {
     bool is_for_keys = command.op == COMMAND_PUT || command.op == COMMAND_DELETE_RANGE;
@@ -272,7 +274,8 @@ bool move_meets_fault(struct move_actor *actor, bool is_at_etcd)
     if (fault == MOVE_FAULT_STALL)
         move_run_until(world, !world->has_served);
     if (fault == MOVE_FAULT_RECOVER) {
-        /* After two recoveries in a row, the cluster does not know its first identity. */
+        /* Half of the time, former_identity is wrong. That models two recoveries in a row, after
+         * which the cluster no longer knows its first identity. */
         world->former_identity = world->identity + world->calls % 2;
         world->identity += 2;
     }
@@ -347,7 +350,8 @@ void move_check_users(struct move_world *world)
                 MOVE_RIGHTS, "a user of etcd lacks its role");
 }
 
-/* The client rests while the guard has its turn. Each later write checks that etcd refuses it. */
+/* Lets a new mover make one step, in which it must fence etcd. The client makes no writes during
+ * that step. Then it makes several, and each checks that etcd refuses it. */
 void move_check_fence(struct move_world *world)
 {
     struct move_actor actor;
@@ -368,7 +372,8 @@ void move_world_release(struct move_world *world)
     kv_free(world->truth);
 }
 
-/* Some member lifts the fences that came late. Then one side takes writes, and has all earlier ones. */
+/* Checks the end of a move. First a member gets the chance to lift fences that were raised late.
+ * Then one side must accept a write, and must have all earlier writes. */
 void move_check_one_side_has_all(struct move_world *world)
 {
     const struct kv *kv = move_decree_has_data(world) ? world->decree : world->backend.kv;
@@ -406,7 +411,8 @@ static void insist(struct move_world *world, enum migration_kind kind)
                 "decree refuses the command that the manual names");
 }
 
-/* The operator repeats the order whenever the migration rests at the wrong end. No mover may give up. */
+/* Runs movers until the wanted side serves. Whenever the other side serves and no move is under
+ * way, the simulated operator gives the order again. The run fails if a mover gives up. */
 void move_run_until(struct move_world *world, bool has_served)
 {
     struct move_actor actor;

@@ -1,9 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* move_world.h -- the shipped mover between a model of etcd and a model of its cluster, with faults at the calls of its ports.
+/* move_world.h -- runs the real mover (mover.h) between a model of etcd and a model of a decree
+ * cluster. Faults happen when the mover calls one of its ports.
  *
- * The model of etcd is decree's own services on a store in memory, and the cluster is a bare store. Between two calls a client
- * writes to whichever side takes it, and never may both. A third store, the truth, gets each acknowledged write.
- * `decree sim --migration` draws the faults from a seed (move_run.c), and the tests of the mover set them one by one.
+ * The model of etcd is decree's own services on a store in memory. The model of the cluster is a
+ * bare store. Between two calls of the mover, a client writes to whichever side accepts the
+ * write. It is a failure if both do. A third store, `truth`, gets each acknowledged write, for
+ * comparison.
+ *
+ * `decree sim --migration` draws the faults from a seed (move_run.c). The mover's tests set them
+ * one by one.
  */
 #ifndef DECREE_MIGRATION_MOVE_WORLD_H
 #define DECREE_MIGRATION_MOVE_WORLD_H
@@ -50,7 +55,8 @@ enum move_fault {
     MOVE_FAULT_OF_TEST /* Only after_fault() acts. */
 };
 
-/* Where the first call of one method is held up, until the way back has ended. */
+/* A test can hold up the first call of one method until the way back has ended. This says where
+ * the call waits: before or after the mover confirms its attempt, or in the network. */
 enum move_hold {
     MOVE_HOLD_NONE = 0,
     MOVE_HOLD_BEFORE_PROOF,
@@ -85,13 +91,15 @@ struct move_world {
     unsigned faults, tried_writes, writes;
     bool has_served, is_quiet;
     bool has_other_client, has_new_access, is_stranger;
-    bool is_old_etcd; /* It calls itself 3.5, so an alarm must never meet its users. */
-    bool delays_one;  /* One call of each exchange comes last instead of first. */
-    /* Unless this is 0, it counts the pages, and every second one counts too many calls. */
+    /* etcd reports version 3.5. The run then fails if it has both users and an alarm. */
+    bool is_old_etcd;
+    bool delays_one; /* The call that an exchange reorders goes last, instead of first. */
+    /* If this is not 0, it counts the reads of etcd's /metrics, and every second read shows too
+     * many calls. */
     unsigned metrics_pages;
     bool has_users, is_decree_lost, is_etcd_lost;
     uint64_t identity, former_identity;
-    /* Unless this is NONE, only its calls bring the next fault nearer. */
+    /* Unless this is NONE, only the calls that are made in this phase count toward fault_at. */
     enum migration_phase fault_phase;
     void (*after_fault)(void *owner); /* It may choose the next fault. */
     void *owner;
@@ -99,19 +107,21 @@ struct move_world {
     enum move_hold hold;
     const char *held_method;
     bool awaits_timeout; /* A call that is held in the network fails only when its time is over. */
-    struct link_call late; /* in the network */
+    struct link_call late; /* the call that is held up in the network */
     char late_token[REMOTE_TOKEN_BYTES];
     uint64_t late_until_ms;
-    uint64_t round_ms; /* of each exchange that has many calls */
+    uint64_t round_ms; /* the duration of each exchange of more than 8 calls */
     /* etcd takes so long to hash a password, and to give or take a role. */
     uint64_t hash_ms, role_ms;
     unsigned writes_in_rest; /* The client makes so many writes during the mover's next rest. */
     uint64_t closed_ms, longest_pause_ms;
-    /* The limit of the way back may hold a write until due_ms, and that write has then waited for held_ms. */
+    /* While writers are slowed for the way back, these describe the write that may be held the
+     * longest. It is released at due_ms, after a wait of held_ms. */
     uint64_t due_ms, held_ms;
     uint64_t held_at_pause_ms; /* A write may have waited so long when a hand-over began. */
     void (*on_snapshot)(struct byte_buffer *snapshot); /* It may change the file that etcd sends. */
-    bool is_renewed[MOVE_LEASES_MAX];                  /* in etcd, since decree has last served */
+    /* For each lease, this says whether etcd has had a renewal since decree last served. */
+    bool is_renewed[MOVE_LEASES_MAX];
 };
 
 static inline uint64_t move_now_ns(const struct move_world *world)
@@ -156,7 +166,8 @@ void move_disarm(struct move_world *world);
 /* Runs before each call of a port, and brings about the fault that is due. Returns true if the answer to this call is lost. */
 bool move_meets_fault(struct move_actor *actor, bool is_at_etcd);
 
-/* Runs movers until decree serves, or with `false` until etcd serves again. The loss of a side ends it early. */
+/* Runs movers until decree serves, or until etcd serves again if has_served is false. It returns
+ * early if a side is lost. */
 void move_run_until(struct move_world *world, bool has_served);
 
 void move_check_one_side_has_all(struct move_world *world);

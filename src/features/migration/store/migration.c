@@ -73,8 +73,8 @@ static void migration_release(struct kv *kv)
     set_bytes(kv, &state_of(kv)->former_source, (struct kv_bytes){0});
 }
 
-/* Frees the compacted history, up to the migration's `floor`. The store has to learn of a new floor
- * first. */
+/* Frees the compacted history, up to the migration's `floor`. It first passes the present floor
+ * to the store, through kv_update_custody(). */
 static void forget(struct kv *kv)
 {
     kv_update_custody(kv);
@@ -162,8 +162,9 @@ static void end_trial(struct kv *kv)
     state_of(kv)->former_id = 0;
 }
 
-/* Applies the order BACK, which begins the way back to etcd. Once that may have changed etcd, new
- * addresses must lead to the same cluster, because it has to be restored or unlocked. */
+/* Applies the order BACK, which begins the way back to etcd. The order may give new addresses
+ * for etcd. If the way back may already have changed etcd, they must belong to the same etcd
+ * cluster, because that one still has to be restored or unlocked. */
 static enum kv_error order_back(struct kv *kv, const struct command_extension *order)
 {
     struct migration *migration = state_of(kv);
@@ -196,8 +197,9 @@ static enum kv_error order_back(struct kv *kv, const struct command_extension *o
     return KV_OK;
 }
 
-/* Calls off the way back to etcd. If etcd was not changed yet, its addresses may belong to any
- * cluster. Then it is not fenced, and new addresses are forgotten. */
+/* Calls off the way back to etcd. If etcd may have been changed, the phase RECALLING fences it
+ * again. Otherwise the store simply goes on serving. New addresses from the order BACK are then
+ * forgotten, because they may belong to an unrelated cluster, which must not be fenced. */
 static void begin_recall(struct kv *kv)
 {
     struct migration *migration = state_of(kv);
@@ -344,8 +346,9 @@ static enum kv_error step_enter(struct kv *kv, const struct command_extension *s
     return KV_OK;
 }
 
-/* Applies RENEW, which asks for an empty store for a new copy of etcd. `floor` carries etcd's
- * compacted revision to migration_pass_on(). */
+/* Applies RENEW, which asks for an empty store for a new copy of etcd. The new store needs
+ * etcd's compacted revision. So `floor` holds that value (plus 1) until migration_pass_on()
+ * reads it. */
 static enum kv_error step_renew(struct kv *kv, const struct command_extension *step)
 {
     if (step->numbers[0] > (uint64_t)KV_BUMP_MAX)

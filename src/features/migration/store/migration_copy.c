@@ -78,9 +78,9 @@ enum kv_error migration_copy_changes(struct kv *kv, const struct command_extensi
 
 /* ---- leases ---- */
 
-/* Applies the step LEASES, which adds, updates and removes leases. A lease that has ended in etcd
- * stays here until the deletions of its keys arrive. It gets an endless TTL, because etcd serves a
- * key whose lease is missing for ever. */
+/* Applies the step LEASES, which adds, updates and removes leases. A lease that has ended in
+ * etcd stays here until the deletions of its keys arrive. Meanwhile it has an endless TTL. That
+ * matches etcd, where a key whose lease is missing never expires. */
 enum kv_error migration_copy_leases(struct kv *kv, const struct command_extension *step)
 {
     struct reader reader;
@@ -104,8 +104,9 @@ enum kv_error migration_copy_leases(struct kv *kv, const struct command_extensio
 
 /* ---- users ---- */
 
-/* Applies the step USERS, which changes users and roles. Each change gets etcd's auth revision, and
- * a user's `since` that is higher is lowered to that revision. */
+/* Applies the step USERS, which changes users and roles. All its changes are made at etcd's auth
+ * revision. Each user has the auth revision of its last password in `since`. If that is higher
+ * than etcd's revision, it is lowered to it. */
 enum kv_error migration_copy_users(struct kv *kv, const struct command_extension *step)
 {
     uint64_t revision = step->numbers[0] > 2 ? step->numbers[0] : 2;

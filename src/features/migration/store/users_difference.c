@@ -33,8 +33,9 @@ static int permission_order(const struct auth_permission *one, const struct auth
     return order != 0 ? order : key_compare(one->range_end, other->range_end);
 }
 
-/* Visits the permissions that a role has in `one`, but not in `other`. Both lists are sorted. A grant replaces the access
- * to a range, so a changed access needs no revocation. */
+/* Visits the permissions that a role has in pass->one, but not in pass->other. Each role's
+ * permissions are sorted. If both stores have the same range with a different access, that gives
+ * a grant but no revocation, because the grant replaces the old access. */
 static bool pass_permissions(const struct pass *pass, enum auth_action action)
 {
     for (size_t i = 0; i < pass->one->roles.count; i++) {

@@ -10,8 +10,10 @@
 /* Receives one change, which borrows from the two stores. Returns false to stop. */
 typedef bool users_visit(void *context, const struct command_auth *change);
 
-/* Visits the changes in an order in which each is valid: those that take a right away come first, and those of one action
- * come together. visit must change neither store. Returns false if it has stopped. */
+/* Calls `visit` for each change that turns the users of `present` into those of `wanted`. The
+ * changes can be applied in that order. Those that take a right away come first, and those with
+ * the same action are consecutive. `visit` must change neither store. Returns false if `visit`
+ * has stopped the walk. */
 bool users_difference(const struct kv *present, const struct kv *wanted, users_visit *visit,
                       void *context);
 

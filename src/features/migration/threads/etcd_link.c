@@ -133,8 +133,8 @@ static void on_closed(void *context, const char *reason)
     uv_stop(&link->loop);
 }
 
-/* Pings etcd while calls are open, and closes a silent connection. A HashKV call may take an hour,
- * so a timeout could not show that etcd is frozen. */
+/* Pings etcd while calls are open, and closes the connection if etcd stays silent. The calls'
+ * timeouts are too long to detect a frozen etcd, because a HashKV call may take an hour. */
 static void on_ping_due(uv_timer_t *timer)
 {
     struct etcd_link *link = timer->data;
@@ -244,8 +244,9 @@ static void on_marker_done(struct grpc_client_call *call)
     reply_release(&call->reply);
 }
 
-/* Waits until etcd has read all earlier calls, by making one more. Any answer will do, even a refusal. A ping would be
- * simpler, but etcd drops a client that pings often. */
+/* Waits until etcd has read all calls that were sent so far. It does so by making one more call,
+ * the marker. Any answer to that will do, even a refusal. A ping would be simpler, but etcd
+ * drops a client that pings often. */
 static bool link_await_marker(struct etcd_link *link, uint64_t timeout_ms)
 {
     static const uint8_t empty[REPLY_HEAD_BYTES];

@@ -9,7 +9,8 @@
 #include "unnamed_file.h"
 
 #define TICK_MS 50u
-/* A shorter failure to read etcd's users is not reported, because calls can wait that long. */
+/* The member reports that it cannot read etcd's users only after the reads have failed for this
+ * long. Clients' calls can wait out a shorter failure. */
 #define USERS_FAILING_MS 3000u
 
 static const struct migration *host_migration(const struct migration_host *host)
@@ -42,8 +43,9 @@ static void host_ask_users(void *context)
         mover_thread_bring_news(host->threads[2]);
 }
 
-/* Asks for etcd's users again after a failure, until etcd answers. Clients' calls cannot trigger
- * that, because the member is not ready meanwhile, and so gets none. */
+/* After a failed read of etcd's users, this repeats the read until it succeeds. Normally,
+ * clients' calls cause the reads. But during the failure the member reports that it is not
+ * ready, so it gets no calls. */
 static void watch_over_users(struct migration_host *host)
 {
     if (!host->users.has_failed || !migration_relays(host_migration(host))) {

@@ -14,7 +14,7 @@ struct mover_thread;
 /* Everything in the options is borrowed until the thread has ended. */
 struct mover_thread_options {
     uv_loop_t *loop;
-    struct loop_part *owner; /* The thread keeps this part from closing. */
+    struct loop_part *owner; /* This part of the loop cannot close until the thread has ended. */
     struct backend *backend;
     const char *folder;
     const struct logger *logger;

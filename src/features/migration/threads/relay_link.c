@@ -16,8 +16,8 @@
 #define PROBE_MS 4000u      /* a member whose answer takes longer does not serve */
 #define PING_MS 6000u       /* etcd drops a client that pings more often than every 5 s */
 /* The connection to a member of etcd is closed if its probes fail for this long while another
- * member serves. It is then cut off or frozen, and its calls have timed out. Closing makes clients
- * resume their streams elsewhere. */
+ * member serves. Such a member is cut off or frozen, and the calls to it have timed out by then.
+ * Closing the connection makes clients resume their streams at another member. */
 #define OUTSIDER_MS 4000u
 
 enum fitness { CANNOT_TAKE_CALLS = 1, FAILS, IS_SLOW, SERVES };
@@ -75,8 +75,9 @@ static enum fitness best_fitness(const struct relay_link *link)
     return best;
 }
 
-/* Counts the connections with the best fitness. If no member of etcd serves, failing ones count
- * too: calls still go there, so that their clients get etcd's own error. */
+/* Returns how many connections can get a call now, which are those with the best enum fitness.
+ * If no member of etcd serves, the connections to failing members count. Calls then still go
+ * there, so that clients get etcd's own error. */
 size_t relay_link_count(const struct relay_link *link)
 {
     enum fitness best = best_fitness(link);
@@ -122,8 +123,9 @@ static bool is_from_learner(const struct reply *reply)
     return reply->code != GRPC_OK && strstr(reply->text, "not supported for learner") != NULL;
 }
 
-/* Returns true if the call has ended because etcd's member stops. That takes many forms: a reset, CANCELLED, or with TLS
- * even no status. Clients resume their streams only after UNAVAILABLE. */
+/* Returns true if the call has ended because the member of etcd is stopping. That can show as a
+ * reset, as CANCELLED, or with TLS even as no status at all. All of these must reach the client
+ * as UNAVAILABLE, because only then does it resume its stream. */
 static bool is_broken_off(const struct reply *reply)
 {
     return reply->has_status ? reply->code == GRPC_CANCELLED
@@ -211,8 +213,9 @@ void relay_link_cancel(struct relay_call *relayed)
 
 /* ---- probes ---- */
 
-/* Returns true if the answer to a probe shows that the member serves. The probe has no token. etcd checks the token only
- * after its read, so even a refusal for the token proves a quorum. */
+/* Returns true if the answer to a probe shows that the member serves. The probe carries no
+ * token, so etcd may refuse it. Such a refusal counts as a success, because etcd checks the
+ * token only after its linearizable read, which needs a quorum. */
 static bool shows_service(const struct reply *reply)
 {
     return reply->has_status && !is_from_learner(reply) && reply->code != GRPC_UNAVAILABLE &&
@@ -233,9 +236,9 @@ static void on_probe_done(struct grpc_client_call *call)
     reply_release(&call->reply);
 }
 
-/* Tests a member of etcd with a linearizable MemberList. That is not a call for keys, so
- * other_clients.c does not mistake it for a direct client's. etcd 3.4 only checks that it has a
- * leader before it answers. */
+/* Tests a member of etcd with a linearizable MemberList. That method is used because
+ * other_clients.c does not count it as a call of a direct client. With etcd 3.4 the test is
+ * weaker: that version only checks that the member has a leader. */
 static void probe(struct relay_connection *connection)
 {
     static const uint8_t linearizable[] = {0, 0, 0, 0, 2, 0x08, 1};
@@ -327,8 +330,8 @@ static void connection_probe_in_turn(struct relay_connection *connection, bool o
 }
 
 /* Pings the member of etcd when that is due, and closes the connection if the last ping got no
- * answer. A failed probe is not enough, because the member may only be busy. etcd accepts pings
- * only while a call is open. */
+ * answer. A failed probe alone would not justify closing, because the member may only be busy.
+ * Pings are sent only while a call is open, because etcd accepts none otherwise. */
 static void connection_ping_in_turn(struct relay_connection *connection)
 {
     if (connection_now_ms(connection) - connection->pinged_ms < PING_MS)

@@ -26,7 +26,7 @@ struct relay_url {
 
 struct relay_link { /* the fields are for relay_link.c alone */
     uv_loop_t *loop;
-    struct loop_part *owner;             /* Each connection keeps this part from closing. */
+    struct loop_part *owner; /* This part of the loop cannot close while a connection is open. */
     Decree__V1__MigrationSource *source; /* NULL: there is none */
     uint64_t source_sum;
     struct source_tls tls;
@@ -43,9 +43,9 @@ void relay_link_init(struct relay_link *link, uv_loop_t *loop, struct loop_part 
  * spread over etcd's. */
 void relay_link_set_source(struct relay_link *link, struct kv_bytes bytes, uint64_t number);
 
-/* Opens, probes and closes connections. Call it several times a second. If is_wanted is false, each
- * connection is closed once its calls have ended, because their outcome matters. Returns true if a
- * connection is left. */
+/* Opens, probes and closes connections. Call it several times a second. If is_wanted is false,
+ * it closes each connection, but only after its calls have ended, so that their clients learn
+ * the outcome. Returns true if a connection is left. */
 bool relay_link_tend(struct relay_link *link, bool is_wanted);
 
 /* These are the functions of struct relay_port. */

@@ -88,7 +88,7 @@ static error_t master_parse_option(int key, char *argument, struct argp_state *s
             argp_error(state, "too many arguments: '%s'", argument);
         master->script = argument;
         return 0;
-    default: /* argp has keys of its own */
+    default: /* argp also passes special keys, such as ARGP_KEY_INIT */
         return ARGP_ERR_UNKNOWN;
     }
 }

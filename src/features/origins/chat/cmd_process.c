@@ -79,7 +79,7 @@ static void take_argument(struct process_arguments *arguments, const char *text,
     case 2:
         arguments->process.port = (uint16_t)command_line_number(text, "PORT", 0, UINT16_MAX, state);
         return;
-    default: /* The key is an int, not an enum. */
+    default:
         argp_error(state, "too many arguments: '%s'", text);
     }
 }

@@ -54,7 +54,7 @@ static error_t stopall_parse_option(int key, char *argument, struct argp_state *
     case ARGP_KEY_ARG:
         argp_error(state, "stopall takes no arguments: '%s'", argument);
         return 0;
-    default: /* argp has keys of its own */
+    default: /* argp also passes special keys, such as ARGP_KEY_INIT */
         return ARGP_ERR_UNKNOWN;
     }
 }

@@ -34,7 +34,8 @@ struct sent {
     struct sent *next;   /* the next older message */
     struct child *child; /* the process that was given the message */
     bool acked;
-    /* This is the script's line whose wait for this message's ack was postponed, or 0. */
+    /* If no majority was running, the script's wait for this message's ack was postponed. This
+     * is the number of the line that has asked for the wait, or 0. */
     unsigned put_off;
     char *text;
     char name[];
@@ -484,10 +485,9 @@ static void give(struct sent *sent, struct child *child)
         free(long_line);
 }
 
-/*
- * Chooses the process that gets a message whose own process is gone. It tries the preferred one,
- * then the restarted one, and then any other.
- */
+/* Chooses a process to take a message again, after the process that first got it has ended. The
+ * first choice is `preferred`, the second is a restarted process with the old id, and the last
+ * is any running one. Returns NULL if none runs. */
 static struct child *heir(struct master *master, const struct sent *sent, int preferred)
 {
     if (preferred >= 0 && (uint32_t)preferred < master->count && is_up(master, (uint32_t)preferred))
@@ -588,11 +588,9 @@ static bool keep_child(struct master *master, struct child *child)
     return true;
 }
 
-/*
- * Makes sure that a process has ended before it starts again. If it was ordered to crash, it gets
- * some time, because the message that triggers the crash may still be on its way. After that it is
- * stopped.
- */
+/* Makes sure that a process has ended before it is started again. It is an error if the process
+ * still runs, unless it was ordered to crash. In that case it gets POINT_MS to do so, because
+ * the message that triggers the crash may still be on its way. After that it is killed. */
 static bool make_way(struct master *master, struct child *child)
 {
     if (child->state == CHILD_GONE)
@@ -670,7 +668,8 @@ static bool play_msg(struct master *master, const struct script_line *line)
         return true;
     }
     give(sent, child);
-    /* Wait for the ordered crash or the ack. It is no failure if the process never reaches its crash point. */
+    /* If the process was ordered to crash, wait until it does, or until it acknowledges the
+     * message. It is no failure if the process never reaches its crash point. */
     if (child->armed)
         (void)master_wait(master, crash_or_ack, sent);
     return !master->interrupted;

@@ -31,7 +31,8 @@
 
 #define MESSAGE_ID_BYTES 64u
 
-/* A session outlives its connection, because answers may be due after the connection has closed. */
+/* The state of one client's connection. It outlives the connection, because the client's
+ * requests may still complete after the connection has closed. */
 struct session {
     struct process *process;
     struct line_connection *connection; /* NULL once it is closed */
@@ -86,7 +87,7 @@ struct process {
 
     struct order orders[FAILPOINTS];
     struct decree_ballot led; /* the last ballot in which this process was seen to lead */
-    /* The slots up to this one had proposals of others when this process began to lead. */
+    /* When this process began to lead, earlier leaders had left proposals up to this slot. */
     decree_slot inherited;
 
     uint64_t iteration;
@@ -345,10 +346,11 @@ static struct line_handler process_lines(struct process *process)
  *
  *     msg --> engine ------------------------------> apply --> ack
  *        \--> held: until this process leads, or dies on the way there
- *     get chatLog --> an ask, looked at after each turn
+ *     get chatLog --> a struct ask, which is checked after each turn
  *
- * A request without SLOT makes a read through the leader, if one is known, so the answer has
- * everything that was acknowledged. If the leader does not answer, the log is shown as it is here.
+ * If `get chatLog` names no slot to wait for, and a leader is known, the process first makes a
+ * linearizable read. The answer then has everything that was acknowledged. If the leader does not
+ * answer, the process shows its own copy of the log.
  */
 
 #define TICK_MS 10u
@@ -368,7 +370,8 @@ static void keep_looking(struct process *process)
 {
     if (!uv_is_active((uv_handle_t *)&process->tick))
         uv_timer_start(&process->tick, on_tick, TICK_MS, TICK_MS);
-    /* This call makes the host run a turn before the next check. */
+    /* host_engine() is called only for its side effect: the host runs a turn before
+     * process->check runs again. */
     (void)host_engine(process->host);
 }
 
@@ -427,8 +430,9 @@ static bool leads(const struct process *process)
     return status->leading && status->decided >= process->inherited;
 }
 
-/* Arms the ordered crashes. A new leader first proposes what earlier leaders have left. No crash was ordered for those
- * proposals, so a leader's failpoints are armed only after them. */
+/* Arms the ordered crash points that only a leader reaches. A new leader first proposes again
+ * what earlier leaders have left unfinished. The crash is not meant for those proposals, so the
+ * points are armed only once they are done. */
 static void look_at_orders(struct process *process)
 {
     const struct decree_status *status = host_latest_status(process->host);
@@ -537,7 +541,8 @@ static void process_on_msg(struct process *process, struct session *session, con
         propose(process, message);
         return;
     }
-    /* A single process sends no messages, so it crashes here instead. */
+    /* The crash was ordered at a message to the other processes. A cluster of one sends no such
+     * message, so the process crashes here instead. */
     if (process->options->count == 1 && asks_others(process))
         failpoints_crash(process->failpoints);
     *process->held_end = message;
@@ -558,10 +563,9 @@ static struct message *take_held(struct process *process)
     return message;
 }
 
-/*
- * Returns true if the receivers that the crash orders name can be reached, or if the wait for them
- * is over. Just after a start there may be no connection yet.
- */
+/* A crash order may name processes that must still get their message before the crash. Just
+ * after a start, there may be no connection to them yet. This returns true once all of them can
+ * be reached, or after RECEIVERS_PATIENCE_MS. */
 static bool reaches_named(const struct process *process)
 {
     uint64_t waited_ms = uv_now(&process->loop) - process->held->since_ms;
@@ -665,9 +669,9 @@ static bool is_ripe(struct process *process, const struct ask *ask)
     uint64_t waited_ms = uv_now(&process->loop) - ask->since_ms;
 
     if (ask->iteration >= process->iteration || status->decided < ask->slot) {
+        /* Without a leader, nobody would send this process the decision of ask->slot. */
         if (status->leader == 0 && waited_ms >= LEADER_PATIENCE_MS && status->decided < ask->slot)
-            process_work_campaign(
-                process); /* No leader is there to send the decision of that slot. */
+            process_work_campaign(process);
         return false;
     }
     return !ask->reading || waited_ms >= READ_PATIENCE_MS;

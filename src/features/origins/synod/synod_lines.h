@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* synod_lines.h -- prints each step of a synod as a line on stdout: for people, for programs, or the value
- * alone.
+/* synod_lines.h -- prints each step of a synod as a line on stdout. It has three modes: text for
+ * people, JSON for programs, and one that prints only the chosen value. These are the first two:
  *
  *        3.004  prepare  ballot 1 of :5001: promised here, asks the others for promises
  *     {"time":3.004,"event":"prepare","ballot":{"round":1,"node":":5001"}}

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* synod_host.c -- runs a synod on an event loop, and reports its steps to an observer. At its
- * start, it uses host_common.h for most steps: it locks the data directory, listens, restores the
- * state, and only then begins to send. */
+/* synod_host.c -- runs a synod on an event loop, and reports its steps to an observer. At the
+ * start it locks the data directory, listens, and restores the state. Only then does it begin to
+ * send. host_common.h does most of these steps. */
 #include "synod_host.h"
 
 #include <assert.h>
@@ -21,7 +21,8 @@
 /* A node asks the others for the decision at growing intervals, up to this one. */
 #define ASK_AGAIN_MAX_NS (2000 * MS_NS)
 
-/* A few ballots fill a few kilobytes; a small first segment makes a new node start fast. */
+/* A synod's journal usually needs only a few kilobytes. Its first segment is small, so that a
+ * new node starts fast. */
 #define SEGMENT_BYTES (4u << 20)
 #define FIRST_SEGMENT_BYTES (64u << 10)
 #define IDENTITY_ADVICE                                                                          \
@@ -99,7 +100,7 @@ static void notice_heard(struct synod_host *host, const struct decree_synod_mess
         happening.type = SYNOD_REFUSAL_HEARD;
         break;
     case DECREE_SYNOD_NONE:
-    case DECREE_SYNOD_PREPARE: /* The answer to a request is reported instead. */
+    case DECREE_SYNOD_PREPARE: /* A request is not reported on arrival, but when it is answered. */
     case DECREE_SYNOD_ACCEPT:
     case DECREE_SYNOD_DECIDED:
     case DECREE_SYNOD_ASK:
@@ -239,8 +240,8 @@ static void do_what_is_due(struct synod_host *host)
         step(host, (struct decree_synod_event){.type = DECREE_SYNOD_WAKE});
 }
 
-/* Empty on purpose: the timer makes the loop run a turn, which sets it again if it fired too
- * early. */
+/* Does nothing. The timer's only purpose is to make the loop run a turn. If the timer has fired
+ * too early, that turn sets it again. */
 static void synod_host_on_timer(void *context)
 {
     (void)context;

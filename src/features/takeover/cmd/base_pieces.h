@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* base_pieces.h -- sends this member's base to other members during a takeover, as pieces of a snapshot. The BASE is the
- * store, converted from etcd's database, with which the new cluster begins.
+/* base_pieces.h -- sends this member's base to other members during a takeover, as pieces of a
+ * snapshot. The BASE is the store, converted from etcd's database, with which the new cluster
+ * begins.
  *
- * The folder has slab files and no snapshot. So the first request loads the store, and each member that reads gets its own
- * snapshot_writer. A store always yields the same bytes, so a new writer can skip to the place at which a reader continues.
+ * On disk the base consists of slab files, so the snapshot is made on demand. The first request
+ * loads the store, and each member that reads gets its own snapshot_writer. A store always
+ * yields the same bytes. So if a member resumes a download, a new snapshot_writer can skip ahead
+ * to that offset.
  */
 #ifndef DECREE_CMD_BASE_PIECES_H
 #define DECREE_CMD_BASE_PIECES_H

@@ -23,8 +23,9 @@ struct replay {
 
 /* ---- JSON ---- */
 
-/* Parses JSON that etcd has written. Member ids do not fit into the parser's integers, so numbers
- * are read as doubles. That loses digits, so callers take the ids from elsewhere. */
+/* Parses JSON that etcd has written. All numbers are read as doubles, because etcd's member ids
+ * would overflow the parser's integers. A double loses digits, so callers must not take member
+ * ids from the result. */
 static json_t *parse_json(struct kv_bytes text)
 {
     return text.size == 0 ? NULL
@@ -241,8 +242,8 @@ static int read_snap(struct replay *replay)
 
 /* ---- the log ---- */
 
-/* Returns true if etcd has refused this change of members. etcd logs a change before it checks it, so the log has refused
- * ones too. */
+/* Returns true if etcd has refused this change of members. etcd writes a change to its log
+ * before it checks the change, so the log also contains changes that never took effect. */
 static bool is_refused(const struct replay *replay, const struct takeover_member *wanted,
                        bool is_new)
 {

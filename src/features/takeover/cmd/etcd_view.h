@@ -1,14 +1,19 @@
 /* SPDX-License-Identifier: MIT */
 /* etcd_view.h -- finds the members that a stopped etcd would have at its next start, whatever its flags say.
  *
- * It reads them from etcd's saved state, and then applies the later committed changes in etcd's log. Since 3.6 that state is
- * the bucket "members" of the database: hexadecimal id -> JSON with "peerURLs", "isLearner" and "name". Before, it is the
- * latest file TERM-INDEX.snap, or nothing if the log is complete. Braces are messages of Protocol Buffers:
+ * It reads them from etcd's saved state, and then applies the later committed changes in etcd's log.
+ *
+ * Since etcd 3.6, the saved state is the bucket "members" of the database. It maps each hexadecimal
+ * id to a JSON object with "peerURLs", "isLearner" and "name".
+ *
+ * Before 3.6, it is the latest file TERM-INDEX.snap. If the log is complete, there may be none. The
+ * file consists of nested protobuf messages, shown here as braces with their field numbers:
  *
  *     {1 CRC-32C of field 2, 2 {1 JSON of the v2 store}}
  *
- * The JSON is a tree of "Children" below "Root". /0/members/ID/raftAttributes and .../attributes have the same JSON as above in
- * their "Value", and the keys of users are below /1.
+ * That JSON is a tree of "Children" below "Root". The nodes /0/members/ID/raftAttributes and
+ * /0/members/ID/attributes have a member's JSON, as above, in their "Value". The keys that clients
+ * have written are below /1.
  */
 #ifndef DECREE_CMD_ETCD_VIEW_H
 #define DECREE_CMD_ETCD_VIEW_H

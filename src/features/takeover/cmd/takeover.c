@@ -17,7 +17,8 @@
 #include "takeover_inside.h"
 
 #define SECOND_NS UINT64_C(1000000000)
-/* If no other member was heard for this time, takeover_decide() gets is_alone_for_long. */
+/* After this time without word from any other member, takeover_decide() is called with
+ * is_alone_for_long set. */
 #define ALONE_NS (10 * SECOND_NS)
 /* An unchanged reason for waiting is logged again after this time. */
 #define REMINDER_NS (30 * SECOND_NS)
@@ -254,9 +255,10 @@ static int follow_successor(struct takeover *takeover, const struct roster *rost
 
 /* ---- the steps ---- */
 
-/* Sets up TLS for the peer port. Without --listen-peer-urls, the port listens on the address in
- * etcd's folder. serve_security.c has not seen that, so this checks whether it is a loopback
- * address. It logs no warnings, because the member's start warns of the same settings. */
+/* Sets up TLS for the peer port. The setup depends on whether that port listens only on a
+ * loopback address. serve_security.c knows that for --listen-peer-urls. Without that flag, the
+ * address comes from etcd's folder, so it is checked here. No warnings are logged, because the
+ * member's start gives the same ones later. */
 static int takeover_open_tls(struct takeover *takeover)
 {
     const struct takeover_view *view = &takeover->members.view;
@@ -269,8 +271,9 @@ static int takeover_open_tls(struct takeover *takeover)
     return serve_tls_open(&takeover->tls, &tls, NULL, takeover->sentence);
 }
 
-/* Opens the port for the other members. That comes before etcd's database is converted, which may
- * take minutes, because they must know meanwhile that this member will come. */
+/* Opens the port for the other members. This is done before etcd's database is converted,
+ * because that may take minutes. Meanwhile the others must be able to learn that this member is
+ * on its way. */
 static int open_peers(struct takeover *takeover)
 {
     const struct serve_options *options = takeover->options;
@@ -406,8 +409,9 @@ static int lock_home(struct takeover *takeover)
                          strerror(-result));
 }
 
-/* Unlocks member/decree. After an error it also deletes that folder, unless the other members may
- * rely on the store in it. If the takeover's file could not be read, that is unknown, so the folder
+/* Unlocks the folder member/decree. After an error it also deletes the folder, but only if this
+ * member's role is known to be still undecided. Otherwise the other members may rely on the
+ * store in it. If the takeover's file could not be read, the role is unknown, so the folder
  * stays. */
 static void leave_home(const struct takeover *takeover, int error)
 {

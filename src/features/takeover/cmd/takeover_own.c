@@ -21,8 +21,9 @@ int takeover_refuse(const struct takeover *takeover, struct start_refusal refusa
 
 /* ---- this member's claim ---- */
 
-/* Makes this member the only one of its cluster. No other member knows its name and address then,
- * so the command line may override those in etcd's folder. */
+/* Makes this member the only one of its cluster. Its name and address come from etcd's folder,
+ * unless the command line sets them. They are free to change, because no other member relies on
+ * them. */
 static void make_alone(struct takeover *takeover)
 {
     const struct serve_options *options = takeover->options;
@@ -133,8 +134,9 @@ void takeover_remove_annex(const struct takeover *takeover)
         takeover_remove(takeover, base_annex_names[i]);
 }
 
-/* Writes the store that was converted from this member's etcd database to the disk. It fails first
- * if takeover_decide() refuses this member's claim by itself. */
+/* Writes the store that was converted from this member's etcd database to the disk. Before that,
+ * it runs takeover_decide() on this member's claim alone, and fails if that already refuses the
+ * takeover. */
 static int write_own_base(struct takeover *takeover, struct base_file *file, struct kv *kv,
                           const struct etcd_snapshot *snapshot)
 {
@@ -210,8 +212,9 @@ int takeover_convert(struct takeover *takeover)
     return error;
 }
 
-/* The record of an earlier start is used again, unless etcd has run since then. An I/O error ends the start, because a
- * record that cannot be read now may still be valid. */
+/* Reads the record of an earlier start. It begins a new one if the record is missing or damaged,
+ * or if etcd has run since then. An I/O error fails the start instead, because the record may be
+ * valid, and must not be replaced. */
 int takeover_resume(struct takeover *takeover)
 {
     struct takeover_record *record = &takeover->record;

@@ -37,7 +37,8 @@ struct takeover_peer {
     http1_client_done *on_answer;  /* receives the answer to that call */
     uint64_t heard_ms;             /* when its claim last came; 0: it has no claim */
     unsigned url;                  /* which of its URLs is called */
-    /* `telling` is the value of own->ready that is on its way to the peer, and `told` the one that the peer has. */
+    /* These are values of this member's claim.ready. `telling` is being sent to the peer, and
+     * `told` is the last one that the peer has received. */
     uint64_t telling, told;
     char reason[REASON_BYTES];
     struct takeover_claim claim;
@@ -149,8 +150,9 @@ static void answer_claim(struct http_call *call)
     const char *ignored;
     struct takeover_peer *peer;
 
-    /* A member accepts another's claim only if it can answer with its own. Otherwise it might
-     * refuse the takeover and exit, and the caller would never learn why. */
+    /* Until this member has a claim of its own to answer with, it does not accept the caller's.
+     * Otherwise the caller's claim might make it refuse the takeover and exit. The caller would
+     * never get this member's claim, and so never learn the reason. */
     if (!has_claim(peers)) {
         answer_roster(call);
         return;
@@ -512,7 +514,8 @@ int takeover_peers_leave(struct takeover_peers *peers, char *sentence)
     return sentence_explain(sentence, DECREE_NOMEM);
 }
 
-/* The timer is restarted, so that the others get this member's new claim at once. */
+/* Ends the thread that has answered the other members. It then restarts the timer, so that they
+ * get this member's new claim at once. */
 void takeover_peers_return(struct takeover_peers *peers)
 {
     if (peers == NULL || !peers->is_away)

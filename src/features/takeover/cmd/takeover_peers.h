@@ -44,9 +44,10 @@ int takeover_peers_open(struct takeover_peers **ret_peers,
  */
 void takeover_peers_close(struct takeover_peers *peers);
 
-/* Between these two calls, a thread answers the other members, so that the owner can do long work.
- * Of options.own, the thread reads only the ids, and the owner calls no other function of this file
- * meanwhile. NULL is fine for both. If takeover_peers_leave() fails with NOMEM, no thread runs. */
+/* Between these two calls, a thread answers the other members, so that the owner can do long
+ * work. Meanwhile the owner must call no other function of this file. The thread reads only the
+ * ids of options.own, so the owner may change its other fields. `peers` may be NULL. If
+ * takeover_peers_leave() fails with NOMEM, no thread runs. */
 int takeover_peers_leave(struct takeover_peers *peers, char *sentence);
 void takeover_peers_return(struct takeover_peers *peers);
 

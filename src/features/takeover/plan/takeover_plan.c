@@ -92,7 +92,8 @@ static const struct takeover_claim *claim_of(struct hearing hearing, uint64_t id
     return NULL;
 }
 
-/* Returns true if any claim lists the member as lost, so the operator need only tell one member. */
+/* Returns true if any claim lists the member as lost. One claim is enough, so that the operator
+ * need not report the loss to every member. */
 static bool is_lost(struct hearing hearing, uint64_t id)
 {
     for (uint32_t i = 0; i < hearing.count; i++)
@@ -110,8 +111,9 @@ static bool drops_writes(struct hearing hearing)
     return false;
 }
 
-/* Returns true if `one` has the later database. Revisions and Raft indexes rise together. They only disagree between
- * folders that were restored from different snapshots. */
+/* Returns true if `one` has the later database. It compares the revisions first, and then the
+ * Raft indexes. Both normally give the same order. They can disagree only if the folders were
+ * restored from different snapshots. */
 static bool is_later(const struct takeover_claim *one, const struct takeover_claim *other)
 {
     const uint64_t pairs[][2] = {{one->revision, other->revision},
@@ -166,9 +168,10 @@ static void count_voters(struct hearing hearing, const struct takeover_view *vie
     }
 }
 
-/* Returns the last index of the member's Raft log that may hold a write which the source lacks. If
- * that log ends in a term before source->covered_term, its further entries were overruled, so the
- * result is 0. */
+/* Returns the last index of this member's Raft log that may hold a write which `source` lacks.
+ * That is normally the end of the log. It is 0 if the log ends in an earlier term than
+ * source->covered_term, because a later leader has then replaced any entries that `source`
+ * lacks. */
 static uint64_t live_end(const struct takeover_claim *claim, const struct takeover_claim *source)
 {
     return claim->last_term < source->covered_term ? 0 : claim->last_index;

@@ -1,19 +1,23 @@
 /* SPDX-License-Identifier: MIT */
-/* takeover_plan.h -- decides how the folders of a stopped etcd cluster become one cluster of decree. These functions are pure. A
- * BASE is a store with which a cluster begins. A CLAIM describes one member's etcd folder to the others.
+/* takeover_plan.h -- decides how the folders of a stopped etcd cluster become one cluster of decree. These functions are pure.
  *
- *     each member     turns its own database into a base (server/snapshot_file.h), and sends a claim about it to the others
- *     all voters      have sent theirs: the latest database is the source, and its voters are the founders
- *     each founder    gets the source's base, unless its own is the same; keeps it; and says so in its claim
- *     all founders    have said so: they start, like members that were restored from one snapshot
+ * A BASE is a store with which a cluster begins. A CLAIM describes one member's etcd folder to the others. The steps are:
  *
- * The plan follows from the claims alone, so members need no leader, may start in any order, and may crash at any step. Members
- * that have heard different claims may have different plans for a while. But a member founds only one cluster, and each cluster
- * has all voters of etcd as its founders, lost ones too. So at most one of them can ever decide something.
+ *  1. Each member turns its own database into a base (server/snapshot_file.h), and sends its claim to the others.
+ *  2. When all voters have sent their claims, the one with the latest database is the SOURCE. The voters that it lists are
+ *     the founders.
+ *  3. Each founder fetches the source's base, unless its own is the same. It stores that base, and says so in its claim.
+ *  4. When all founders have said so, they start, like members that were restored from one snapshot.
  *
- * No file proves that etcd has stopped cleanly, and after a crash the commit index may be too low. So any write that a majority
- * of the logs have may have been acknowledged. The plan refuses if the source lacks one of these. A lost member counts as having
- * all entries in its log, so the others find each write that it may have acknowledged, as long as they are a majority.
+ * The plan follows from the claims alone. So members need no leader, may start in any order, and may crash at any step. Members
+ * that have heard different claims may have different plans for a while, and each plan describes a different cluster. But
+ * each of these clusters has all voters of etcd as its founders, lost ones too, and a member founds only one cluster. So at
+ * most one of the clusters can ever get a quorum.
+ *
+ * The plan must not lose a write that etcd has acknowledged. etcd's commit index does not show these writes, because it may be
+ * too low after a crash, and no file proves a clean stop. So any write that is in the logs of a majority counts as
+ * acknowledged, and the takeover is refused if the source lacks one. A lost member is assumed to have had every entry. As
+ * long as the remaining members are a majority, no acknowledged write is then overlooked.
  *
  * CLAIM. Numbers are varints. The fields are those of the struct, in its order.
  *
@@ -59,8 +63,8 @@ struct takeover_claim {
     bool drops_writes; /* the operator accepts the loss of missing writes */
     uint8_t sum[TAKEOVER_SUM_BYTES]; /* the SHA-256 of the store made from the database */
     uint64_t base_bytes;
-    /* Once the member has stored the agreed store, this is that plan's takeover_plan.digest.
-     * Before, it is 0. */
+    /* This is 0 until the member has the agreed base on its disk. Then it is the
+     * takeover_plan.digest of the plan that chose this base. */
     uint64_t ready;
     uint32_t lost_count;
     uint64_t lost[DECREE_MEMBERS_MAX]; /* the operator says that these members will not come */
@@ -88,10 +92,14 @@ struct takeover_plan { /* borrows from the claims */
     struct start_refusal refusal;
 };
 
-/* Decides this member's next step from the claims. claims[0] is this member's, and the rest has at
- * most one of each other member of the same cluster. is_alone_for_long says that no other member
- * has been heard for some time. A folder that surely lacks writes is then refused, unless it
- * already has an agreed store. Returns 0, or the error of the refusal. */
+/* Decides this member's next step from the claims. Returns 0, or the error of a refusal.
+ * claims[0] is this member's. The rest has at most one claim of each other member of the same
+ * cluster.
+ *
+ * is_alone_for_long says that no other member has been heard for some time. If this member's
+ * database lacks committed writes, the takeover is then refused instead of waiting longer. That
+ * does not apply if the member already has the agreed base, or if the operator accepts the loss.
+ */
 int takeover_decide(const struct takeover_claim *const *claims, uint32_t count,
                     bool is_alone_for_long, struct takeover_plan *ret_plan);
 

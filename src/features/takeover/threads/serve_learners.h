@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* serve_learners.h -- adds the learners of an etcd to the cluster that has taken it over. Founders are always voters, so this
- * takes a change of members for each. Every founder requests these changes in its first run, and
- * the cluster refuses the duplicates. */
+/* serve_learners.h -- after a takeover of an etcd cluster, adds etcd's learners to the new
+ * cluster. They cannot be founders, because founders are always voters. So each learner is added
+ * by a change of members. Every founder requests these changes in its first run, and the cluster
+ * refuses the duplicates. */
 #ifndef DECREE_SERVER_SERVE_LEARNERS_H
 #define DECREE_SERVER_SERVE_LEARNERS_H
 
