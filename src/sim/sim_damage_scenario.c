@@ -2,9 +2,11 @@
 /* sim_damage_scenario.c -- a scenario that damages records in the nodes' journals, in another
  * combination for each seed.
  *
- * Bit record * nodes + (node - 1) of the seed damages that record at that node. So the seeds below
- * 2 ^ (records * nodes) are all subsets. Record 0 is the vote for a register; the others are votes in the log,
- * from the last slot downwards. All nodes stop at once, so the disks have the only copies.
+ * Each bit of the seed stands for one record at one node: the bit's number is record * nodes +
+ * (node - 1). So the seeds below 2 ^ (records * nodes) cover all combinations.
+ *
+ * Record 0 is the vote for a register. The other records are votes in the log, from the last
+ * slot downwards. All nodes stop at once, so no copy of a record survives in memory.
  */
 #include <assert.h>
 #include <string.h>

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_give_way_scenario.c -- scenarios in which heartbeats pass a link, but commands do not. A
- * leader must give up the lead if that helps, and only then. */
+/* sim_give_way_scenario.c -- scenarios with links that carry heartbeats, but lose the larger
+ * packets with commands. A leader must give up the lead if another leader would do better, and
+ * only then. */
 #include "sim_scenario_inside.h"
 
 #define NODE(id) (1u << (id))
@@ -9,7 +10,8 @@
 
 enum direction { SENT = 1, RECEIVED };
 
-/* Odd seeds have three nodes, and even ones five. No roster is needed, as in the library. */
+/* Odd seeds have three nodes, and even ones five. There is no roster, since giving up the lead
+ * must also work without one. */
 void scenario_prepare_small_packets(struct sim_options *options)
 {
     options->nodes = options->seed % 2 == 1 ? 3 : 5;
@@ -87,8 +89,9 @@ static void expect_writes(struct sim_run *run, const char *when)
     sim_run_expect(run, run->workload.clients[2].completed >= completed + 10, "writes %s", when);
 }
 
-/* Makes the leader's links lose large packets, and expects that it gives up the lead. All clients
- * use one follower, so no second member has a command of its own that is stuck. */
+/* Makes the leader's links lose large packets, and expects that it gives up the lead. All
+ * clients use the same follower, so this must work even if only one member has commands that are
+ * stuck. */
 static void script_leader_loses_large(struct sim_run *run, enum direction direction)
 {
     unsigned leader = script_start(run);
@@ -125,8 +128,8 @@ void scenario_script_first_sends_small(struct sim_run *run)
     limit_packets(run, 1, SENT, PACKET_BYTES_MAX);
     sim_run_for(run, 2 * SIM_SECOND);
     pin_both(run, 1, 2);
-    sim_run_for(run,
-                RESUME_NS + 4 * run->options.election); /* the last site may pass the lead on */
+    /* The new leader may pass the lead on once more. */
+    sim_run_for(run, RESUME_NS + 4 * run->options.election);
     expect_writes(run, "at the second site");
     expect_no_election(run, 120 * SIM_SECOND, "while the commands of the first site are stuck");
     limit_packets(run, 1, SENT, 0);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_lead_scenario.c -- scenarios with two sites and a third voter. Node 1 should lead, and node 3
- * only if no other can. */
+/* sim_lead_scenario.c -- scenarios about preferred leaders. Nodes 1 and 2 are at the two main
+ * sites, and node 3 is a third voter. Node 1 should lead. Node 3 should lead only if no other
+ * node can. */
 #include "sim_scenario_inside.h"
 
 #define NODE(id) (1u << (id))

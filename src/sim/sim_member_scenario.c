@@ -240,9 +240,9 @@ static void script_expect_repair(struct sim_run *run, struct sim_node *node, uns
     sim_run_expect(run, run->cluster.counts.repairs == 1, "that the next start repairs the node");
 }
 
-/* Node 3 returns on an old copy of its disk. The seed selects whether the node has restarted since
- * the copy was made, whether the peers restart, and how often it starts on the copy while they are
- * frozen. */
+/* Node 3 returns on an old copy of its disk. The seed selects three things: whether node 3 has
+ * restarted since the copy was made, whether its peers restart, and how often node 3 starts on
+ * the copy while its peers are frozen. */
 void scenario_script_old_folder(struct sim_run *run)
 {
     struct sim_node *nodes = run->cluster.nodes, *node = &nodes[3];
@@ -266,8 +266,9 @@ void scenario_script_old_folder(struct sim_run *run)
     script_expect_repair(run, node, FIRST_THREE);
 }
 
-/* Node 3 returns on an old copy of its disk. Node 1 was down while node 3 went on after the copy,
- * and is the first to answer it. */
+/* Node 3 returns on an old copy of its disk. The first peer that answers it is node 1, which
+ * cannot expose the copy, because it has been down since before the copy was made. Node 2 can,
+ * but answers later. */
 void scenario_script_late_witness(struct sim_run *run)
 {
     struct sim_node *nodes = run->cluster.nodes, *node = &nodes[3];
@@ -297,8 +298,9 @@ void scenario_prepare_no_witness(struct sim_options *options)
     options->clients = 10;
 }
 
-/* An old copy of a node's disk reaches only one follower, which has never seen the node's later
- * start, and which forwards its requests. */
+/* A node returns on an old copy of its disk, and can reach only one follower. That follower has
+ * not seen the node's later start, so it cannot expose the copy, and forwards the node's
+ * requests to the leader. */
 void scenario_script_no_witness(struct sim_run *run)
 {
     struct sim_cluster *cluster = &run->cluster;
@@ -325,8 +327,8 @@ void scenario_script_no_witness(struct sim_run *run)
 
 /* ---- members that leave, come late or differ ---- */
 
-/* Prepares five nodes with slow syncs. The leader's promise to itself then takes so long that a
- * follower with an earlier timer would win. */
+/* Prepares five nodes with slow syncs. If the leader has to begin a new ballot, syncing its own
+ * promise then takes so long that a follower whose timer fires early could take the lead. */
 void scenario_prepare_follower_removed(struct sim_options *options)
 {
     scenario_prepare_roster(options);
@@ -411,7 +413,8 @@ void scenario_script_late_founder(struct sim_run *run)
     sim_run_expect(run, cluster->transfers > 0, "that node 3 loads a checkpoint");
 }
 
-/* Node 4 joins before any journal is cut, so it loads no checkpoint. It never hears node 3. */
+/* Node 4 joins while node 3 is down, and must write checkpoints although it has never heard from
+ * node 3. It joins before any journal is shortened, so it loads no peer's checkpoint. */
 void scenario_script_unheard_member(struct sim_run *run)
 {
     struct roster_change change;
@@ -484,8 +487,8 @@ void scenario_script_all_others_replaced(struct sim_run *run)
     script_serve(run, NODE(3) | NODE(4) | NODE(5));
 }
 
-/* Node 3 hears of no change of members. By its old roster it has a quorum with node 2, beside the
- * quorum of the new members. */
+/* Node 3 misses a change of members. According to its old roster, it forms a quorum with node 2.
+ * At the same time, the three new members form a quorum of the new roster. */
 void scenario_script_stale_roster(struct sim_run *run)
 {
     unsigned stayed = NODE(2) | NODE(3), added = NODE(4) | NODE(5) | NODE(6);

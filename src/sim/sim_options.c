@@ -2,8 +2,8 @@
 /* sim_options.c -- draws a run's options from its seed, and parses their values on the command
  * line.
  *
- * Counts are drawn small on purpose: a log of 16 slots in memory is full at once and forces peers
- * to read the journal.
+ * Limits are drawn small on purpose, so that a short run reaches them. For example, a log with
+ * 16 slots in memory is full at once, so a lagging peer must be served from the journal.
  */
 #include "sim_options.h"
 
@@ -260,8 +260,8 @@ static void choose_registers(struct sim_options *options, struct prng *prng)
     options->keep_versions = prng_below(prng, 3) == 0 ? kept : 0;
 }
 
-/* Draws the options for checkpoints. Two of three runs have them, mostly so early that a lagging
- * member cannot get its slots from a journal. */
+/* Draws the options for checkpoints. Two of three runs have checkpoints. In most of those they
+ * come so often that the journals no longer have the slots that a lagging member needs. */
 static void choose_checkpoints(struct sim_options *options, struct prng *prng)
 {
     if (prng_below(prng, 3) == 0)
@@ -315,9 +315,9 @@ static void choose_memory(struct sim_options *options, uint64_t seed)
     options->vote_bytes_max = prng_below(&prng, 4) == 0 ? random_magnitude(&prng, 256, 65536) : 0;
 }
 
-/* Draws whether nodes have unequal settings, and whether a founder starts late. The latter excludes
- * wipes, because a wiped member and a founder that has never started would look like a new
- * cluster. */
+/* Draws whether nodes have unequal settings, and whether a founder starts late. No founder
+ * starts late in a run that wipes disks, because a wiped member and a founder that has never
+ * started could together pass for a new cluster. */
 static void choose_differences(struct sim_options *options)
 {
     struct prng prng;
@@ -377,8 +377,9 @@ void sim_options_calm_etcd(struct sim_options *ret_options, uint64_t seed)
     ret_options->clients = ret_options->watchers = ret_options->sessions = 2;
 }
 
-/* Switches most faults of the cluster off. With the usual half of all faults on, a cluster often
- * has no leader, but the races in etcd's services need a busy one. */
+/* Switches most faults of the cluster off. An ordinary seed has half of all faults on, and its
+ * cluster often has no leader. But the races in etcd's services occur only in a cluster that is
+ * busy serving clients. */
 static void spare_cluster(struct sim_options *options)
 {
     options->crash = options->power = options->leader_loss = options->promise_crash = 0;
@@ -387,9 +388,10 @@ static void spare_cluster(struct sim_options *options)
     options->change = options->wipe = options->damage = options->old_copy = 0;
 }
 
-/* Draws the options of the store. A real server has slab files, streams its state, and reuses
- * journal files, so most seeds do too. The others are like a member of an earlier release. Small
- * leaves give an index of several levels with less than a hundred keys. */
+/* Draws the options of the store. Most seeds behave like a real server, which has slab files,
+ * streams its state, and reuses journal files. The other seeds behave like a member of an
+ * earlier release. The leaves of the index are mostly small, so that even a few dozen keys need
+ * an index of several levels. */
 static void choose_store(struct sim_options *options)
 {
     struct prng prng;
@@ -427,9 +429,9 @@ static void choose_operator(struct sim_options *options)
     options->auto_join = prng_below(&prng, options->recover != 0 ? 2 : 8) == 0;
 }
 
-/* A seed stresses leases, watches, or both. Leases count seconds, so some faults last that long,
- * and heartbeats are rarer than in other runs. Checkpoints come early, because few commands fill
- * the journals. */
+/* Each seed stresses leases, watches, or both. The time of a lease is in whole seconds, so some
+ * faults last for seconds here, and heartbeats are rarer than in other runs. A run has few
+ * commands, so checkpoints are set to come early. */
 void sim_options_draw_etcd(struct sim_options *options, uint64_t seed)
 {
     static const uint64_t lease_seconds[] = {1, 1, 1, 2, 2, 3, 4, 5};

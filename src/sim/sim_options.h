@@ -135,12 +135,12 @@ struct sim_options {
     const struct sim_guest *guest;       /* borrowed; may be NULL */
     const struct sim_wire_ops *wire_ops; /* required unless wire is 0 */
     bool etcd;                           /* the run has etcd's services (sim_etcd.h) */
-    /*
-     * The founders use the configured quorums. Otherwise they use majorities if they are fewer than
-     * the nodes.
-     */
+    /* This matters only if there are fewer founders than nodes. If it is set, the founders use
+     * the configured quorums. Otherwise they use majorities. */
     bool founders_have_quorums;
-    bool without_catch_up; /* see struct engine_members_config */
+    /* The nodes do not look for missing register versions by themselves. The lab sets this; see
+     * struct engine_members_config. */
+    bool without_catch_up;
 #define SIM_KNOB_FIELD(name, unit, text) uint64_t name;
     SIM_KNOB_TABLE(SIM_KNOB_FIELD)
 #undef SIM_KNOB_FIELD

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 /* sim_register_scenario.c -- scenarios with load on the registers.
  *
- * killed_in_turn: minorities of the nodes crash or hang, one after another, on a healthy network.
- * Registers have no leader, so no operation at another node may take longer than one retransmission
- * interval.
+ * killed_in_turn: minorities of the nodes crash or hang, one after another, on a healthy
+ * network. Registers have no leader, so no operation at another node may take longer than one
+ * retransmission interval.
  *
- * busy_disk: the disk of each node in turn is stuck while the log and the registers fill its journal
- * alternately. The engine remembers a bounded number of such changes (lsn_map.h). When they are used
- * up, the registers have to wait, and to go on afterwards.
+ * busy_disk: the disk of each node in turn is stuck, while the log and the registers take turns
+ * in appending to its journal. The engine can track only a limited number of switches between
+ * these two writers (lsn_map.h). When that limit is reached, the registers must wait. They must
+ * continue when the disk works again.
  */
 #include "sim_scenario_inside.h"
 
@@ -58,10 +59,8 @@ static bool is_victim(const struct sim_run *run, unsigned round, unsigned id)
     return (id - 1 + nodes - round % nodes) % nodes < victims;
 }
 
-/*
- * Crashes the round's minority, or freezes it in every other round. Its clients turn to the other
- * nodes, whose set is returned.
- */
+/* Crashes the minority of this round. In every second round it freezes the minority instead. The
+ * clients of those nodes move to the other nodes. Returns the set of the other nodes. */
 static unsigned kill_minority(struct sim_run *run, unsigned round)
 {
     unsigned left = sim_cluster_everyone(&run->cluster);

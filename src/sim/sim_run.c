@@ -19,8 +19,8 @@
 /* Each client makes this many operations in a burst. */
 #define RUN_BURST_OPERATIONS 3u
 
-/* A run with a guest machine gets this much more time, because a guest may refuse to save, and the
- * engine asks only once in a second. */
+/* A run with a guest machine gets this much more time. A guest may refuse to save its state, and
+ * the engine then tries again only once a second. */
 #define RUN_GUEST_NS (60 * SIM_SECOND)
 
 void sim_run_for(struct sim_run *run, uint64_t ns)
@@ -169,9 +169,10 @@ static bool run_is_changing(const struct sim_run *run)
     return !roster_is_at_rest(&run->cluster.roster) || admin_waits(&run->faults.admin);
 }
 
-/* Runs the phase with faults, in a run with a roster. Operations come in bursts, so that they last
- * for the whole phase and still compete. Bursts are four times as frequent during changes and
- * repairs. Later phases have a light load. */
+/* Runs the phase with faults, in a run with a roster. The clients' operations come in bursts.
+ * That spreads them over the whole phase, and still lets them compete with each other. Bursts
+ * are four times as frequent during changes of members and repairs. At its end, this function
+ * sets a light load for the later phases. */
 static void run_in_bursts(struct sim_run *run)
 {
     struct sim_options *options = &run->options;
@@ -207,8 +208,8 @@ static uint64_t latest_epoch(const struct sim_run *run)
     return latest;
 }
 
-/* Returns true if all nodes have the members that the options give, in a configuration after this
- * epoch. */
+/* Returns true if all nodes have a configuration that is newer than this epoch, and has the
+ * members that the options give. */
 static bool has_first_members(const struct sim_run *run, uint64_t epoch)
 {
     for (unsigned id = 1; id <= run->cluster.node_count; id++) {
@@ -225,10 +226,13 @@ static bool has_first_members(const struct sim_run *run, uint64_t epoch)
     return true;
 }
 
-/* Restores the quorums of the options, which the next phases rely on. It heals all nodes, and
- * repeats the request until all have these quorums. It asks the leader, because another node's
- * command could wait long if the log has room for only a few slots. The configuration must be a new
- * one, so that earlier requests have no effect any more. */
+/* Heals all nodes, and restores the members and quorums that the options give, because the next
+ * phases rely on them. It repeats the request until all nodes have that configuration.
+ *
+ * It asks the leader, because another node's command could wait long if the log has room for
+ * only a few slots. It insists on a new epoch even if the members are right already, so that
+ * earlier requests can no longer take effect.
+ */
 static void run_restore_members(struct sim_run *run)
 {
     uint64_t until_ns = run->world.now_ns + run_limit(run);
@@ -251,9 +255,9 @@ static void run_restore_members(struct sim_run *run)
     }
 }
 
-/* Returns the time limit of a phase, extended for copying the registers to other members. That
- * takes a round trip for each page, and some seeds have pages of a few bytes. The extension is
- * bounded, so a copy that always begins again still fails. */
+/* Returns the time limit of a phase, plus the time for copying `pages` pages of registers to
+ * other members. Each page takes a round trip, and with some seeds a page has only a few bytes.
+ * The extra time has an upper bound, so that a copy that restarts for ever still fails the run. */
 static uint64_t run_limit_with_copy(const struct sim_run *run, uint64_t pages)
 {
     uint64_t copy_ns = pages * 2 * (run->options.delay + run->options.delay_spread);
@@ -263,8 +267,8 @@ static uint64_t run_limit_with_copy(const struct sim_run *run, uint64_t pages)
 }
 
 /* Takes a step towards a healthy cluster in which all nodes vote, and returns true when that is
- * reached. Wrong states are repaired first, because the quorums of the options may allow no
- * repair. */
+ * reached. Nodes with a wrong state are repaired before the quorums of the options are restored,
+ * because those quorums may make a repair impossible. */
 static bool run_is_restored(struct sim_run *run, const char **ret_expected)
 {
     *ret_expected = "all nodes have the same state";

@@ -35,12 +35,13 @@ struct sim_result {
     uint64_t slots, leaders; /* These count the log's decided slots, and its changes of leader. */
     /* These count the registers' versions that were seen, and their ballots. */
     uint64_t versions, ballots;
-    /* These count the batches ("runs") in which several versions of a register are proposed
-     * together; see check_proposals.h. */
+    /* A "run" is a batch of a register's versions that are proposed together. `runs` counts
+     * those with a node's own values. runs_completed counts those in which a node, after phase
+     * 1, proposes the values of another node. */
     uint64_t runs, runs_completed;
     struct sim_member_counts members;
-    /* The first two are measured by the registers' clients (register_clients.h). A scenario
-     * compares them with retry_ns, the retransmission interval. */
+    /* longest_wait_ns and longest_gap_ns are copied from the registers' clients; see
+     * register_clients.h. A scenario compares them with retry_ns, the retransmission interval. */
     uint64_t longest_wait_ns, longest_gap_ns, retry_ns;
 };
 

@@ -26,8 +26,8 @@ struct broadcast_checks {
     struct message_table sums;
     /* The checker fifo keeps here the last delivered message, by node and origin. */
     struct message_name last[SIM_NODES_MAX + 1][DECREE_MEMBERS_MAX + 1];
-    /* The checker uniform_agreement keeps here the life in which each node delivered each message.
-     * Under node 0, it has 1 if any node did. */
+    /* The checker uniform_agreement records here, for each node and message, the node's value of
+     * `lives` at the delivery. The entry for node 0 is 1 if any node has delivered the message. */
     struct message_table delivered;
     struct message_name *anywhere; /* lists each message that any node has delivered */
     size_t anywhere_count, anywhere_room;
@@ -38,8 +38,9 @@ void broadcast_checks_release(struct broadcast_checks *checks);
 /* Call this when a node starts. It will deliver all messages again. */
 void broadcast_checks_on_boot(struct broadcast_checks *checks, unsigned node);
 
-/* Checks that all nodes deliver the same messages in the same order, from the first message on
- * after each start. The first node that delivers an nth message fixes it for all. */
+/* Checks that all nodes deliver the same messages in the same order. After a restart, a node
+ * must begin again with the first message. The first node to reach a position in the order
+ * defines which message belongs there. */
 void total_order_on_deliver(struct broadcast_checks *checks, uint64_t now_ns, unsigned node,
                             const struct message_name *name);
 
@@ -54,8 +55,9 @@ void no_creation_on_broadcast(struct broadcast_checks *checks, uint64_t now_ns,
 void no_creation_on_deliver(struct broadcast_checks *checks, uint64_t now_ns, unsigned node,
                             const struct message_name *name, const uint8_t *bytes, uint32_t size);
 
-/* Checks that the node has delivered all earlier messages from the same start of this message's
- * origin, and none from a later start. */
+/* Checks that the node delivers the messages of each origin in order. The node must already have
+ * delivered all earlier messages of the origin's same incarnation, and no message of a later
+ * incarnation. */
 void fifo_on_deliver(struct broadcast_checks *checks, uint64_t now_ns, unsigned node,
                      const struct message_name *name);
 

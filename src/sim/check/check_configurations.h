@@ -33,8 +33,8 @@ void configurations_release(struct configurations *checker);
 void configurations_on_vote(struct configurations *checker, decree_node_id member,
                             struct decree_ballot ballot, decree_slot slot);
 
-/* Checks the votes of a decided slot. Returns true if this is the first decision of the slot, and
- * it begins a configuration. */
+/* Checks that a quorum has voted in a decided slot. Returns true if the slot's command begins a
+ * new configuration. A slot that was reported before is ignored, and the result is false. */
 bool configurations_on_decision(struct configurations *checker, uint64_t now_ns, decree_slot slot,
                                 const struct decree_command *command);
 

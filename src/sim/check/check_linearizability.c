@@ -2,14 +2,18 @@
 /* check_linearizability.c -- searches for a valid order of one key's operations, without
  * backtracking.
  *
- * Each value is written once. So a write that does not depend on the value before it begins a chain whose
- * order is fixed: the reads of its value, the swap that has seen it, the reads of that swap's value, and so
- * on. Nothing else can come between them. An operation may come next if it was called before all others
- * that are still to come have returned. If a whole chain may come next, it does no harm there: nothing
- * later depends on its last value, and the others have fewer operations to wait for.
+ * Each value is written only once, so the operations form chains. A chain begins with a write
+ * that does not depend on the previous value. Then come the reads of its value, the swap that
+ * has seen that value, the reads of the swap's value, and so on. The order within a chain is
+ * fixed, and no other operation can come between its links.
  *
- * A write whose outcome is unknown and whose value nobody saw is left out: if it took effect, the
- * next operation did not read it, and so the history is the same as if it had not.
+ * An operation may come next in the order if it was called before any remaining operation
+ * returned. The search takes any chain whose operations may all come next. That choice is never
+ * wrong: no remaining operation depends on the chain's last value, and the remaining operations
+ * then have fewer others to wait for.
+ *
+ * A write is left out if its outcome is unknown and nobody saw its value. Even if it took
+ * effect, no operation read it, so the history looks the same without it.
  */
 #include "check_linearizability.h"
 
@@ -43,8 +47,8 @@ static bool search_may_take(const struct search *search, uint64_t left, size_t i
 }
 
 /* Returns the index of the next operation that has seen the value, or search->count if there is
- * none. Reads come before a swap. Among reads the first one called is chosen, because it waits for
- * the fewest others. */
+ * none. Reads come before a swap. Of several reads, the one that was called first is chosen,
+ * because the fewest other operations must precede it. */
 static size_t search_next_in_chain(const struct search *search, uint64_t left, uint64_t value)
 {
     size_t next = search->count;
@@ -63,9 +67,9 @@ static size_t search_next_in_chain(const struct search *search, uint64_t left, u
     return next;
 }
 
-/* Appends to the order all operations that depend on this value, directly or through swaps. If one
- * of them may not come next, it appends none and returns false. `left` has the operations that are
- * still to come. */
+/* Appends to the order all operations that depend on this value, directly or through swaps. If
+ * the times of the calls forbid that, it appends none and returns false. `left` has a bit for
+ * each operation that is not in the order yet. */
 static bool search_take_chain(struct search *search, uint64_t left, uint64_t value)
 {
     size_t next;
@@ -150,10 +154,8 @@ static int operation_print(char *text, size_t size, const struct sim_operation *
     return used;
 }
 
-/*
- * Finds the shortest prefix of the history, by time of return, that has no valid order. Its last
- * operation is the one to report.
- */
+/* Fills ret_bad with the completed operations, sorted by their time of return, and returns their
+ * number. The caller then looks for the shortest prefix that has no valid order. */
 static size_t shortest_bad(const struct sim_operation *const *operations, size_t count,
                            const struct sim_operation **ret_bad)
 {

@@ -66,16 +66,16 @@ void apply_order_on_apply(struct apply_order *order, uint64_t now_ns, unsigned n
 
 struct exactly_once {
     struct verdict *verdict;
-    /* This finds a slot by its command's name, and by <0, 0, operation>. */
+    /* The slot of each decided command. A command has two entries: one under its own name
+     * (origin, incarnation, sequence), and one under (0, 0, the number of the client's
+     * operation). */
     struct message_table slots;
 };
 
 void exactly_once_release(struct exactly_once *once);
 
-/*
- * Call this when a command other than a no-op is decided. `operation` is the client's number inside
- * it, from 1.
- */
+/* Call this when a command other than a no-op is decided. `operation` is the number of the
+ * client's operation that the command carries. These numbers begin at 1. */
 void exactly_once_on_decision(struct exactly_once *once, uint64_t now_ns, unsigned node,
                               decree_slot slot, const struct decree_command *command,
                               uint64_t operation);
@@ -129,8 +129,8 @@ struct ballots {
 
 void ballots_init(struct ballots *ballots, struct verdict *verdict);
 
-/* Call this when the node begins to run a new member. Until then, its member has the node's number
- * as its id. */
+/* Call this when the node begins to run a new member. Before the first call, the checker assumes
+ * that the member's id is the node's number. */
 void ballots_on_member(struct ballots *ballots, unsigned node, decree_node_id member);
 
 /* Call this when the node has finished phase 1, and leads in this ballot. */

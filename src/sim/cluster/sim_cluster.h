@@ -63,20 +63,21 @@ struct sim_node {
     /* These are the versions of the state machine that the node's present program supports. A guest
      * (sim_guest.h) sets them when the node starts. */
     struct engine_versions versions;
-    /* The node's program lacks a version that the cluster may have agreed to. */
+    /* The node's program is too old for a version that the cluster may have agreed to. So the
+     * node is allowed to end, or to refuse its start, for that reason. */
     bool may_be_unfit;
     struct sim_machine machine;
     struct sim_state history; /* This is the state that the machine saves. */
-    /* If the start has found damage and opened a second engine, the first one had replayed up to
-     * this slot. */
+    /* After damage in the journal, a start opens a second engine. This is the last slot that the
+     * first engine had replayed. */
     decree_slot replayed;
     struct sim_tally tally;
     struct prng prng;
     uint64_t turn_at_ns; /* the time of the next turn; UINT64_MAX: none is due */
-    /* These are the times of the scheduled events for turns, the earliest last. */
+    /* The times for which a turn of this node is scheduled. The last entry is the earliest. */
     uint64_t turn_events[SIM_TURN_EVENTS_MAX];
     unsigned turn_event_count;
-    /* This counts the turns in a row after which the next one was due at once. */
+    /* This counts how many turns in a row have asked for another turn without any delay. */
     unsigned restless_turns;
     /* This multiplies the node's heartbeat and election timeout, unless it is 0. */
     unsigned slowness;
@@ -107,12 +108,11 @@ struct sim_watch {
 struct sim_observer {
     void *context;
     void (*on_trace)(void *context, struct sim_node *node, const struct decree_trace *trace);
-    /* The node appends a record; or restores it, if the node is still down. */
+    /* The node appends a record to its journal. If the node is still down, it is restoring the
+     * record from the journal instead. */
     void (*on_record)(void *context, struct sim_node *node, const struct decree_record *record);
-    /*
-     * Returns true to take the packet in cluster->wire.bytes, which then does not enter the
-     * network.
-     */
+    /* Offers the observer the packet in cluster->wire.bytes. If this returns true, the observer
+     * has taken the packet, and the network does not get it. */
     bool (*takes_packet)(void *context, struct sim_node *node, unsigned to,
                          const struct peer_message *message);
 };
@@ -135,8 +135,8 @@ struct sim_cluster {
     struct broadcasts broadcasts;
     struct proposals proposals;
     uint64_t crashes, checkpoints, transfers, disk_errors, unfit_programs;
-    /* This counts the messages with registers that nodes have sent for changes of members and for
-     * repairs. */
+    /* This counts the messages in which nodes have copied registers to each other, during
+     * changes of members and repairs. */
     uint64_t register_pages;
     struct sim_member_counts counts;
     bool has_spread; /* A node has passed a wrong state to another node in a checkpoint. */
@@ -158,13 +158,11 @@ struct sim_node *sim_cluster_node(struct sim_cluster *cluster, unsigned id);
 /* Returns the number of the node that runs this member; 0: none. */
 unsigned sim_cluster_node_of(const struct sim_cluster *cluster, decree_node_id member);
 
-/* Returns a random node of the set that runs a member; there must be one. */
+/* Returns a random one of those nodes in `set` that run a member. There must be at least one. */
 unsigned sim_cluster_draw_used(const struct sim_cluster *cluster, unsigned set, struct prng *prng);
 
-/*
- * Only sim_cluster.c calls these. They make a node that is down, release it, and pass it a packet
- * that has arrived.
- */
+/* In this order, these initialise a node in the state DOWN, release a node, and pass an arrived
+ * packet to a node. Only sim_cluster.c calls them. */
 void sim_node_init(struct sim_node *node, struct sim_cluster *cluster, unsigned id);
 void sim_node_release(struct sim_node *node);
 void sim_node_receive(struct sim_node *node, unsigned from, const uint8_t *bytes, size_t size);
@@ -207,10 +205,8 @@ void sim_node_hand_over(struct sim_node *node, unsigned to);
 void sim_node_campaign(struct sim_node *node);
 void sim_node_wake(struct sim_node *node);
 
-/*
- * Asks a node to change to these members, and sets their epoch from the configuration that it
- * knows. Does nothing if the node is down or frozen.
- */
+/* Asks a node to change the configuration to `members`. It sets members->epoch to one above the
+ * epoch that the node knows. Does nothing if the node is down or frozen. */
 void sim_node_configure(struct sim_node *node, struct decree_members *members);
 
 /* Asks a node for a change of the roster. The errors are those of sim_node_propose(). */
@@ -220,10 +216,8 @@ int sim_node_change(struct sim_node *node, const struct roster_change *change, u
 /* Returns the node's status, which is all zero if the node is not up. */
 struct decree_status sim_node_status(const struct sim_node *node);
 
-/*
- * Returns the leader's id if all nodes in the set (a bit for each id) are up and follow this one
- * leader, which leads. Otherwise it returns 0.
- */
+/* Returns the number of the leader's node if all nodes in `set` are up and agree on one leader,
+ * which is in the set too. Otherwise it returns 0. `set` has a bit for each node. */
 unsigned sim_cluster_leader(const struct sim_cluster *cluster, unsigned set);
 
 /* Returns the node that leads in the highest ballot, whatever the others think, or 0. */

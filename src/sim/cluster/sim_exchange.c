@@ -10,15 +10,16 @@
 #define HINT_BYTES 8u
 
 struct sim_stream {
-    /* This is the sender's state, or the receiver's, to which the stream is added. */
+    /* The saved state of this stream's own node. A receiver appends the arriving bytes to it. */
     struct byte_buffer state;
-    /* The receiver already has the bytes before `known`, except for the tally (sim_tally.h). */
+    /* `at` is the position in `state`. `known` is the size of the state that the receiver
+     * already has. Of those bytes, only the tally (sim_tally.h) is sent. */
     size_t at, known;
     size_t decisions; /* the receiver's number of decisions at the beginning */
 };
 
-/* Returns the size of the tally (sim_tally.h) in a saved state. It comes first there, and is the
- * only part that changes. */
+/* Returns the size of the tally (sim_tally.h) in a saved state. The tally comes first, and is
+ * the only part that is ever overwritten. The rest only grows. */
 static size_t tally_bytes(const struct sim_node *node)
 {
     return node->cluster->options->compare != 0 ? SIM_TALLY_SAVED_BYTES : 0;

@@ -2,9 +2,9 @@
 /* sim_exchange.h -- sends the state of sim_state.h to a peer as a stream, by implementing
  * machine_exchange.h.
  *
- * That state only grows at its end. So the receiver sends the size of its own state as its hint,
- * and the stream has the rest. All calls work in portions of any size, and make the engine wait now
- * and then.
+ * That state only grows at its end. So the receiver's hint to the sender is the size of the
+ * state that it already has, and the sender sends the rest. The calls handle portions of random
+ * sizes, and make the engine wait now and then.
  */
 #ifndef DECREE_SIM_EXCHANGE_H
 #define DECREE_SIM_EXCHANGE_H

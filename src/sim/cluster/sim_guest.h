@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_guest.h -- plugs a second state machine, the "guest", into each simulated node, with its own
- * requests.
+/* sim_guest.h -- plugs a second state machine, the "guest", into each simulated node. The guest
+ * supplies its own requests.
  *
- * The guest's commands take the place of the padding in those of sim_machine.h. So all checkers of the
- * log still judge the run.
+ * Each command of the guest travels inside a command of sim_machine.h, in place of the padding.
+ * So all checkers of the log still judge the run.
  */
 #ifndef DECREE_SIM_GUEST_H
 #define DECREE_SIM_GUEST_H
@@ -29,7 +29,8 @@ struct sim_guest {
      */
     void (*halt)(void *context, struct sim_node *node);
     uint64_t (*turn)(void *context, struct sim_node *node);
-    /* Returns the machine for the engine, which must pass all calls on to sim_state_machine(). */
+    /* Returns the state machine that the engine will use. That machine must pass all calls on to
+     * sim_state_machine(). */
     struct decree_machine (*machine)(void *context, struct sim_node *node);
     /* Returns the guest machine's functions for streaming its state, which the option --exchange
      * uses. May be NULL. */
@@ -44,10 +45,8 @@ struct sim_guest {
      * stay valid until its outcome.
      */
     const struct byte_buffer *(*request)(void *context, unsigned client, bool is_read);
-    /*
-     * This is called when the client stops waiting. The error is 0, LOST, or CLOSED if no node has
-     * taken the operation.
-     */
+    /* This is called when the client stops waiting for its operation. `error` is 0, LOST or
+     * CLOSED. CLOSED means that no node has accepted the operation. */
     void (*outcome)(void *context, unsigned client, unsigned node, int error, decree_slot slot);
 };
 

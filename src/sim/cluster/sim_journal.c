@@ -267,8 +267,9 @@ void sim_journal_begin(struct sim_journal *journal)
     journal->life++;
 }
 
-/* Draws the limits of the journal's schedule. In half of the starts, checkpoint_bytes acts as a
- * size that the operator has set. In the others it scales the sizes that the journal chooses. */
+/* Draws the limits of the journal's schedule. In half of the starts, checkpoint_bytes fixes when
+ * a checkpoint is due, as an operator's setting would. In the other starts, the journal chooses
+ * by itself, and checkpoint_bytes only scales its thresholds. */
 static struct schedule_limits draw_limits(struct sim_journal *journal)
 {
     uint64_t bytes = journal->checkpoint_bytes;
@@ -287,8 +288,8 @@ static struct schedule_limits draw_limits(struct sim_journal *journal)
         .may_go_back = journal->options->exchange != 0};
 }
 
-/* Reads the file "members", and reports it to the owner. A job that failed or was cut off may have
- * replaced the file. */
+/* Reads the file "members", and reports its contents to the owner. This is needed after a write
+ * of that file has failed or was cut off, because the write may still have replaced the file. */
 static void read_members(struct sim_journal *journal, const char *directory)
 {
     struct decree_value *contents = NULL;
@@ -345,8 +346,9 @@ static void journal_end(struct sim_journal *journal)
     journal->life++;
 }
 
-/* One in three of the jobs under way runs up to a random disk operation. The others leave no trace,
- * which is the hardest case for a node that has not waited for a sync. */
+/* With the option thread_delay, each job that is under way has a chance of one in three to run
+ * partly, up to a random disk operation. The other jobs leave no trace on the disk. That is the
+ * hardest case for a node that has not waited for a sync. */
 void sim_journal_kill(struct sim_journal *journal)
 {
     bool cuts_off = journal->executor->runs && journal->options->thread_delay != 0;

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_journal.h -- runs the real journal's jobs on a simulated disk and in virtual time. It is the
- * simulator's executor for journal_driver.h.
+/* sim_journal.h -- runs the real journal's jobs on a simulated disk and in virtual time. It is
+ * the simulator's executor for journal_driver.h.
  *
- * It plays the part of the threads. A job reaches the disk at the end of its time, and meanwhile
- * the other workers and the node continue. A crash may cut off the jobs that are under way. The
- * struct outlives the restarts of its node.
+ * It replaces the journal's worker threads. Each job has a duration, and changes the disk only
+ * when that has passed. Meanwhile the other workers and the node continue. A crash may cut off
+ * the jobs that are under way. The struct outlives the restarts of its node.
  */
 #ifndef DECREE_SIM_JOURNAL_H
 #define DECREE_SIM_JOURNAL_H
@@ -36,12 +36,14 @@ struct sim_journal {
     struct disk_journal *journal;
     struct sim_journal_owner owner;
     const struct sim_options *options;
-    /* Each node may have its own values of these two options; see sim_node_open.c. */
+    /* Copies of the two options with these names, so that they can differ from node to node; see
+     * sim_node_open.c. */
     uint64_t checkpoint_bytes, tail_bytes;
-    /* The interactive lab's lessons depend on the order in which numbers are drawn from this
-     * generator. */
+    /* Do not change the order in which numbers are drawn from this generator. The interactive
+     * lab's lessons depend on it. */
     struct prng prng;
-    struct prng luck; /* This generator makes all other choices. */
+    /* This generator makes the random choices on which the lab's lessons do not depend. */
+    struct prng luck;
     /* This grows whenever the journal opens or closes. Events that were scheduled before that are
      * ignored. */
     uint64_t life;
@@ -57,8 +59,8 @@ void sim_journal_init(struct sim_journal *journal, struct world *world, struct d
                       const struct sim_journal_owner *owner);
 void sim_journal_release(struct sim_journal *journal);
 
-/* Prepares a start of the node, in which start.h then opens journal->journal. If the start fails,
- * the owner calls sim_journal_kill(). */
+/* Call this before each start of the node. Then start.h opens journal->journal. If the start
+ * fails, the owner must call sim_journal_kill(). */
 void sim_journal_begin(struct sim_journal *journal);
 
 /* Starts the journal, after all records have been restored. */

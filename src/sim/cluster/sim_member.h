@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* sim_member.h -- tracks which member a simulated node runs, and checks that member's behaviour.
  *
- * A node is a machine with an address: its number is the port of its contact. With a roster it runs one
- * member after the other, each with a new id and a new folder. Without a roster, the id is the node's number.
+ * A node stands for a computer with an address. The port of that address is the node's number.
+ * In a run with a roster, a node may run several members, one after the other, each with a new
+ * id and a new folder. Without a roster, the member's id is the node's number.
  */
 #ifndef DECREE_SIM_MEMBER_H
 #define DECREE_SIM_MEMBER_H
@@ -42,10 +43,12 @@ struct sim_member {
      * there is no copy. */
     uint64_t copy_incarnation;
     decree_lsn copy_lsn;
-    /* The member runs on an old copy of its disk, beside members that have not seen a later
-     * state. */
+    /* The member runs on an old copy of its disk, and no peer can expose that, because none has
+     * seen a later state of the member. */
     bool lacks_witness;
-    /* These record the faults that have made the member's state wrong; see sim_tally.h. */
+    /* is_suspect: a fault may have made the member's state wrong (sim_tally.h).
+     * edits_checkpoint: its next start will load an altered checkpoint. edited_bits: the bits
+     * that were flipped in that checkpoint. */
     bool is_suspect, edits_checkpoint;
     uint8_t edited_bits;
     bool has_rot; /* a slab file that its next start may need is damaged */
@@ -89,8 +92,9 @@ void sim_member_return_copy(struct sim_node *node);
 /* Returns true if the member's folder is gone for ever. */
 bool sim_member_is_lost(const struct sim_member *member);
 
-/* Returns true if all other members have stored the id of this member's folder. A peer without that
- * id would take an empty folder for the member's first one. */
+/* Returns true if all other members have stored the id of this member's folder. Only then can
+ * each of them notice that the folder was wiped. A peer without the id would think that the
+ * member starts for the first time. */
 bool sim_member_is_known(const struct sim_cluster *cluster, const struct sim_member *member);
 
 /* ---- sim_member_witness.c; context is the struct sim_node ---- */

@@ -71,8 +71,9 @@ void sim_member_on_roster(struct sim_cluster *cluster, const struct decree_value
 
 /* ---- events ---- */
 
-/* Returns true if the node is right to end with this fate. A founder that was removed before its
- * first vote looks like one with an emptied folder. */
+/* Returns true if the node is right to end with this fate. ENGINE_FATE_EMPTIED is also accepted
+ * from a founder that was removed before its first vote, because such a founder looks as if its
+ * folder had been emptied. */
 static bool member_deserves(const struct sim_node *node, enum engine_fate fate)
 {
     const struct roster *latest = &node->cluster->roster, *own = engine_roster(node->engine);
@@ -139,9 +140,10 @@ static void member_on_fate(struct sim_node *node)
              member_on_exit, node, node->life, NULL);
 }
 
-/* Checks why a start was refused. After a failing disk or a silent peer, a later start may succeed.
- * Any other refusal is right only for a member that is removed, emptied or has an unfit program,
- * because a journal must be readable after every crash. */
+/* Checks why a start was refused. A refusal because of a failing disk or a silent peer is always
+ * accepted, since a later start may succeed. Other refusals are accepted only if the member was
+ * removed, its folder was emptied, or its program is too old. In particular, a crash alone must
+ * never make the journal unreadable. */
 void sim_member_on_refusal(struct sim_node *node, const struct start_refusal *refusal)
 {
     struct sim_cluster *cluster = node->cluster;

@@ -21,8 +21,8 @@
 #define NEAR_THE_END 64u
 #define REQUESTS_END (UINT64_C(1) << 40)
 
-/* Seeds the generator for the node's own settings. Returns false if the node keeps the run's
- * settings until its next start. */
+/* Seeds the generator that varies this node's settings. Returns true if they are to be varied in
+ * this start, and false if the node uses the run's common settings. */
 static bool settings_begin(const struct sim_node *node, struct prng *ret_prng)
 {
     prng_init(ret_prng,
@@ -36,9 +36,10 @@ static uint64_t settings_around(struct prng *prng, uint64_t number)
     return number == 0 ? 0 : random_magnitude(prng, (number + 3) / 4, 4 * number);
 }
 
-/* Varies the node's limits and timeouts. The node still accepts values of half the option
- * value_bytes. Timeouts only grow, so that the run's network delays stay short beside a heartbeat.
- * A node may keep a register's versions longer than the checker expects, but never shorter. */
+/* Varies the node's limits and timeouts at random, within these bounds. The largest value that
+ * the node accepts shrinks by at most half of the option value_bytes. Timeouts only grow, so
+ * that network delays stay short compared with the heartbeat interval. The node may keep a
+ * register's versions longer than the checker expects, but never shorter. */
 static void settings_vary_cores(const struct sim_node *node, struct decree_config *core,
                                 struct decree_registers_config *registers)
 {
@@ -145,9 +146,9 @@ static uint64_t node_vote_bytes_max(const struct sim_node *node)
     return node->cluster->options->vote_bytes_max * (node->id % 3);
 }
 
-/* Chooses the numbers with which a starting engine begins. Small ones are easier to read in a
- * trace, so they are random only in runs with old copies of disks. With the option `counters`, some
- * begin near their maximum. */
+/* Chooses the initial values of a starting engine's counters. Normally they are small, which
+ * makes a trace easier to read. They are random in runs that put back old copies of disks. With
+ * the option `counters`, some begin near their maximum. */
 static struct engine_numbers node_numbers(const struct sim_node *node,
                                           const struct standing *standing)
 {
@@ -166,9 +167,13 @@ static struct engine_numbers node_numbers(const struct sim_node *node,
     return numbers;
 }
 
-/* Passes a decision to the checkers. With the option slab_rot, the store's commands may wait for a
- * repair, so the simulator's own machine applies each command here. After damage in the journal, a
- * start opens a second engine, which reports the commands again that were waiting in the first. */
+/* Passes a decision to the checkers.
+ *
+ * With the option slab_rot, the store may delay its commands until a repair. So this function
+ * also applies the command to the simulator's own machine, which must not wait. It skips
+ * commands that it has seen already: after damage in the journal, a start opens a second engine,
+ * which reports the delayed commands again.
+ */
 static void node_on_decision(void *context, decree_slot slot, const struct decree_command *command)
 {
     const struct sim_node *node = context;
@@ -264,9 +269,10 @@ static struct sim_node *node_of(void *context)
  * only some peers answer, so that the greetings are tested too. In other runs only a node that
  * joins gets answers.
  *
- * A peer that has not heard of this member yet is silent. Its roster may have an earlier member at
- * this address, and the two nodes would then look like an emptied member and a peer that has never
- * met it. */
+ * A peer that has not heard of this member yet does not answer. Its roster may still list an
+ * earlier member at this address. The starting node would then be mistaken for that earlier
+ * member with an emptied folder.
+ */
 static bool node_ask(void *context, struct start_peers *peers, unsigned attempt)
 {
     const struct start_settings *settings = &((struct node_start *)context)->run.settings;
@@ -315,9 +321,12 @@ static int node_restore(void *context, const struct decree_record *record)
     return engine_restore(node_of(context)->engine, record);
 }
 
-/* Handles an event of the start. The power may fail after any step that sets files aside. Only a
- * folder that a fault has damaged may need a repair, so that a repair hides no mistake of the
- * journal. */
+/* Handles an event of the start. When the start sets files aside, the power may fail after any
+ * step of that.
+ *
+ * The run fails if the start finds damage that no fault has made. Otherwise a repair could hide
+ * a bug in the journal.
+ */
 static void node_on_start_event(void *context, enum start_event event, uint64_t count)
 {
     struct sim_node *node = node_of(context);
@@ -343,9 +352,9 @@ static void node_on_kept(void *context, const struct decree_value *standing)
 
 /* ---- the start ---- */
 
-/* Fills in the settings of the start. A founder lists the founders, and a member that joins lists
- * all nodes. A sole founder that has lost its folder joins too, because its first settings would
- * found another cluster. */
+/* Fills in the settings of the start. The list of addresses has only the founders if this member
+ * is one, and all nodes if it joins. A sole founder that has lost its folder is started as a
+ * joining member, because with its original settings it would found a second cluster. */
 static void node_describe_start(struct sim_node *node, struct node_start *start)
 {
     static const struct start_port port = {node_ask,    node_begin_replay, node_salvage,

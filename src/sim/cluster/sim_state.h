@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_state.h -- the state that a simulated node saves in checkpoints and loads from them: all decisions
- * so far.
+/* sim_state.h -- the state that a simulated node saves in checkpoints and loads from them: all
+ * decisions so far.
  *
- * A real machine saves less. But this way, a node that loads a state shows each decision to the
- * checkers again, so they need no separate check for checkpoints. A missing or extra command in a
- * checkpoint is found as if the node had decided it.
+ * A real state machine saves less. The full list lets a node that loads a checkpoint report each
+ * decision to the checkers again, so checkpoints need no checker of their own. A missing or
+ * extra command in a checkpoint shows up as a wrong decision.
  */
 #ifndef DECREE_SIM_STATE_H
 #define DECREE_SIM_STATE_H

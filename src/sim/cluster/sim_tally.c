@@ -15,8 +15,8 @@
 
 /* ---- the machine ---- */
 
-/* Returns the machine's digest. Now and then it returns 0, which means unknown, as a store does
- * during a compaction. So the real digest of an empty log must not be 0. */
+/* Returns the machine's digest. Now and then it returns 0 for "unknown", as a store does during
+ * a compaction. ODD_FACTOR is added so that the digest of an empty log is not 0. */
 static uint64_t tally_digest(void *context)
 {
     struct sim_node *node = context;
@@ -92,9 +92,9 @@ void sim_tally_spoil(struct sim_node *node, enum tally_fault fault)
         node->tally.next = fault;
 }
 
-/* Returns true if checkpoints in this run may lose their checksum of commands, as after an upgrade.
- * The other runs get errors in that checksum instead. Such an error lasts only while all nodes keep
- * the checksum from the first slot on. */
+/* Returns true if checkpoints in this run may lose their checksum of commands, as after an
+ * upgrade. In the other runs, faults make that checksum wrong instead. No run does both, because
+ * a wrong checksum would be forgotten as soon as a node lost its checksum and began a new one. */
 static bool tally_upgrades(const struct sim_cluster *cluster)
 {
     return cluster->options->seed % 2 == 0;
@@ -177,8 +177,8 @@ bool sim_tally_has_suspects(struct sim_cluster *cluster)
     return has_suspects;
 }
 
-/* Tells one node whose state is wrong and disputed to give that state up. Only one does so at a
- * time, so that the others keep all decisions. */
+/* Picks a node whose state is wrong and is disputed by its peers, and tells it to give that
+ * state up. Only one node does so at a time, so that the others keep all decisions. */
 static void tally_decide_dispute(struct sim_cluster *cluster)
 {
     for (unsigned id = 1; id <= cluster->node_count; id++)
@@ -196,8 +196,9 @@ static void tally_decide_dispute(struct sim_cluster *cluster)
     }
 }
 
-/* Returns true if two nodes have the same errors. A checkpoint without a checksum of commands may
- * have hidden an error in that checksum, and only a comparison shows whether it has. */
+/* Returns true if two nodes have the same injected errors. Once a checkpoint has lost its
+ * checksum of commands, an error in that checksum may have vanished with it. Different errors of
+ * that kind are then accepted, if both nodes have passed a comparison with their peers. */
 static bool tally_is_like(const struct sim_node *node, const struct sim_node *other)
 {
     return node->tally.error == other->tally.error &&

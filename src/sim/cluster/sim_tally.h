@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_tally.h -- tests how members compare their states. Each node has a "tally", which faults can
- * make wrong.
+/* sim_tally.h -- tests how members compare their states. Each node has a "tally", which faults
+ * can make wrong.
  *
- * The tally is a sum over the applied commands. The machine's digest covers it, and checkpoints carry its errors.
- * No client reads it, so all other checkers still judge the run.
+ * The tally is a sum over the applied commands. It is part of the machine's digest, and an error
+ * in it is saved in checkpoints. No client reads the tally, so a wrong one does not disturb the
+ * other checkers.
  *
- * A node is a suspect from its fault until it runs with the right state again. Only a suspect may end as DIVERGED,
- * unless a checkpoint has spread an error: the wrong nodes can then be a majority.
+ * A node is a "suspect" from the moment a fault hits it until it runs with the right state
+ * again. Normally only a suspect may end as DIVERGED. But once a checkpoint has spread an error
+ * to another node, the wrong nodes can be a majority, and any node may end that way.
  */
 #ifndef DECREE_SIM_TALLY_H
 #define DECREE_SIM_TALLY_H
@@ -54,9 +56,10 @@ void sim_tally_load(struct sim_node *node, struct reader *reader);
 /* Injects the fault. The node must not be down. */
 void sim_tally_spoil(struct sim_node *node, enum tally_fault fault);
 
-/* Passes a piece of the node's own checkpoint to its engine. If the fault TALLY_OTHER_COMMANDS is
- * due, it changes the piece. With even seeds, the checkpoint may lose its checksum of commands
- * instead. */
+/* Passes a piece of the node's own checkpoint to its engine, and may falsify the checkpoint's
+ * checksum of commands on the way. In runs with odd seeds, it flips a bit of the checksum if the
+ * fault TALLY_OTHER_COMMANDS is due. In runs with even seeds, it leaves the checksum out at
+ * random. */
 int sim_tally_load_piece(struct sim_node *node, const uint8_t *data, size_t size);
 
 /* ---- the checker ---- */
@@ -70,8 +73,7 @@ bool sim_tally_deserves(const struct sim_node *node, enum engine_fate fate);
 
 void sim_tally_on_event(struct sim_node *node, const struct engine_event *event);
 
-/* Clears the mark of each node that a fault has hit, if its state is right again. Returns true if a
- * marked node (a suspect) is left. */
+/* Clears is_suspect on each node whose state is right again. Returns true if a suspect is left. */
 bool sim_tally_has_suspects(struct sim_cluster *cluster);
 
 /* Tells a node with a wrong state to give that state up, as an operator would after the faults have

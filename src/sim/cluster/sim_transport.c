@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_transport.c -- the transport of a simulated node. It encodes each message as on a real wire,
- * sends it as a packet of the simulated network, and decodes the packets that arrive. With a
- * roster, a packet ends with the ids of its sender and its receiver, which a real connection knows
- * from its beginning.
+/* sim_transport.c -- the transport of a simulated node. It encodes each message as on a real
+ * wire, sends it as a packet of the simulated network, and decodes the packets that arrive.
  *
- * The trace, the drawing and the checker of proposals see each message before it is sent. */
+ * In runs with a roster, the ids of the sender and the receiver are appended to each packet. A
+ * real transport learns them when the connection opens.
+ *
+ * The trace, the drawing and the checker of proposals see each message before it is sent.
+ */
 #include "sim_transport.h"
 
 #include <assert.h>
@@ -240,7 +242,8 @@ static void transport_send(struct transport *transport, const struct peer_messag
     unsigned to = transport_route(node, peer_message_to(message));
 
     assert(to >= 1 && to <= cluster->node_count);
-    if (to == node->id) /* Another member has, or had, this address. */
+    /* The receiver has, or had, this node's own address, so the message is dropped. */
+    if (to == node->id)
         return;
     if (peer_message_is_again(message) && network_waiting(&cluster->network, node->id, to) > 0)
         return;

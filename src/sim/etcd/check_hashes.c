@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* check_hashes.c -- the checker "hashes"; see etcd_checks.h.
  *
- * Members are compared with each other by the hash that clients get and by the digest that members exchange. Each is
- * also compared with the model, because a fault that all members share changes no comparison.
+ * The members' stores are compared with each other in two ways: by the hash that clients can ask
+ * for, and by the digest that members exchange. Each store is also compared with the model,
+ * because a mistake that all members make would leave their hashes equal.
  */
 #include "etcd_checks.h"
 

@@ -1,16 +1,20 @@
 /* SPDX-License-Identifier: MIT */
-/* check_leases.c -- the checker "leases", and "rights" for their calls; see etcd_checks.h.
+/* check_leases.c -- the checker "leases", and the checker "rights" for calls about leases; see
+ * etcd_checks.h.
  *
- * NOT EARLY. An answer with a number of seconds is a promise. It counts from the moment at which the client sent its
- * request, in the world's time, and is shortened only by the rate of the fastest clock. No expiry may precede it.
- * Neither may a checkpoint allow that, because another leader could begin at any moment.
+ * NOT EARLY. An answer that gives a lease some seconds is a promise. The seconds count from the
+ * moment at which the client sent its request, and are measured by the fastest clock. The lease
+ * must not expire before they have passed. A lease checkpoint must not record less time than was
+ * promised either, because a new leader could take over at any moment and would rely on it.
  *
- * A broken promise would go unnoticed if a later renewal hid it. So two rules for a change of
- * leader are checked too. A new leader gives each lease its time and a grace. Another member renews
- * without the log only within that grace.
+ * A later renewal could hide a broken promise. So two rules for a change of leader are checked
+ * directly. First, a new leader gives each lease its time plus a grace period. Second, any other
+ * member may renew a lease without the log only during that grace period.
  *
- * NOT LATE. While the cluster is steady, a lease ends when the slowest clock has counted its time since its last
- * renewal, or since the leader began. A lease of some seconds gets a checkpoint after half of that.
+ * NOT LATE. While the cluster is steady, a lease must end once its time has passed on the
+ * slowest clock. That time counts from the last renewal, or from the start of the leader if that
+ * is later. A lease of CHECKPOINTED_SECONDS or more must get a lease checkpoint after half of
+ * its time.
  */
 #include "etcd_checks.h"
 
@@ -228,9 +232,10 @@ static void check_overdue(struct etcd_checks *checks, const struct model_lease *
                          lease->id, seconds, noted_ns / MS);
 }
 
-/* Checks that the leader answers a COMMAND_LEASE_QUESTION with a lease checkpoint, because another
- * member waits for that. A leader that has no room for the command tries again, but other commands
- * may come first. */
+/* Checks that the leader answers a COMMAND_LEASE_QUESTION in time with a lease checkpoint,
+ * because another member waits for that. The check is skipped if a member has had no room for a
+ * command since the question. The leader then tries again, but other commands may keep coming
+ * first. */
 static void check_question(struct etcd_checks *checks, const struct model_lease *lease)
 {
     const struct model_step *asked = &checks->model.steps[lease->question_step];
@@ -260,9 +265,12 @@ size_t check_leases_end(struct etcd_checks *checks)
     return count;
 }
 
-/* Checks that a new leader gives the lease its time plus GRACE_MS. The latter is not demanded if a
- * client has ever tried to renew the lease. A renewal that reaches the new leader ends the extra
- * time, and it may have been sent even before the grant. */
+/* Checks that a new leader keeps the lease for its time plus GRACE_MS.
+ *
+ * GRACE_MS is not demanded if a client has ever tried to renew this lease id, because a renewal
+ * that reaches the new leader ends the grace period. Any earlier attempt counts, since a delayed
+ * renewal may have been sent even before the grant.
+ */
 static void check_inherited(struct etcd_checks *checks, struct model_lease *lease)
 {
     const struct model *model = &checks->model;

@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: MIT */
-/* check_lessors.c -- the part of the checker "leases" that watches the lessors, the members' timers
- * for leases; see etcd_checks.h.
+/* check_lessors.c -- the part of the checker "leases" that watches the lessors, the members'
+ * timers for leases; see etcd_checks.h.
  *
- * A leader proves by a linearizable read that it still leads. A mistake in such a proof or in the
- * clock ends a lease early only together with a rare change of leader. The rules that prevent that
- * are checked here, so the mistake shows when it is made.
+ * A leader proves by a linearizable read that it still leads. A bug in such a proof, or in the
+ * lessor's clock, would end a lease early only during a rare change of leader. So this file
+ * checks the lessor's rules directly, which shows such a bug at once.
  *
- * PROOFS. A renewal without the log needs a read that began at most 50 ms before it, and took at most 250 ms. The
- * answer that a lease is missing needs a read that began after the request.
+ * PROOFS. A lessor may renew a lease without the log only after a read that began at most 50 ms
+ * before the request, and took at most 250 ms. It may answer that a lease is missing only after
+ * a read that began after the request.
  *
- * PAUSES. A member proposes an expiry only after it has been awake for the lease's time. Of a pause between two of its
- * turns, half a second counts.
+ * PAUSES. A member may propose an expiry only after it has been awake for the lease's time. A
+ * pause between two of its turns counts as at most half a second.
  */
 #include "etcd_checks.h"
 

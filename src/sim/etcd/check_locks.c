@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* check_locks.c -- the checker "locks"; see etcd_checks.h.
  *
- * A lock has one holder because only one key is the oldest. So a winner's key must be the oldest at a step during its
- * call, and from then on only its client or the end of its lease may delete it.
+ * Each client that wants a lock writes a key, and the oldest of these keys holds the lock. So
+ * when a client is told that it has won, its key must have been the oldest at some step during
+ * the call. From then on, only that client or the end of its lease may delete the key.
  */
 #include "etcd_checks.h"
 

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* check_txns.c -- the checkers "txns" and "rights" for calls that have one answer; see etcd_checks.h.
+/* check_txns.c -- the checkers "txns" and "rights" for calls that have one answer; see
+ * etcd_checks.h.
  *
- * Each step must be a write that a client has offered and that is not in the log yet, or one of the commands that
- * members make by themselves. So no write is invented, changed, applied twice, or applied after its refusal.
+ * Each command in the log must match a pending write, which is one that a client has sent and
+ * that is not in the log yet. The only exceptions are the commands that members propose by
+ * themselves. So no write is invented, changed, applied twice, or applied after it was refused.
  */
 #include "etcd_checks.h"
 
@@ -10,8 +12,9 @@
 
 struct open_write {
     const char *request;
-    struct model_caller caller; /* the caller of these writes that has logged in last */
-    size_t count;               /* the number of equal writes that are under way */
+    /* Of the callers of these writes, this is the one with the latest login. */
+    struct model_caller caller;
+    size_t count; /* the number of equal writes that are under way */
 };
 
 static const char *request_of(struct etcd_checks *checks, const struct check_call *call)
@@ -76,8 +79,9 @@ void check_txns_step(struct etcd_checks *checks)
     const struct model_step *step = model_now(model);
     struct open_write *write = find_write(checks, step->request);
 
-    /* If a client's compaction equals a member's, the client's stays pending, because either may be
-     * the one in the log. */
+    /* A command that a member may have proposed by itself needs no pending write. If a client
+     * has asked for the same compaction, its write stays pending, because the log does not show
+     * who proposed this one. */
     if (is_of_a_member(checks, step))
         return;
     if (write == NULL) {
@@ -103,9 +107,13 @@ static bool is_refusal(enum kv_error error)
            error == KV_OLD_AUTH_REVISION || error == KV_USER_NOT_FOUND;
 }
 
-/* Finds the model's oldest step during the call that matches the request and the result, and has no
- * other answer. It marks that step as answered, or returns false. A NULL result matches any
- * refusal. *other gets the result of a step that differs only in its result. */
+/* Looks for the step of the model that an answer belongs to. That is the oldest step during the
+ * call which matches the request and the result, and is not marked as answered yet. Marks that
+ * step and returns true, or returns false if there is none.
+ *
+ * A NULL `result` matches any refusal. If a step matches only the request, *other is set to its
+ * result.
+ */
 static bool take_step(struct etcd_checks *checks, const struct check_call *call,
                       const char *request, const char *result, const char **other)
 {

@@ -1,10 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* check_watches.c -- the checker "watches", and "rights" for events; see etcd_checks.h.
+/* check_watches.c -- the checker "watches", and the checker "rights" for events; see
+ * etcd_checks.h.
  *
  * The checker keeps each watch's position in the model's list of changes. Each event must be the
- * next change that the watch wants, so events are ordered, unique and without a gap. The revision
- * of a response is a mark: no wanted change up to it may be missing, so a revision is never split.
- * The place outlasts a stream, so the same holds across members.
+ * next change that the watch wants, so events are ordered, unique and without a gap. After a
+ * response, the watch must have all wanted changes up to the response's revision, so a revision
+ * is never split.
+ *
+ * The position is kept when a stream ends. So these rules also hold when a client continues its
+ * watch at another member.
  */
 #include "etcd_checks.h"
 
@@ -78,8 +82,8 @@ static void check_previous(struct etcd_checks *checks, const struct check_watch 
         fail_pair(checks, watch, "the previous pair is", &event->previous, before);
 }
 
-/* Checks that the user may see the event. It needs the right at some step after both the change and
- * the creation of the watch. */
+/* Checks that the user may see the event. The user must have had the right to read the watched
+ * keys at some step that is later than both the change and the creation of the watch. */
 static void check_right(struct etcd_checks *checks, const struct check_watch *watch,
                         const struct model_change *change)
 {

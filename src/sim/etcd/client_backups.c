@@ -41,7 +41,8 @@ struct kept_frame {
 
 struct follower {
     struct etcd_client client;
-    /* If these are NULL, the backup begins anew. */
+    /* The list of the received frames. If last_whole is NULL, the next stream begins a new
+     * backup. */
     struct kept_frame *first, *last, *last_whole;
     Decree__V1__BackupRequest position; /* the position of last_whole */
     int64_t first_revision;
@@ -205,8 +206,9 @@ const struct etcd_role etcd_archivist = {.size = sizeof(struct archivist),
 
 /* ---- the follower ---- */
 
-/* Returns true if the backup has the exact users and leases of this revision. A frame with is_late
- * has none between its changes, so they are unknown from the revision before it to its last one. */
+/* Returns true if the backup knows the exact users and leases at this revision. A frame with
+ * is_late lacks the changes of users and the ends of leases. So users and leases are unknown for
+ * all revisions from the end of the previous frame to the end of that frame. */
 static bool follower_has_seen(const struct follower *follower, int64_t revision)
 {
     int64_t before = follower->first_revision;

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* client_keepers.c -- simulated clients that keep leases alive; see etcd_client.h.
  *
- * Such a client, a "keeper", renews another client's lease (client_leases.c) on a stream: in good
- * time, at the last moment, in bursts, or not at all. At times it stops reading, or closes its
- * side. Where there are users, it tries leases that it may not renew, right after one that it
- * might.
+ * Such a client, a "keeper", renews another client's lease (client_leases.c) on a stream: in
+ * good time, at the last moment, in bursts, or not at all. At times it stops reading, or closes
+ * its side of the stream. In runs with users, it also tries to renew a forbidden lease right
+ * after a permitted one.
  */
 #include "etcd_client.h"
 
@@ -91,9 +91,10 @@ static void keeper_try(struct keeper *keeper, int64_t id)
     client_rest(&keeper->client, 0);
 }
 
-/* Plans another renewal of the last lease that the stream was allowed to renew, above all when the
- * user has lost that right. This tests the member's cache, which keeps a stream's last permission
- * until a key or a right changes. */
+/* Plans to renew again the lease that this stream has renewed last. It always does so if the
+ * user has lost the right to that lease, and otherwise only sometimes. This tests that the
+ * member does not rely on a stale permission: it caches a stream's last permission until a key
+ * or a right changes. */
 static void keeper_sees(struct etcd_client *client)
 {
     struct keeper *keeper = (struct keeper *)client;
@@ -140,8 +141,8 @@ static void keeper_tempt(struct etcd_client *client, unsigned node, int64_t leas
                                                2 * options->heartbeat));
 }
 
-/* Renews a lease at a moment when a race is likely, which keeper_tempt() has noted. This is usually
- * the lease's last renewal, so that the promised time is put to the test. */
+/* Renews a lease at the moment that keeper_tempt() has noted, when a race is likely. The keeper
+ * then usually lets the lease expire, which tests that it lasts for the promised time. */
 static void keeper_take_chance(struct keeper *keeper)
 {
     struct etcd_client *client = &keeper->client;

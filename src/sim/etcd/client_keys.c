@@ -16,8 +16,8 @@
 
 /* ---- writers ---- */
 
-/* This divides the keys for a random txn. A txn may change a key only once, so it puts keys from
- * one range, and deletes keys from another. */
+/* Divides the keys of a random txn into one range for puts and another for deletions, because a
+ * txn may change a key only once. */
 struct txn_plan {
     uint64_t next_put, puts_end, deletes_first, deletes_end;
     unsigned ops_left;
@@ -144,8 +144,9 @@ static void draw_fill(struct etcd_client *client, struct model_op *op)
                                        .value = client_draw_value(client)};
 }
 
-/* Draws a txn with many short puts, because a store with many keys would grow too slowly by
- * draw_fill() alone. The keys have a random stride, so that leaves split anywhere. */
+/* Draws a txn with many short puts. With draw_fill() alone, filling a store with many keys would
+ * take too long. The keys have a random stride, so that the leaves of the store's index split at
+ * varying places. */
 static void draw_bulk(struct etcd_client *client, struct model_op *op)
 {
     const struct sim_options *options = client->clients->options;
@@ -181,8 +182,9 @@ static void draw_single_put(struct etcd_client *client, struct model_op *op)
             client, (size_t)random_between(&client->prng, 0, options->value_bytes - PUT_BYTES));
 }
 
-/* Draws a txn that deletes all keys but the last, and puts that one. A deletion in slices followed
- * by a put counts as a large revision for the watches, however few keys it has. */
+/* Draws a txn that deletes all keys but the last, and puts the last key. The watches treat such
+ * a revision as a large one even if it has few keys, because the deletion runs in slices and a
+ * put follows it. */
 static void draw_sweep(struct etcd_client *client, struct model_op *op)
 {
     const char *last = client_key(client, client->clients->options->keys - 1);
@@ -335,8 +337,9 @@ static void draw_revocation(struct etcd_client *client, const struct model_right
         set_action(op, choice == 14 ? AUTH_ROLE_DELETE : AUTH_DISABLE, 0, choice == 14 ? name : 0);
 }
 
-/* May draw a command that takes a part of the keys from a watcher's user. Some watches of its
- * stream then keep their right, and others do not. */
+/* Sometimes draws a command that takes away the right to a part of the keys from the user of a
+ * watching client. Some watches on that client's stream then stay permitted, and others do not.
+ * Returns false if it draws nothing. */
 static bool draw_narrowing(struct etcd_client *client, struct model_op *op)
 {
     const struct etcd_clients *clients = client->clients;
@@ -375,8 +378,8 @@ static void change_users(struct administrator *administrator)
             random_magnitude(&client->prng, 1000, 2 * client->clients->options->heartbeat));
 }
 
-/* Asks for a compaction. With is_ahead it names a revision of writes that are still under way, so
- * that members apply both in one turn. */
+/* Asks for a compaction. With is_ahead, it compacts up to a revision that pending writes have
+ * yet to make. Members may then apply those writes and the compaction in one turn. */
 static void compact_store(struct etcd_client *client, bool is_ahead)
 {
     struct model_op *op = client_new_op(client, COMMAND_COMPACT);
@@ -447,8 +450,8 @@ static uint64_t administrator_act(struct etcd_client *client)
     return client_pause(client, 2 * options->heartbeat);
 }
 
-/* Skips the administrator's pause until the first users are made, so that most of a run has
- * them. */
+/* Makes the administrator act again at once, as long as the users are not set up. That way, most
+ * of a run has users. */
 static void administrator_answered(struct etcd_client *client, const uint8_t *message, size_t size)
 {
     (void)message;

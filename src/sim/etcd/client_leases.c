@@ -18,8 +18,9 @@ void session_drop_lease(struct session *session)
     session->held = NULL;
 }
 
-/* Asks for a lease, sometimes with the id of the last one. An id is not used again after a lock
- * that was not won: the member of that call may delete its key late. */
+/* Asks for a lease, sometimes with the id of the session's previous lease. That id is not reused
+ * after a lock call that did not win, because the member that served the call may still delete
+ * the call's key later. */
 static void session_grant(struct session *session)
 {
     struct etcd_client *client = &session->client;
@@ -212,8 +213,8 @@ static void session_answered(struct etcd_client *client, const uint8_t *message,
     }
 }
 
-/* Handles the answer to a Lock or a Campaign. The header of a Campaign has the revision at which it
- * entered. */
+/* Handles the answer to a Lock or a Campaign. For a Campaign, the checker is not given the
+ * header's revision, because that shows when the campaign began, and not when it won. */
 static bool session_receive(struct etcd_client *client, const uint8_t *message, size_t size)
 {
     struct session *session = (struct session *)client;
@@ -248,8 +249,8 @@ static void session_closed(struct etcd_client *client)
     session->last_lease = 0;
 }
 
-/* Returns true while the session waits for a lock. Apart from that wait, a session only asks about
- * leases once the run's work has ended. */
+/* Returns true while the session waits for a lock. The run need not wait for anything else,
+ * because in its last phases a session only sends questions about leases. */
 static bool session_waits(const struct etcd_client *client)
 {
     return client->stream != NULL;

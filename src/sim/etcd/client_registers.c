@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* client_registers.c -- a simulated client that uses one register through decree.v1.Register; see
- * etcd_client.h.
+/* client_registers.c -- a simulated client that uses one register through decree.v1.Register;
+ * see etcd_client.h.
  *
- * `decree sim --registers` judges the protocol under competition. This client only shows that the
- * service reports its results correctly, beside a store with files: a version has one value that
- * was offered, and no answer is older than an earlier one.
+ * Competing clients are tested by `decree sim --registers`. This single client only checks that
+ * the service reports its results correctly, on a member that also runs a store with files. Each
+ * version must have one value, which the client has offered. No answer may show an older version
+ * than an earlier answer did.
  */
 #include "etcd_client.h"
 

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /* client_watches.c -- simulated clients that watch keys; see etcd_client.h.
  *
- * A watcher has several watches on one stream. It creates and cancels them, asks for progress, stops reading for a
- * while, and moves to other members. There it creates each watch again, from the revision that it lacks.
+ * A watcher has several watches on one stream. It creates and cancels them, asks for progress,
+ * stops reading for a while, and moves to other members. After a move it creates each watch
+ * again, from the first revision that the watch lacks.
  *
- * Two spare watches are for moments that chance would seldom hit: the edge of a compaction, and a large revision that
- * the member is still sending.
+ * Two watches are reserved for cases that random choices would seldom hit. One case is a watch
+ * that starts right at the compacted revision. The other is a request that arrives while the
+ * member is still sending a large revision.
  */
 #include "etcd_client.h"
 
@@ -36,7 +38,8 @@ struct watching {
     struct etcd_client client;
     struct client_watch watches[WATCHES_MAX];
     unsigned usual_count; /* the number of watches, without the two reserved ones */
-    /* The watcher acts now because its member has a large revision. */
+    /* The watcher acts now so that its request arrives while its member is sending a large
+     * revision. */
     bool meets_large;
     size_t first_step; /* the step of the model that its member had reached when the stream began */
     uint64_t requests;
@@ -118,8 +121,9 @@ static void watch_create(struct watching *watching, struct client_watch *watch)
     client_send(client);
 }
 
-/* Cancels a watch, unless another is being created. If a compaction ends this watch meanwhile, the
- * new one may get its id, and would be cancelled instead. */
+/* Cancels a watch, but not while another watch is being created. A compaction could end the old
+ * watch meanwhile, and the new watch could get the same id. The request would then cancel the
+ * new watch. */
 static void watch_cancel(struct etcd_client *client, struct client_watch *watch)
 {
     for (unsigned i = 0; i < WATCHES_MAX; i++)
@@ -150,10 +154,8 @@ static void watcher_read(struct watching *watching, uint64_t count)
     client_read_on(client);
 }
 
-/*
- * Creates two watches on either side of a compaction. The first must be cancelled, and the second,
- * which reads history together with it, must not.
- */
+/* Prepares two watches: one starts just before the compacted revision, and one starts at it. The
+ * member reads the history for both together. It must cancel the first, but not the second. */
 static void watcher_straddle(struct watching *watching)
 {
     struct etcd_client *client = &watching->client;
@@ -439,8 +441,9 @@ static bool watcher_may_end(const struct etcd_client *client)
     return false;
 }
 
-/* Returns true while a watch is not open, or has yet to report the last revision. It reports that
- * by itself with progress_notify, and otherwise when the client asks for progress. */
+/* Returns true while a watch is being created or cancelled, or is still expected to report the
+ * store's last revision. A watch with progress_notify is always expected to report it. The other
+ * watches are expected to only in ETCD_PHASE_PROGRESS, when the client asks for progress. */
 static bool watcher_waits(const struct etcd_client *client)
 {
     const struct watching *watching = (const struct watching *)client;

@@ -1,23 +1,24 @@
 /* SPDX-License-Identifier: MIT */
 /* etcd_checks.h -- the checkers of `decree sim --etcd`. They compare what clients and members see
- * with a model (model_store.h).
+ * with a model (model_store.h). The model makes one "step" for each command in the log.
  *
  *     txns      check_txns.c      each answer is that of the model, at one step during its call
  *     rights    check_txns.c      the caller had the rights at that step; a refusal has a reason
- *     watches   check_watches.c   a watch gets exactly the model's changes, in order, and its marks are true
+ *     watches   check_watches.c   a watch gets exactly the model's changes, in order, and true revisions
  *     leases    check_leases.c    no lease ends before a promised time, or long after it
- *               check_lessors.c   a leader has its proofs, and counts no pause
- *     locks     check_locks.c     the winner has the oldest key, and keeps it; an observer gets its values
+ *               check_lessors.c   a leader proves that it leads, and expires no lease because of its own pause
+ *     locks     check_locks.c     the winner has the oldest key, and keeps it; an observer gets the winner's values
  *     hashes    check_hashes.c    members that have made the same steps have the same store
  *     restores  check_restores.c  a restored snapshot or backup equals the history at its moment
  *     reports   client_inspector.c and client_registers.c: the other services answer truly
- *     replicas  etcd_replicas.c   nodes without data found no second cluster, and join again
- *     margin    etcd_outage.c     the judge of all diagnoses tells the truth about an outage
+ *     replicas  etcd_replicas.c   nodes without data join again, and never create a second cluster
+ *     margin    etcd_outage.c     `decree diagnose` tells the truth about an outage
  *     recovery  etcd_recovery.c   only the recovered cluster takes writes
  *
- * The order of the log is the witness of strict serializability, so no checker has to search for an order. A call may
- * take effect at any step from its floor to the last step at its answer. The floor is the last step that any member
- * had made when the call began; for a serializable call, it is that of the call's own member.
+ * The checkers test strict serializability against the order of the log, so none has to search for
+ * an order. A call may take effect at any step from its "floor" to the last step before its answer.
+ * The floor is the last step that any member had made when the call began. For a serializable call,
+ * it is the last step that the called member had made.
  */
 #ifndef DECREE_SIM_ETCD_CHECKS_H
 #define DECREE_SIM_ETCD_CHECKS_H
@@ -46,8 +47,9 @@ struct check_lessor {
     uint64_t clock_ms, awake_ms;
     /* when the lessor's last read began, by the node's clock and by the world's */
     uint64_t asked_ms, asked_ns;
-    /* These are the start times of the lessor's last finished read, and of the last one that was
-     * also quick. Such a read proves that the node still leads. */
+    /* A lessor proves by a linearizable read that its node still leads. proven_ns is when its
+     * last finished read began. quickly_proven_ns is the same for the last read that took at
+     * most 250 ms. */
     uint64_t proven_ns, quickly_proven_ns;
 };
 
@@ -100,8 +102,9 @@ uint64_t check_at_most_ns(const struct etcd_checks *checks, int64_t ms);
 
 /* ---- check_txns.c ---- */
 
-/* Notes a write that a client is about to send. Returns false if another user has an equal write
- * under way. The client must not send it then, because the log could not show whose it is. */
+/* Notes a write that a client is about to send. Returns false if another user has an identical
+ * write under way. The client must not send its write then, because the checker could not tell
+ * from the log which user's write was applied. */
 bool check_write_offered(struct etcd_checks *checks, const struct check_call *call);
 
 /* Checks a call's answer against the model. `result` is in the text form of model_op.h. */
@@ -192,8 +195,13 @@ size_t check_leases_end(struct etcd_checks *checks);
  */
 void check_lessor_runs(struct etcd_checks *checks, unsigned node, uint64_t clock_ms);
 
-/* These report, in this order: the node is the first to apply the model's last step; it proposes a
- * lease's expiry; its lessor begins a linearizable read; that read ends. */
+/* Call these to report what the node does:
+ *
+ *     check_lessor_step()       it is the first to apply the model's last step
+ *     check_lessor_expires()    it proposes the expiry of a lease
+ *     check_lessor_asks()       its lessor begins a linearizable read
+ *     check_lessor_is_proven()  that read has ended
+ */
 void check_lessor_step(struct etcd_checks *checks, unsigned node);
 void check_lessor_expires(struct etcd_checks *checks, unsigned node, int64_t id);
 void check_lessor_asks(struct etcd_checks *checks, unsigned node);
@@ -219,10 +227,8 @@ void check_lock_won(struct etcd_checks *checks, const struct check_call *call, c
 void check_lock_released(struct etcd_checks *checks, const char *key);
 void check_locks_step(struct etcd_checks *checks);
 
-/*
- * Checks a Proclaim that was answered with this revision. `wanted` has the key, the revision that
- * created it, and the value.
- */
+/* Checks a Proclaim that was answered with this revision. `wanted` has the request's key, that
+ * key's create revision, and the new value. */
 void check_proclaimed(struct etcd_checks *checks, const struct check_call *call,
                       const struct model_pair *wanted, int64_t revision);
 
@@ -237,9 +243,9 @@ struct check_observer {
 void check_observed(struct etcd_checks *checks, struct check_observer *observer,
                     const struct model_pair *pair);
 
-/* Both check the observer of an election while it reads. The first checks that it has missed
- * nothing, when its member is idle at this revision. The second checks that a steady cluster has
- * told it the leader within this time. */
+/* Both check the observer of an election, which must be reading its stream. Call the first when
+ * the observer's member is idle at `revision`: it checks that the observer has missed no value.
+ * The second checks that a steady cluster tells the observer who leads within patience_ns. */
 void check_observer_complete(struct etcd_checks *checks, const struct check_observer *observer,
                              int64_t revision);
 void check_observer_knows(struct etcd_checks *checks, const struct check_observer *observer,
@@ -254,10 +260,9 @@ void check_applied(struct etcd_checks *checks, unsigned node, size_t step,
 /* Compares a member's whole store with the model after this step. */
 void check_store(struct etcd_checks *checks, unsigned node, size_t step, const struct kv *kv);
 
-/*
- * These return true if the store has the model's keys at a revision, and its leases after a step.
- * The model knows the remaining times only at its last step.
- */
+/* The first returns true if the store has the same keys as the model at this revision. The
+ * second returns true if the store has the same leases as the model after this step. with_times
+ * also compares their remaining times, which the model knows only for its last step. */
 bool check_has_keys(struct model *model, const struct kv *kv, int64_t revision);
 bool check_has_leases(const struct model *model, size_t step, const struct kv *kv, bool with_times);
 
@@ -267,10 +272,9 @@ bool check_has_leases(const struct model *model, size_t step, const struct kv *k
 void check_snapshot_restored(struct etcd_checks *checks, const struct check_call *call,
                              const struct kv *kv);
 
-/*
- * Checks a store that was restored from a backup, up to this revision. is_exact says that a
- * follower saw that revision happen, so users and leases must match too.
- */
+/* Checks a store that was restored from a backup, up to this revision. If is_exact is set, the
+ * users and leases must match too. Set it if the backup's follower was connected when that
+ * revision was made. */
 void check_backup_restored(struct etcd_checks *checks, const struct kv *kv, int64_t revision,
                            bool is_exact);
 

@@ -36,8 +36,8 @@ struct model_op *client_new_op(struct etcd_client *client, enum command_op kind)
     return op;
 }
 
-/* Returns the key with this number. Its padding makes a long prefix that all keys share, and longer
- * ones that ten keys share. */
+/* Returns the key with this number. The key is padded so that all keys share a long prefix, and
+ * each group of ten keys shares a longer one. */
 const char *client_key(struct etcd_client *client, uint64_t number)
 {
     size_t padding = (size_t)client->clients->options->key_bytes, size = padding + 3;
@@ -204,8 +204,8 @@ static void client_judge(struct etcd_client *client, const char *result)
     check_answered(checks, &client->call, result);
 }
 
-/* Checks the error of a call. Unless it is a refusal, or leaves the outcome unknown, it must be the
- * model's result. */
+/* Checks the error of a call. A refusal is checked as such, and an error that leaves the outcome
+ * unknown is accepted. Any other error must be the result that the model has for the call. */
 static void client_judge_error(struct etcd_client *client, enum grpc_status status,
                                const char *text)
 {
@@ -365,8 +365,9 @@ static void client_on_login(struct etcd_client *client, const uint8_t *message, 
     client_rest(client, SIM_MICROSECOND);
 }
 
-/* Sends a login, sometimes with a wrong password. If the login fails, the next refusal asks for
- * another. A stream keeps the token that it began with. */
+/* Sends a login, sometimes with a wrong password. After a failed login, the client tries again
+ * only when its next call is refused. It closes its stream first, because a stream would keep
+ * the old token. */
 static void client_log_in(struct etcd_client *client)
 {
     client_close(client);
@@ -499,9 +500,10 @@ void client_close(struct etcd_client *client)
     client_forget_stream(client);
 }
 
-/* The limit is longer if members have room for only a few reads, because these then crowd each
- * other out, and each is repeated only after a timeout. It is also longer if the member has lagged
- * since the faults: it waits for a checkpoint, or for its last slow sync. */
+/* The limit is longer in two cases. First, the members may have room for only a few reads. Reads
+ * then crowd each other out, and each is repeated only after a timeout. Second, the called
+ * member may not have caught up since the faults. It may still be waiting for a checkpoint, or
+ * for its last slow sync. */
 uint64_t client_patience_ns(const struct etcd_client *client)
 {
     const struct etcd_clients *clients = client->clients;
@@ -515,8 +517,8 @@ uint64_t client_patience_ns(const struct etcd_client *client)
            (may_be_slow ? SLOW_ELECTIONS * clients->options->election : 0);
 }
 
-/* Cancels a call after its timeout. A steady cluster must answer, so in that case the client keeps
- * waiting, and this returns false. */
+/* Cancels a call after its timeout, and returns true. But if the cluster has been steady since
+ * the call began, it must answer. The client then keeps waiting, and this returns false. */
 static bool client_give_up(struct etcd_client *client)
 {
     struct etcd_checks *checks = client->clients->checks;
@@ -538,8 +540,8 @@ static bool client_give_up(struct etcd_client *client)
     return true;
 }
 
-/* Runs a client's next action. Once the run's work has ended, a client waits for its lock without a
- * limit. */
+/* Runs a client's next action. A client that is still waiting for a lock gives that up, but only
+ * during ETCD_PHASE_WORK. In later phases it waits without a limit. */
 static void client_act(void *context, uint64_t turn, void *memory)
 {
     struct etcd_client *client = context;

@@ -1,17 +1,20 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_client.h -- a simulated client of etcd's services: its member, its login, one call and one stream.
+/* etcd_client.h -- a simulated client of etcd's services. It uses one member and one login, and has
+ * at most one call and one stream open. Each client has one of these roles:
  *
- *     client_keys.c      writers: puts, deletes, ranges, txns; the administrator: users, compactions, the lead
+ *     client_keys.c      writers, which send puts, deletes, ranges and txns
+ *                        the administrator, which changes users, compacts, and moves the leader
  *     client_leases.c    sessions, which grant leases and take locks
  *     client_keepers.c   keepers, which renew the leases of sessions
  *     client_observer.c  the observer of an election
  *     client_watches.c   watchers
- *     client_backups.c   the archivist, which saves and restores snapshots; the follower, which keeps the changes behind them
+ *     client_backups.c   the archivist, which saves and restores snapshots
+ *                        the follower, which records the changes since those snapshots
  *     client_inspector.c the inspector, which asks members about themselves
  *     client_registers.c the registrar, which uses a register
  *
  * A client acts, and then waits for the answer or pauses. It repeats no write. Clients look at the
- * model to choose requests that hit something, such as the very revision of a compaction.
+ * model to choose requests that hit edge cases, such as the exact revision of a compaction.
  */
 #ifndef DECREE_SIM_ETCD_CLIENT_H
 #define DECREE_SIM_ETCD_CLIENT_H
@@ -39,7 +42,8 @@ struct etcd_clients {
     unsigned nodes; /* the set of nodes that clients try */
     struct etcd_client *all[ETCD_CLIENTS_MAX];
     unsigned count;
-    /* This counts the clients without etcd_role.is_operator. They share the run's operations. */
+    /* The number of ordinary clients, whose role lacks is_operator. The run's operations are
+     * divided among them. */
     unsigned user_count;
     /* These are buffers for the next request, and for the text of a result. */
     struct byte_buffer out, text;
@@ -52,7 +56,8 @@ struct etcd_clients {
 struct etcd_role {
     size_t size;      /* the size of the role's struct, which begins with the client */
     bool is_operator; /* The client logs in as root, and acts at a pace of its own. */
-    /* Begins a call, or returns the time until it acts again. */
+    /* Takes the client's next action, such as a call. Returns the pause until its next action,
+     * which is ignored if the action has scheduled that itself. */
     uint64_t (*act)(struct etcd_client *client);
     /* Handles an answer without an error. This function and all that follow may be NULL. */
     void (*answered)(struct etcd_client *client, const uint8_t *message, size_t size);
@@ -74,8 +79,8 @@ struct etcd_role {
      * end is right.
      */
     bool (*may_end)(const struct etcd_client *client);
-    /* This is called at a moment when a lease's renewal is likely to meet a race; see
-     * etcd_members.on_chance. It must not call a member. */
+    /* This tells the client that renewing this lease at this node now is likely to cause a race;
+     * see etcd_members.on_chance. It must not call a member. */
     void (*tempt)(struct etcd_client *client, unsigned node, int64_t lease);
     /* Returns true if the client still waits for something on its stream. The run's last phases ask
      * this. */
@@ -101,7 +106,7 @@ struct etcd_client {
     struct check_call call, stream_call;
     struct byte_buffer pieces; /* gathers the pieces of a large message of the stream */
     void (*answered)(struct etcd_client *client, const uint8_t *message, size_t size);
-    /* The client's range comes from RangeStream, and `pieces` gathers the chunks. */
+    /* The client reads its range through RangeStream, and gathers the chunks in `pieces`. */
     bool is_chunked;
     bool is_modelled; /* call.op describes the request, so check_txns.c can check the answer. */
 };
@@ -131,9 +136,8 @@ void etcd_clients_init(struct etcd_clients *clients, struct etcd_members *member
 /* Call this after the members have stopped. */
 void etcd_clients_release(struct etcd_clients *clients);
 
-/* Adds a client. Two roles work with the client that was added just before them. So add a keeper
- * right after the session whose lease it renews, and a follower right after the archivist on whose
- * snapshots it replays changes. */
+/* Adds a client. The order matters for two roles. Add a keeper right after the session whose
+ * lease it renews. Add a follower right after the archivist whose snapshots it uses. */
 void etcd_clients_add(struct etcd_clients *clients, const struct etcd_role *role);
 
 /* Makes about half of the pausing clients act within this time. */
@@ -197,9 +201,12 @@ struct check_call client_describe(const struct etcd_client *client, unsigned nod
                                   const struct model_op *op, bool is_serializable);
 
 /* These send the request in clients->out to the client's member, which must be serving.
- * client_perform() first encodes the op there. client_open() opens a stream. For a lock, waits_for
- * is the range of its keys. The stream then has only this request, and the client waits for its end
- * as for a call. */
+ * client_perform() first encodes `op` into clients->out. client_open() opens a stream.
+ *
+ * waits_for is NULL, unless the stream asks for a lock. It then gives the range of the lock's
+ * keys. Such a stream carries only one request, and the client waits for its end as it would for
+ * an answer.
+ */
 void client_perform(struct etcd_client *client, const struct model_op *op, bool is_serializable);
 void client_invoke(struct etcd_client *client, const char *path, const char *what);
 void client_open(struct etcd_client *client, const char *path, const struct model_op *waits_for);

@@ -30,8 +30,8 @@ static void members_elect(void *context, uint64_t id, void *memory)
         sim_node_campaign(members->all[id].node);
 }
 
-/* Another member campaigns at once, because an election timeout would give the old leader time to
- * notice. */
+/* The other member campaigns at once. If it waited for an election timeout, the old leader would
+ * have time to notice that it is cut off. */
 void etcd_member_depose(struct etcd_member *member)
 {
     struct etcd_members *members = member->members;
@@ -73,8 +73,8 @@ static void member_reload(struct etcd_member *member)
                          member->node->id);
 }
 
-/* A member rarely loads a peer's checkpoint by chance, and almost never while watches lag or are in
- * the middle of a large revision. So this fault aims at those moments. */
+/* This fault aims at the moments when watches lag, or are in the middle of a large revision.
+ * Without it, a member would almost never load a checkpoint at such a moment. */
 void etcd_member_try_reload(struct etcd_member *member)
 {
     struct watch_stats stats;

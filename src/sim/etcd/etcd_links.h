@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* etcd_links.h -- the connections between simulated members, which can die without any error.
  *
- * A member has two connections to each peer, as with the tcp transport; they are the two lanes of network.h. A dead one loses
- * all packets, like one that a firewall has forgotten. The end of the faults does not mend it. It lasts until one of the two
- * processes ends, or until the real code of link_silence.h decides to replace it.
+ * A member has two connections to each peer, as with the tcp transport. They are the two lanes
+ * of network.h. A dead connection loses all packets, as if a firewall had forgotten it. It stays
+ * dead even after the run's faults have ended. It is replaced only when one of the two processes
+ * ends, or when the real code of link_silence.h notices the silence.
  */
 #ifndef DECREE_SIM_ETCD_LINKS_H
 #define DECREE_SIM_ETCD_LINKS_H

@@ -16,8 +16,8 @@
 #define MS SIM_MILLISECOND
 #define WALL_START_MS UINT64_C(1700000000000)
 #define JOB_MS_MAX 60u
-/* The whole store is checked only once in this many steps, because reading it may finish work that
- * the store has put off. */
+/* The whole store is checked only once in this many steps. Reading it may complete work that the
+ * store has put off, so a check at every step would hide bugs in that work. */
 #define STEPS_PER_CHECK 64u
 #define SIZE_BYTES 8u
 
@@ -117,8 +117,9 @@ static struct etcd_checks *member_runs(struct etcd_member *member)
     return member->members->checks;
 }
 
-/* Tells the checker and the clients of a proposed command about leases. Sometimes it also deposes
- * the leader at once, so that the command reaches the log late, through its successor. */
+/* If the member proposes a command about leases, this tells the checker and the clients.
+ * Sometimes it also deposes the leader at once. The command then reaches the log late, through
+ * the next leader. */
 static void member_on_proposal(struct etcd_member *member, const struct decree_value *value)
 {
     struct etcd_members *members = member->members;
@@ -425,8 +426,9 @@ static struct etcd_member *member_of(struct sim_node *node)
     return &((struct etcd_members *)node->cluster->options->guest->context)->all[node->id];
 }
 
-/* Ends a load of the simulator's own state, and checks the store. A member whose commands wait may
- * have decided more than the loaded state has, so those decisions are added again. */
+/* Ends a load of the simulator's own state, and checks the store. If the store has been delaying
+ * commands, the node may already know decisions beyond the loaded state. The load drops those
+ * decisions, so this function adds them again. */
 static int own_load_end(void *context, void *load, bool accept)
 {
     struct etcd_member *member = member_of(context);
@@ -446,8 +448,8 @@ static int own_load_end(void *context, void *load, bool accept)
     return error;
 }
 
-/* Passes commands to the store's prefetch without their wrapping of sim_machine.h, as
- * member_apply() does. */
+/* Passes commands to the store's prefetch. Like member_apply(), it first strips the head that
+ * sim_machine.h puts before each command. */
 static void prefetch_unwrapped(void *context, const struct decree_value *const *commands,
                                uint32_t count)
 {

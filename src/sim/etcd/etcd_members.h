@@ -4,8 +4,11 @@
  *     clients -> etcd.h -> kv_backend.h -> engine -> sim_state.h and the log's checkers
  *                  \-> etcd_fakes.h                \-> the store, the model and etcd_checks.h
  *
- * A checkpoint holds the size of the simulator's own state in 8 bytes, that state, and the image of the store.
- * Each start draws small limits, so that slices, spools and full streams occur with a few keys.
+ * A checkpoint has three parts: the size of the simulator's own state (8 bytes), that state, and the
+ * image of the store.
+ *
+ * Each start of a member draws small limits at random. So even a few keys lead to work in slices,
+ * to spooled answers and to full streams.
  */
 #ifndef DECREE_SIM_ETCD_MEMBERS_H
 #define DECREE_SIM_ETCD_MEMBERS_H
@@ -61,7 +64,7 @@ struct etcd_member {
     decree_done *on_proof; /* the callback of the lessor's linearizable read */
     size_t fragment_bytes; /* 0: the default */
     bool is_busy;          /* Its last turn has left work undone. */
-    /* The member reloads its store at the next moment that is hard for its watches; see
+    /* The member is to reload its store, at a moment when its watches are busy; see
      * etcd_member_try_reload(). */
     bool reloads;
     char name[4];
@@ -83,17 +86,16 @@ struct etcd_members {
     /* This is called when a member has applied commands, and its services have not seen them
      * yet. */
     void (*on_steps)(void *context, unsigned node);
-    /* This is called when a lease's renewal at this node is likely to meet a race. Either the
-     * lease's time is up at the leader, or the node proposes its expiry or a lease checkpoint. If
-     * `lease` is 0, the node has lost the lead and does not know it. */
+    /* This is called when renewing the lease at this node is likely to cause a race. That is so
+     * when the lease's time is up at the leader, or when the node proposes the lease's expiry or
+     * a lease checkpoint. It is also called with `lease` 0, when the node has lost the lead and
+     * does not know it yet. */
     void (*on_chance)(void *context, unsigned node, int64_t lease);
     void *context;
 };
 
-/*
- * Call this before the cluster is made, whose options must have members->guest. All three arguments
- * are borrowed.
- */
+/* Call this before the cluster is initialised. The cluster's options must name members->guest as
+ * their guest. `cluster`, `options` and `checks` are borrowed. */
 void etcd_members_init(struct etcd_members *members, struct sim_cluster *cluster,
                        const struct sim_options *options, struct etcd_checks *checks);
 
@@ -134,18 +136,19 @@ void etcd_slabs_halt(struct etcd_member *member);
 
 /* ---- etcd_faults.c ---- */
 
-/* The first function starts these faults: wall clocks jump, members stop in an orderly way or
- * reload their stores, and leaders are deposed. The second ends them. */
+/* The first function starts the faults that only these members have: jumps of the wall clock,
+ * orderly stops, reloads of the store, and deposed leaders. The second function ends these
+ * faults. */
 void etcd_members_disturb(struct etcd_members *members, const struct admin *admin);
 void etcd_members_heal(struct etcd_members *members);
 
-/* Cuts the member off for a while, and lets another one campaign at once. Does nothing unless the run has that fault
- * now. */
+/* Cuts the member off for a while, and lets another member campaign at once. Does nothing if the
+ * option `depose` is off, or the faults have ended. */
 void etcd_member_depose(struct etcd_member *member);
 
-/* Call this before each turn of a member's services while `reloads` is set. If the moment is hard
- * for its watches, the member replaces its store by a saved and loaded copy, as a peer's checkpoint
- * would. */
+/* May replace the member's store by a saved and reloaded copy, as loading a peer's checkpoint
+ * would. It prefers moments when the member's watches lag. While `reloads` is set, call this
+ * before each turn of the member's services. */
 void etcd_member_try_reload(struct etcd_member *member);
 
 #endif

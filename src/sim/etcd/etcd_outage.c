@@ -2,10 +2,13 @@
 /* etcd_outage.c -- checks what `decree diagnose` says about a lasting outage (the checker
  * "margin"); see etcd_run.h.
  *
- * Some nodes stop, and some links are cut. After a while the real code of judgement.h combines the
- * diagnoses of the running members, as `decree diagnose` does. Its verdict must equal what a search
- * through all subsets of the nodes finds. Then the verdict is tried: as many further nodes stop as
- * it allows, and the others must still take a write.
+ * Some nodes stop, and some links are cut. After a while the real code of judgement.h combines
+ * the diagnoses of the running members, as `decree diagnose` does. Its verdict says whether the
+ * cluster works, and how many more failures it survives.
+ *
+ * The verdict is checked in two ways. First, a search through all subsets of the nodes must give
+ * the same result. Second, that many more nodes are really stopped, and the others must still
+ * accept a write.
  */
 #include "etcd_run.h"
 
@@ -26,8 +29,8 @@ struct outage {
 
 /* ---- the truth ---- */
 
-/* Returns true if these nodes can elect a leader and decide. For that, one of them must reach
- * enough of them in both directions. */
+/* Returns true if these nodes can elect a leader and decide slots. For that, one node must have
+ * links in both directions to enough others to form a quorum. */
 static bool truth_can_decide(const struct sim_cluster *cluster, unsigned set)
 {
     uint32_t needed = roster_quorums_need(cluster->roster.quorums, cluster->node_count);
@@ -156,9 +159,13 @@ static void outage_check_margin(struct outage *outage)
             judgement->text, fatal);
 }
 
-/* Tests the diagnosis: stops as many further nodes as it allows, and checks that writes work
- * exactly if it says so. A leader may go on although no election could succeed. The diagnosis then
- * promises nothing, and is not tested. */
+/* Tries the diagnosis out. If it says that the cluster works, this stops as many further nodes
+ * as it allows, and expects a write to succeed. If it says that the cluster has stopped, this
+ * expects writes to fail.
+ *
+ * In one case the diagnosis promises neither, and is not tried: the present leader may go on,
+ * although no election could succeed.
+ */
 static void outage_try_verdict(struct outage *outage)
 {
     struct etcd_run *etcd = outage->etcd;

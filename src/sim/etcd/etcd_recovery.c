@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_recovery.c -- all nodes stop, and one makes a new cluster of itself, as after `decree recover`; see etcd_run.h.
+/* etcd_recovery.c -- simulates `decree recover`: all nodes stop, and one survivor makes a new
+ * cluster of itself; see etcd_run.h.
  *
- * The survivor has all decisions, so the model still holds. The other nodes then come back with their old folders, all at once.
- * They may be a quorum of the old cluster, but they reach the survivor. So they must end, and take no write before. At last the
- * operator makes them members of the new cluster, or empties them for --auto-join.
+ * The survivor has all decisions, so the model stays valid. The other nodes then come back with
+ * their old folders, all at once. They may be a quorum of the old cluster. But they can reach
+ * the survivor, so they must notice the new cluster, and end without accepting any write.
+ * Finally the operator adds them to the new cluster, or empties their folders for --auto-join.
  */
 #include "etcd_run.h"
 

@@ -1,10 +1,15 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_replicas.c -- nodes lose their volumes, and come back by the decisions of --auto-join; see etcd_run.h.
+/* etcd_replicas.c -- simulates nodes that lose their volumes, and join again through
+ * --auto-join; see etcd_run.h.
  *
- * A node without data makes the rounds of replica_plan.h, and a leader that it asks plans its admission. Replica i is node i + 1.
- * A call gets its answer at once, or fails. Meanwhile the nodes with data may be down for a while, so that silence must not be
- * taken for an empty replica. The checker "replicas" fails if a second cluster is founded, or if a replica stays outside.
- * It also fails if a recovered replica would start beside the data of its former cluster.
+ * Replica i is node i + 1. A node without data asks the other replicas in rounds, as
+ * replica_plan.h describes. If it asks the leader, the leader plans its admission. Each question
+ * is answered at once, or fails. The nodes with data are down for a while, which tests that a
+ * silent replica is not taken for an empty one.
+ *
+ * The checker "replicas" fails if a second cluster is founded, or if a replica never joins. It
+ * also fails if a recovered replica would start while others still have the data of its former
+ * cluster.
  */
 #include "etcd_run.h"
 
@@ -146,7 +151,7 @@ static bool rejoining_is_complete(const struct sim_cluster *cluster)
     return roster_is_at_rest(&cluster->roster);
 }
 
-/* The nodes with data are down at first. */
+/* All nodes with data are stopped for a while first, to test that the empty nodes wait for them. */
 void etcd_run_rejoin(struct etcd_run *etcd)
 {
     struct rejoining *rejoining = rejoining_new(etcd);
@@ -170,7 +175,8 @@ void etcd_run_rejoin(struct etcd_run *etcd)
     free(rejoining);
 }
 
-/* The replica has the count of a rollback to fewer replicas, and has waited long. */
+/* This simulates the riskiest case: the number of replicas was rolled back to a smaller one, and
+ * the recovered replica has already waited for REPLICA_PATIENCE_MS. */
 void etcd_run_check_recovered_replica(struct etcd_run *etcd, unsigned survivor)
 {
     struct sim_cluster *cluster = &etcd->run.cluster;

@@ -21,7 +21,9 @@ struct etcd_run {
     uint64_t answers[ETCD_CLIENTS_MAX];
     struct etcd_offer {
         struct etcd_run *run;
-        uint64_t trial;          /* the trial in which the command was offered; 0: none is open */
+        /* This numbers the call of etcd_run_takes_writes() that has offered the command. It is 0
+         * if no command is pending. */
+        uint64_t trial;
     } offers[SIM_NODES_MAX + 1]; /* etcd_run_takes_writes() uses these */
     uint64_t trial, passed_trial;
     char expected[80]; /* This describes what the present phase waits for. */

@@ -17,14 +17,15 @@ static bool others_are_a_quorum(const struct roster *roster)
     return roster_quorums_need(roster->quorums, voters) < voters;
 }
 
-/* Returns true if a slab file of this member may be damaged, because there is a way to repair it.
- * Either an undamaged member has all records, or a later state, and a power failure would not take
- * them. Or all other members are undamaged, and get the last slots from this member's journal or
- * from their own votes (abstention.h).
+/* Returns true if a fault may damage a slab file of this member now. That is allowed only if a
+ * repair is sure to be possible, in one of two ways. Either an undamaged member has durably
+ * stored all records, or a later state. Or all other members are undamaged, and can get the last
+ * slots from this member's journal or from their own votes (abstention.h).
  *
- * Even seeds spare the first node, so that all others are often damaged at once. Beside other
- * faults of the data, or a change of members, the damage counts as one of the losses that the
- * quorums tolerate. */
+ * Runs with even seeds never damage the first node, so that all other nodes can often be damaged
+ * at once. If there are other faults of the data, or a change of members, the damage counts as
+ * the loss of a member, and the quorums must tolerate that loss.
+ */
 static bool slabs_may_rot(const struct etcd_member *member)
 {
     const struct etcd_members *members = member->members;

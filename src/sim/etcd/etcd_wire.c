@@ -165,8 +165,8 @@ const char *pb_request(struct byte_buffer *out, const struct model_op *op, bool 
     }
     if (op->kind == COMMAND_AUTH)
         return write_auth(out, op);
-    /* Some leases of one second are asked for without a time, because a member raises that to one
-     * second. */
+    /* Some requests for a lease of one second leave out the TTL. That tests that the member
+     * raises a TTL of 0 to one second. */
     if (op->kind != COMMAND_LEASE_GRANT || op->number != 1 || op->lease % 2 == 0)
         pb_number(out, 1, op->kind == COMMAND_LEASE_REVOKE ? op->lease : op->number);
     if (op->kind == COMMAND_LEASE_GRANT) {
@@ -179,8 +179,8 @@ const char *pb_request(struct byte_buffer *out, const struct model_op *op, bool 
 
 /* ---- responses ---- */
 
-/* Each message has one field, which holds a part of the response. Protobuf reads such parts as one
- * message if they follow each other. */
+/* Each message has one field, which holds a part of the response. This strips the tag and the
+ * length of each such field. Protobuf reads the concatenated parts as one message. */
 void pb_join_chunks(struct byte_buffer *chunks)
 {
     size_t joined = 0;
@@ -277,7 +277,8 @@ static void add_response(struct result out, enum command_op kind, const void *re
     }
 }
 
-/* Each response begins with its header, and that of a compaction has nothing else. */
+/* Where only the header of a response matters, it is decoded as a CompactionResponse. That works
+ * because every response begins with its header, and a CompactionResponse has nothing else. */
 void pb_add_result(struct byte_buffer *text, struct model_heap *heap, const struct model_op *op,
                    const uint8_t *message, size_t size)
 {

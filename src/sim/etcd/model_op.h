@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: MIT */
-/* model_op.h -- requests and pairs as the model of the store sees them, and their form as text.
+/* model_op.h -- requests and key-value pairs as the model of the store sees them, and their form as text.
  *
- * A client's request and a command of the log both become a model_op, and are equal if their texts are. A response
- * and the model's result are compared as texts too, so a failure shows both.
+ * A client's request and a command of the log are both converted to a model_op. Two ops are equal if
+ * their texts are. A member's response and the model's result are compared as texts too, so the
+ * report of a failure can show both. For example:
  *
  *     request   txn if k1 mod = 4 then put k1 v17 lease 3, else range k0..k5 limit 2,
  *     result    then (put [k1 v9 c2 m4 n3 l0];) @5
  *
- * A pair shows its create revision, its mod revision, its version and its lease. Keys are strings.
+ * The brackets hold a pair: its key, its value, its create revision (c), its mod revision (m), its
+ * version (n) and its lease (l). Keys are strings.
  */
 #ifndef DECREE_SIM_MODEL_OP_H
 #define DECREE_SIM_MODEL_OP_H

@@ -101,8 +101,9 @@ enum kv_error model_rights_on_root(const struct model_rights *rights, struct mod
                                                                       : KV_PERMISSION_DENIED;
 }
 
-/* Returns true if permissions of one access reach from key to end without a gap. A permission for one key reaches
- * no further, because clients never name the key right behind another. */
+/* Returns true if the user's permissions for this access together cover the range from key to
+ * end without a gap. A permission for a single key never joins up with the next one, because
+ * clients never name the immediate successor of a key. */
 static bool covers(const struct model_rights *rights, unsigned user, enum auth_access access,
                    const char *key, const char *end)
 {

@@ -5,7 +5,8 @@
 
 #include "model_op.h"
 
-/* This limits the permissions of a role. Clients grant no more different ranges. */
+/* A role has at most this many permissions. The clients never grant more distinct ranges than
+ * that. */
 #define MODEL_PERMISSIONS_MAX 12u
 
 struct model_permission {

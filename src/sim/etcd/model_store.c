@@ -4,8 +4,8 @@
 
 #define NESTED_TXNS_MAX 64u
 
-/* One evaluation of an op in the model. Its writes get the next revision, so its reads happen at
- * that revision. */
+/* The state of one evaluation of an op in the model. An op that writes also reads at the
+ * revision of its writes, so that it sees them. */
 struct evaluation {
     struct model *model;
     size_t step;                 /* the step that the op follows */
@@ -381,8 +381,9 @@ static enum kv_error grant_lease(struct model *model, const struct model_op *op)
     return KV_OK;
 }
 
-/* Returns true if a command about the lease has no effect, because its stamp (command.h) is old.
- * Its proposer then did not know of a renewal, or was an earlier leader. */
+/* Returns true if an expiry or a lease checkpoint has no effect, because it is out of date. Its
+ * stamp shows which renewals its proposer knew of (command.h). It is out of date if the lease
+ * was renewed since, or a new leader has begun. */
 static bool is_void(const struct model *model, const struct model_lease *lease, uint64_t stamp)
 {
     return stamp < lease->stamp || stamp < model->begun_stamp;
@@ -501,7 +502,8 @@ static enum kv_error perform_step(struct model *model, struct model_step *step,
         step->stamp = command->u.checkpoint.stamp;
         note_remaining(model, &command->u.checkpoint);
         break;
-    case COMMAND_LEASE_RENEW: /* The log has this only for all leases at once, from a new leader. */
+    /* Only a new leader proposes this command, and it renews all leases at once. */
+    case COMMAND_LEASE_RENEW:
         model->begun_stamp = ++model->stamp;
         model->begun_step = model->step + 1;
         break;

@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* model_store.h -- etcd's store as simply as it can be written: a list of all changes, which nothing ever shortens.
+/* model_store.h -- a model of etcd's store, written as simply as possible: a list of all
+ * changes, which is never shortened.
  *
- * The model applies each command when the first member does. That is a step; step 0 is the empty store. The state
- * after each step stays readable, so a checker can ask whether any state during a call explains its answer.
- * The model shares only the decoder of commands and the names of errors with machines/kv/.
+ * The model applies each command when the first member does. Each applied command is a "step",
+ * and step 0 is the empty store. The state after each step stays readable, so a checker can ask
+ * whether any state during a call explains the call's answer.
+ *
+ * The model shares no code with the real store in machines/kv/, except the decoder of commands
+ * and the names of errors.
  */
 #ifndef DECREE_SIM_MODEL_STORE_H
 #define DECREE_SIM_MODEL_STORE_H
@@ -12,21 +16,22 @@
 
 struct model_step {
     uint64_t slot, at_ns;
-    int64_t revision, compacted; /* These are the values after the step, like `rights`. */
+    int64_t revision, compacted; /* the store's revision and compacted revision after the step */
     const struct model_rights *rights;
     const struct model_op *op;
     struct model_caller caller;
     const char *request, *result; /* both in the text form of model_op.h */
     enum kv_error error;
-    unsigned node;    /* the node that has proposed the command; 0: unknown */
-    uint64_t stamp;   /* the stamp (command.h) of a lease's expiry or checkpoint */
+    unsigned node; /* the node that has proposed the command; 0: unknown */
+    /* For an expiry or a lease checkpoint: the value of model.stamp that its proposer knew. */
+    uint64_t stamp;
     bool is_answered; /* check_txns.c has matched a client's answer to this step. */
 };
 
 struct model_change {
     struct model_pair pair;
     size_t step;
-    size_t before; /* the index of the key's last change before it; 0: none */
+    size_t before; /* the index of the previous change of this key; 0: none */
 };
 
 /* This describes a lease from its grant to its end. Its id may be granted again. */
@@ -43,10 +48,14 @@ struct model_lease {
      * and checkpoint. */
     size_t question_step;
     bool is_expired;
-    /* check_leases.c keeps these times. */
+    /* check_leases.c keeps these times. In this order: until when a client was promised the
+     * lease, when that promise was made, when a renewal was last sent or answered, and until
+     * when the latest new leader must keep the lease. */
     uint64_t promised_ns, promise_made_ns, touched_ns, inherited_ns;
-    unsigned timing_node; /* This node has seen the lease's time begin. check_lessors.c uses it. */
-    uint64_t due_ms;      /* The lease's time is up when that node's awake_ms reaches this. */
+    /* The node that times the lease, for check_lessors.c. It was the first to apply the lease's
+     * last grant or renewal. */
+    unsigned timing_node;
+    uint64_t due_ms; /* The lease's time is up when that node's awake_ms reaches this. */
 };
 
 struct model {
@@ -60,8 +69,10 @@ struct model {
     size_t key_count;
     struct model_lease *leases;
     size_t lease_count;
-    uint64_t stamp, begun_stamp; /* as command.h defines them */
-    size_t begun_step;           /* the step at which the last leader began */
+    /* `stamp` grows with each grant and renewal in the log; see kv_lease_stamp(). begun_stamp is
+     * its value when the last leader began. */
+    uint64_t stamp, begun_stamp;
+    size_t begun_step; /* the step at which the last leader began */
 };
 
 void model_init(struct model *model);
@@ -80,14 +91,12 @@ static inline const struct model_step *model_now(const struct model *model)
     return &model->steps[model->step];
 }
 
-/* Returns the result that a read has after this step of the model. The text is valid until the
- * model makes another one. */
+/* Returns the result that a read would have after this step of the model. The text is valid
+ * until the model writes its next text. */
 const char *model_read(struct model *model, size_t step, const struct model_op *op);
 
-/*
- * These return KV_OK if the caller has the rights after this step. The first checks the op, and the
- * second all keys of the lease.
- */
+/* These return KV_OK if the caller has the necessary rights after this step. The first function
+ * checks the rights for an op. The second checks them for all keys of a lease. */
 enum kv_error model_judge(const struct model *model, size_t step, struct model_caller caller,
                           const struct model_op *op);
 enum kv_error model_judge_lease(const struct model *model, size_t step, struct model_caller caller,

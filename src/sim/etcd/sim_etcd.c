@@ -11,8 +11,8 @@
 #define LIMIT_ELECTIONS 80u
 #define LIMIT_NS (20 * SIM_SECOND)
 #define STEADY_NS SIM_SECOND
-/* A lease may end this much too late, plus SLACK_HEARTBEATS heartbeats. That is a few ticks of the
- * leader's timer for leases. */
+/* A lease may end late by SLACK_NS plus SLACK_HEARTBEATS heartbeats. That allows for a few ticks
+ * of the leader's lease timer. */
 #define SLACK_NS (300 * SIM_MILLISECOND)
 #define SLACK_HEARTBEATS 6u
 
@@ -47,8 +47,8 @@ static bool run_offer(struct etcd_member *member, decree_done *done, void *argum
     return is_taken;
 }
 
-/* Proposes a test command at the leader. The cluster is not steady until that passes, because a
- * disk that has stalled may still be in its last slow sync. */
+/* Proposes a test command at the leader. The cluster counts as steady only when that command is
+ * decided, because a disk that had stalled may still be in its last slow sync. */
 static void run_probe(struct etcd_run *etcd, struct etcd_member *leader)
 {
     if (!etcd->is_probing)
@@ -80,8 +80,9 @@ bool etcd_run_takes_writes(struct etcd_run *etcd, unsigned nodes, uint64_t withi
     return etcd->passed_trial == trial;
 }
 
-/* Returns true if the member's store is damaged, or still waits for a repair. It hashes the store
- * first, because otherwise a checker might be the first reader that meets a damaged value. */
+/* Returns true if the member's store is damaged, or still waits for a repair. A store notices
+ * damage only when it reads the value, so this function first hashes the whole store. Otherwise
+ * a checker might be the first to read a damaged value. */
 static bool run_is_damaged(const struct etcd_member *member)
 {
     const struct kv *kv = member->backend.stores.kv;
@@ -97,7 +98,8 @@ static bool run_is_damaged(const struct etcd_member *member)
 }
 
 /* Returns true if all nodes that clients use are undamaged, and have applied the test command of
- * run_probe(). A node that still waits for a checkpoint soon has no room for further votes. */
+ * run_probe(). The run waits for this, because a node that lags until it gets a checkpoint soon
+ * runs out of room for votes. */
 static bool run_has_caught_up(struct etcd_run *etcd)
 {
     for (unsigned id = 1; id <= etcd->run.cluster.node_count; id++) {
@@ -139,8 +141,8 @@ static void run_until(struct etcd_run *etcd, bool (*is_done)(struct etcd_run *et
 
     etcd->leader = 0;
     while (!world->stopped) {
-        /* Restart nodes that are down. A member may still end after the faults, because it has
-         * noticed earlier that its state differs. */
+        /* Restart nodes that are down. A member may stop itself even after the faults have
+         * ended, if it has noticed before that its state differs from its peers'. */
         for (unsigned id = 1; id <= etcd->run.cluster.node_count; id++)
             if ((etcd->clients.nodes >> id & 1) != 0)
                 sim_node_restart(sim_cluster_node(&etcd->run.cluster, id));
@@ -227,8 +229,9 @@ static bool run_has_old_lease(struct etcd_run *etcd)
     return run_is_quiet(etcd);
 }
 
-/* Runs the phases in which no new work begins. The lead is handed over once a lease is old, to test
- * that the next leader does not give the lease its full time again. */
+/* Runs the phases in which no new work begins. When a lease has used up a good part of its time,
+ * the lead is handed over. That tests that the next leader does not give the lease its full time
+ * again. */
 static void run_quietly(struct etcd_run *etcd)
 {
     unsigned nodes = etcd->clients.nodes;

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_slabs.h -- implements slab_disk.h on a simulated disk, from a process's start to its end. Its
- * owner decides when a job runs.
+/* sim_slabs.h -- implements slab_disk.h on a simulated disk, for one run of a simulated process.
+ * The owner decides when each job runs.
  *
- * A memory mapping is simulated by a copy of the file. A punched hole shows in it at once, as in a
- * shared mapping. It is freed when it is unmapped, so a sanitizer finds a reader that keeps its
- * bytes.
+ * A memory mapping is simulated by a copy of the file. A hole that is punched in the file
+ * appears in the copy at once, as in a shared mapping. Unmapping frees the copy, so a sanitizer
+ * finds any reader that still uses the bytes.
  */
 #ifndef DECREE_SIM_SLABS_H
 #define DECREE_SIM_SLABS_H
@@ -21,10 +21,8 @@ struct sim_slabs {
     struct fs *fs;
     const char *folder;
     struct slab_job *queues[2]; /* indexed by is_urgent */
-    /*
-     * The process crashes in the midst of a job after this many more changes of the disk. All later
-     * ones fail.
-     */
+    /* This many more changes of the disk succeed. Then the process counts as crashed in the
+     * midst of a job, and all later changes fail. */
     uint64_t changes_left;
     bool lacks_holes, is_cold;
     struct sim_mapping *mappings;

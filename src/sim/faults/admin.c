@@ -32,8 +32,9 @@ static void admin_on_answer(void *argument, int error, const struct roster_outco
         sim_trace_put(cluster->trace, cluster->world->now_ns, 0, "refused: %s", outcome->text);
 }
 
-/* Finds an entry for a new request: a free one, or else that of a lost request with the same risk.
- * Returns NULL if there is neither. */
+/* Finds an entry for a new request. It prefers a free one. Otherwise it reuses the entry of a
+ * request that has ended as LOST and carries the same risk as the new one, or any risk if the
+ * operator hurries. Returns NULL if there is no such entry. */
 static struct admin_request *admin_find_place(struct admin *admin, const struct admin_request *next)
 {
     struct admin_request *found = NULL;
@@ -116,9 +117,9 @@ void admin_start_newcomers(struct admin *admin)
     }
 }
 
-/* Now and then restarts the node, wipes it if its member was removed, or asks to replace a lost
- * member. A member may never learn that it was removed, so the operator does not wait for that for
- * ever. */
+/* Now and then does one of three things: it restarts the node, wipes it if its member was
+ * removed, or asks to replace its lost member. A removed member is wiped even if it still runs,
+ * because it may never learn that it was removed. */
 static void admin_tend(struct admin *admin, struct sim_node *node)
 {
     const struct roster *roster = &admin->cluster->roster;

@@ -16,13 +16,13 @@
 struct admin_request {
     struct admin *admin;
     bool is_open;
-    /* If the request has ended with the error LOST, the change may still happen until the roster of
-     * this epoch is decided. */
+    /* A request that has ended with the error LOST may still take effect. It no longer can once
+     * the roster has reached this epoch. */
     uint64_t void_epoch;
     bool removes; /* The request removes a member. */
     bool stops;   /* The request stops a healthy member, whose successor gets its address. */
-    /* This is how many lost members the requested voters tolerate. If the request sets no voters,
-     * it is the number of nodes. */
+    /* If the request sets the voters, this is how many of them the cluster could then lose. For
+     * other requests it is the number of nodes, which means no limit. */
     int tolerance;
 };
 
@@ -42,7 +42,7 @@ void admin_init(struct admin *admin, struct sim_cluster *cluster);
 /* Begins to look after the nodes, until `tends` is set to false. */
 void admin_start(struct admin *admin);
 
-/* Starts the members that the latest roster has for unused nodes. */
+/* Starts each member that the latest roster places on a node that is still unused. */
 void admin_start_newcomers(struct admin *admin);
 
 /* Fills in a change that makes the nodes in `set` the voters. */
@@ -54,9 +54,9 @@ void admin_ask(struct admin *admin, struct sim_node *node, const struct roster_c
 /* Returns true if a request has no answer yet. */
 bool admin_waits(const struct admin *admin);
 
-/* Takes a step towards a roster without a pending change, in which all nodes vote, with the quorums
- * of the options. Returns true if all nodes have applied it, and no earlier request can change
- * it. */
+/* Takes a step towards the goal that all nodes vote, with the quorums of the options, and that
+ * no change is pending. Returns true when all nodes have applied such a roster, and no earlier
+ * request can still change it. */
 bool admin_restore(struct admin *admin);
 
 /* ---- admin_risk.c ---- */
@@ -66,9 +66,9 @@ struct admin_request admin_describe(struct admin *admin, const struct roster_cha
 /* Returns true if the request may still take effect. */
 bool admin_is_pending(const struct admin *admin, const struct admin_request *request);
 
-/* These return true if every present and planned configuration keeps its quorums and a copy of each
- * record. The first assumes that this change is made, and the second that this node loses its
- * records. */
+/* These return true if the cluster would survive one more event. For the first function, the
+ * event is this change. For the second, it is that this node loses its records. To survive means
+ * that every present and planned configuration keeps its quorums, and a copy of each record. */
 bool admin_survives_change(struct admin *admin, const struct roster_change *change);
 bool admin_survives_loss(const struct admin *admin, const struct sim_node *node);
 

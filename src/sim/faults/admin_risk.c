@@ -2,9 +2,10 @@
 /* admin_risk.c -- decides whether the cluster survives a further loss or change of members; see
  * admin.h.
  *
- * n voters tolerate n - max(q1, q2) losses. That is less than either quorum, so each promise and vote that has
- * counted keeps a copy. A further voter never lowers the number, and a removal lowers it by at most one. A
- * lost learner counts too, because it may be promoted.
+ * With a prepare quorum q1 and a vote quorum q2, n voters tolerate the loss of n - max(q1, q2)
+ * members. That number is less than either quorum, so a copy remains of each promise and vote
+ * that was part of a quorum. Adding a voter never lowers the number, and removing one lowers it
+ * by at most one. A lost learner counts as a loss too, because it may be promoted.
  */
 #include "admin.h"
 
@@ -84,8 +85,9 @@ static bool risk_is_bearable(const struct risk *risk)
     return risk->losses == 0 || risk->losses + risk->removals <= risk->tolerance;
 }
 
-/* Returns true if a node runs on an old copy of its folder. Only members that have seen a later
- * state detect that, and a new member has not; see fault_old_copy(). */
+/* Returns true if a node runs on an old copy of its folder. No change or loss is allowed then.
+ * Only a member that has seen the node's later state can detect the old copy, and a new member
+ * has not seen it; see fault_old_copy(). */
 static bool risk_has_old_copy(const struct sim_cluster *cluster)
 {
     for (unsigned id = 1; id <= cluster->node_count; id++)

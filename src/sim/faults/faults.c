@@ -269,16 +269,17 @@ static void on_blink(void *context, uint64_t life, void *memory)
         blink(context, node);
 }
 
-/* Crashes the node so briefly that the others do not notice, and repeat their questions to it. In
- * one of three cases it crashes again soon, to test that two starts that begin alike do not use the
- * same numbers. */
+/* Crashes the node and restarts it so quickly that the others do not notice. They simply repeat
+ * their questions to it. In one of three cases it soon crashes again, to test that two starts
+ * from the same state do not use the same numbers. */
 static void blink(struct faults *faults, struct sim_node *node)
 {
     uint64_t down_ns = random_between(&faults->prng, 0, SIM_MILLISECOND);
     uint64_t soon_ns = down_ns + faults_time(faults, faults->cluster->options->heartbeat / 4);
 
     crash_for(faults, node, true, down_ns);
-    /* The event is for the node's next start, which has the next number. */
+    /* The second crash must hit the node after its restart. Adding 16 gives the value that
+     * life_of() will have then. */
     if (prng_below(&faults->prng, 3) == 0)
         world_at(faults->cluster->world, faults_now(faults) + soon_ns, on_blink, faults,
                  life_of(node) + 16, NULL);
@@ -311,10 +312,10 @@ static void on_promise_crash(void *context, uint64_t life, void *memory)
         crash_for(faults, node, true, down_ns);
 }
 
-/* May cut a node's power right after its promise. A node that forgets a promise breaks it most
- * easily if it loses power before the record is durable, and returns before the old leader has
- * heard of the new one. So the node is connected to all others, and in half of the cases it is the
- * only one that reaches the new leader. */
+/* May cut a node's power right after its promise, to test that the node does not forget the
+ * promise. A forgotten promise does harm if the node returns and votes for the old leader, who
+ * has not heard of the new one yet. To make that likely, the node's links to the others are
+ * mended. In half of the cases, the new leader is also cut off from all nodes but this one. */
 static void on_promised(struct faults *faults, struct sim_node *node, unsigned to)
 {
     const struct sim_options *options = faults->cluster->options;
@@ -336,10 +337,9 @@ static void on_promised(struct faults *faults, struct sim_node *node, unsigned t
              faults, life_of(node), NULL);
 }
 
-/*
- * Crashes a node after its promise for a register, while messages in lower ballots are still on
- * their way. A node sends many such promises, so the chance is lower.
- */
+/* May crash a node right after its promise for a register, while messages of lower ballots are
+ * still on their way to it. The chance is lower than in on_promised(), because a node sends many
+ * promises for registers. */
 static void on_register_promise(void *context, struct sim_node *node)
 {
     struct faults *faults = context;
@@ -350,9 +350,9 @@ static void on_register_promise(void *context, struct sim_node *node)
                  on_blink, faults, life_of(node), NULL);
 }
 
-/* May crash the node or fill its disk during a checkpoint or a load. A crash between two steps must
- * leave the old state or the new one. If the disk is full, the node must go on with the old file,
- * though its machine may have the new state. */
+/* May crash the node, or fill its disk, while it writes a checkpoint or loads a peer's state. A
+ * crash at any point must leave either the old state or the new one. With a full disk, the node
+ * must go on with its old checkpoint file, even if its machine already has the new state. */
 static void on_checkpoint(void *context, struct sim_node *node)
 {
     struct faults *faults = context;
@@ -476,8 +476,9 @@ static void on_trace(void *context, struct sim_node *node, const struct decree_t
         on_adopted(faults, node);
 }
 
-/* May inject a fault at a node that has a new roster, or begins or ends a repair. The node loses
- * power before that is durable, or it is cut off together with the only other node that knows. */
+/* May inject a fault at a node that has just got a new roster, or begins or ends a repair.
+ * Either the node soon loses power, perhaps before the event is durable. Or it is cut off from
+ * the cluster together with one other node. */
 static void on_member_event(void *context, struct sim_node *node, const struct engine_event *event)
 {
     struct faults *faults = context;
@@ -642,9 +643,9 @@ static void fault_wipe(struct faults *faults)
     sim_member_wipe(node);
 }
 
-/* Crashes a node, and damages its folder. A lost end of the journal is noticed only if the end mark
- * was written (journal/format.h). So the power stays on, and a node whose writes may have failed
- * stops in an orderly way. */
+/* Crashes a node, and damages its folder. The node can notice that the end of its journal is
+ * lost only if it has written the end mark (journal/format.h). So the crash is never a loss of
+ * power. In runs where writes may fail, the journal is even closed in an orderly way first. */
 static void fault_damage(struct faults *faults)
 {
     static const char *const texts[] = {"", "SEGMENT ROTS", "CHECKPOINT ROTS", "SEGMENT DELETED",
@@ -674,12 +675,13 @@ static void fault_damage(struct faults *faults)
  * may be a quorum that no protocol can stop (member/peers/marks.h). Then the others may lose power or
  * freeze, and the copy may start many times before it meets one of them. */
 
-/* A node on an old copy of its disk starts up to this many times before it meets a peer. That is
- * more than a member's record of its earlier starts can list. */
+/* A node on an old copy of its disk starts up to this many times before it meets a peer. The
+ * number is large enough to overflow the member's list of its earlier starts. */
 #define LONELY_STARTS_MAX 40u
 
-/* Returns true if the node would need its peers after a start on a copy of its disk. A node that is
- * a quorum by itself would ask nobody who could notice that the copy is old. */
+/* Returns true if the node would need its peers after a start on a copy of its present disk.
+ * Only then could the copy be exposed as old. A node that is a quorum by itself would ask
+ * nobody. */
 static bool copy_needs_peers(const struct sim_node *node)
 {
     return node->member.can_repair && node->member.kept_epoch == node->cluster->roster.epoch;

@@ -28,10 +28,8 @@ static uint64_t damage_used_bytes(const struct disk_file *file)
     return end;
 }
 
-/*
- * Returns a random file with the suffix that has more than used_bytes, or the newest one if prng is
- * NULL. Returns NULL if there is no such file.
- */
+/* Picks one of the files that have this suffix and more than used_bytes in use. It picks at
+ * random, or the newest file if prng is NULL. Returns NULL if there is no such file. */
 static const struct disk_name *damage_pick(const struct disk_names *names, const char *suffix,
                                            uint64_t used_bytes, struct prng *prng)
 {
@@ -91,7 +89,7 @@ void folder_damage(struct disk *disk, enum folder_damage damage, struct prng *pr
 {
     const struct disk_names *names = disk_flush(disk);
     const struct disk_name *checkpoint = damage_pick(names, ".checkpoint", 0, NULL);
-    /* This segment may be one that was made in advance. */
+    /* `last` may be an unused journal file that was made in advance. */
     const struct disk_name *last = damage_pick(names, ".journal", 0, NULL);
     const struct disk_name *used = damage_pick(names, ".journal", SEGMENT_FRAMES_AT, NULL);
     const struct disk_name *newest = used != NULL ? used : last;

@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: MIT */
-/* register_clients.h -- clients that set and read leaderless registers of a simulated cluster, and
- * record every call and return for check_register.h.
+/* register_clients.h -- clients that set and read leaderless registers of a simulated cluster,
+ * and record every call and return for check_register.h.
  *
- * A client has one operation at a time. It gives up after its timeout, or when its node crashes;
- * then the result of a set is unknown. Half of the requests carry a deadline for the node, too.
- * A set may come with a burst of further sets, for which no client waits. The node proposes them as
- * one batch. With register_mix, some sets become deletes, and on every other key also sets of a
- * named version near the latest.
+ * A client has one operation at a time. It gives up after its timeout, or when its node crashes.
+ * The result of a set is then unknown. Half of the requests also carry a deadline for the node.
+ *
+ * A set may come with a burst of further sets, for which no client waits. The node proposes them
+ * as one batch.
+ *
+ * With the option register_mix, some sets are replaced by deletes. On every second key, others
+ * are replaced by sets that name a version near the latest.
  */
 #ifndef DECREE_SIM_REGISTER_CLIENTS_H
 #define DECREE_SIM_REGISTER_CLIENTS_H
@@ -30,7 +33,8 @@ struct register_call {
     uint64_t called_ns;
     /* This is the highest version of the key that any client had seen at the call. */
     uint64_t highest;
-    /* If the call deletes versions, this says which ones are surely gone when it returns. */
+    /* If the call discards old versions, all versions below this one are surely gone when it
+     * returns. */
     uint64_t gone;
     /* `client` is 0 if no client waits for the call: in the final reading of all versions, or in a
      * burst of sets. */
@@ -78,9 +82,9 @@ struct register_clients {
     struct register_history histories[REGISTER_KEYS_MAX];
     uint64_t key_count;
     struct register_sweep sweep;
-    /* longest_wait_ns is the longest time that an operation has taken, except reads of a history.
-     * longest_gap_ns is the longest time in which no client's call returned. Both are measured
-     * until the clients first stop, and the second ignores returns before their last start. */
+    /* longest_wait_ns is the longest time that an operation has taken, not counting reads of a
+     * history. longest_gap_ns is the longest time in which no client's call returned, counted
+     * from the clients' start. Both are measured only until the clients first stop. */
     uint64_t longest_wait_ns, longest_gap_ns;
     uint64_t last_return_ns;
 };
@@ -101,7 +105,8 @@ void register_clients_leave(struct register_clients *clients, unsigned node);
 void register_clients_stop(struct register_clients *clients);
 unsigned register_clients_waiting(const struct register_clients *clients);
 
-/* Begins to read each version of each key through this node, and one more version of each. */
+/* Begins the final reading: through this node, it reads every known version of each key, and
+ * also the version after the last known one. */
 void register_clients_sweep(struct register_clients *clients, unsigned node);
 
 /* Continues the reads of register_clients_sweep(), as far as the node takes requests. Returns true

@@ -97,8 +97,9 @@ static bool nobody_is_behind(struct sim_cluster *cluster)
     return true;
 }
 
-/* Returns true if the engine keeps a version above `highest`. That can happen, because no client
- * need have seen the latest version. */
+/* Returns true if the engine has a version above `highest`, the highest one that clients have
+ * seen. Such a version can exist, because a set may take effect without any client learning of
+ * it. */
 static bool keeps_unseen_version(const struct register_clients *clients,
                                  const struct engine *engine, struct decree_register_key key,
                                  uint64_t highest)

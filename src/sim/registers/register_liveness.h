@@ -20,11 +20,13 @@ void register_liveness_drain(struct register_clients *clients);
 /* Reads all versions of all registers once more through this node, if clients have used any. */
 void register_liveness_sweep(struct register_clients *clients, unsigned node);
 
-/*
- * Checks that each node gets every version that a client has seen, without any request, once all
- * nodes are healed. The check is made as soon as all nodes report that no member is behind, so the
- * status must not report that too early. A deleted version must be gone everywhere by then. The
- * clients are stopped. Without a roster this does nothing, because only greetings start a catch-up.
+/* Checks that the nodes catch up by themselves once all are healed. The clients are stopped. As
+ * soon as all nodes report that no member is behind, each node must have every version that a
+ * client has seen, and no deleted version. So this also tests that no node reports that too
+ * early.
+ *
+ * In a run without a roster this does nothing, because only greetings start a catch-up, and such
+ * a run has none.
  */
 void register_convergence_await(struct register_clients *clients);
 

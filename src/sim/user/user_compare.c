@@ -56,8 +56,9 @@ static struct user_step *reference_add_step(struct decree_sim *sim)
     return &sim->steps[sim->step_count++];
 }
 
-/* Takes the reference machine's fingerprint twice, and fails the run if the two differ. A
- * fingerprint that changes by itself would put the blame on whatever is compared next. */
+/* Takes the reference machine's fingerprint twice, and fails the run if the two differ. If an
+ * unstable fingerprint went unnoticed here, the next comparison would fail and report a wrong
+ * cause. */
 static struct user_fingerprint reference_fingerprint(struct decree_sim *sim)
 {
     struct user_fingerprint first = fingerprint_take(&sim->reference);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* user_disk.c -- makes all calls to a user's state machine on disk. An error or a wrong position
- * fails the run.
+/* user_disk.c -- makes all calls to a user's state machine that keeps its state on disk. An
+ * error or a wrong position fails the run.
  *
- * The machine also gets the functions of a machine in memory, so the reference and the trials work with both kinds.
+ * This file also wraps such a machine in the interface of an in-memory machine. So the code for
+ * the reference machine and for the trials can handle both kinds.
  */
 #include "user_run.h"
 

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /* user_disk_node.c -- runs a user's state machine on disk in a simulated node (sim_guest.h).
  *
- * The engine's jobs take virtual time, as on a thread. The simulator's own machine is not in the node's files: it follows
- * the decisions, and takes those that the node skips from the run's copy of the log.
+ * The engine's jobs take virtual time, as they would on a thread.
+ *
+ * The simulator's own machine is not saved in the node's files here. It is rebuilt from the
+ * node's decisions. If the node skips some slots, their commands are taken from the run's copy
+ * of the log.
  */
 #include "user_run.h"
 
@@ -102,9 +105,10 @@ static void guest_watch(struct user_node *guest, bool tries)
     folder->prng = tries || guest->disk.is_halting ? &guest->machine.sim->prng : NULL;
 }
 
-/* Tests a crash during or right after a call of the user's machine. It uses the files as they were
- * before one of the call's fsyncs, or at the call's end. durable_step is the step that is durable
- * at that end. */
+/* Tests a crash during or right after a call of the user's machine. A spare machine must recover
+ * from the files that the crash would leave. These are the files either just before one of the
+ * call's fsyncs, or at the end of the call. durable_step is the last step that is durable at the
+ * end of the call. */
 static void guest_try_call(struct user_node *guest, const char *call, size_t durable_step)
 {
     struct user_disk_node *disk = &guest->disk;
@@ -270,8 +274,8 @@ static int guest_save_begin(void *context, uint64_t *ret_bytes)
     return guest->refuses ? DECREE_FULL : 0;
 }
 
-/* Returns the next portion of a save. One in four is empty, which ends the job, so that commands
- * come in between. */
+/* Returns the next portion of a save. One portion in four is empty. An empty portion ends the
+ * engine's current job, which lets commands be applied in the middle of the save. */
 static int guest_save_next(void *context, uint8_t *data, size_t size, size_t *ret_size)
 {
     struct user_machine *machine = &((struct user_node *)context)->machine;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* user_disk_trials.c -- tests a user's machine on disk with spare instances: they open the files
- * that a crash leaves, or apply commands during a save. */
+/* user_disk_trials.c -- tests a user's machine on disk by means of spare instances of it. A
+ * spare instance opens the files that a crash would leave, or applies commands during a save. */
 #include "user_run.h"
 
 #include <inttypes.h>
@@ -41,8 +41,8 @@ int user_disk_reopen(struct user_machine *machine, size_t durable_step, const ch
     return user_failed(sim) ? DECREE_CLOSED : 0;
 }
 
-/* After the first open, the machine must also be able to apply a command, and to open its files
- * once more. */
+/* Opening the files is not enough. The spare machine must then apply a command, close, and open
+ * its files a second time. */
 void user_try_crash(const struct user_machine *machine, struct folder_model *files,
                     size_t durable_step, const char *when)
 {
@@ -69,8 +69,8 @@ void user_try_crash(const struct user_machine *machine, struct folder_model *fil
     user_folder_close(&folder);
 }
 
-/* Saves a spare machine while it applies commands. A node's own saves are short, so few of them
- * meet a command. */
+/* Saves a spare machine while it applies commands. The nodes' own saves seldom test this,
+ * because they mostly end before the next command comes. */
 void user_try_busy_save(struct decree_sim *sim)
 {
     size_t step = (size_t)prng_below(&sim->prng, sim->step_count);

@@ -64,8 +64,8 @@ static void model_copy(struct folder_model *to, const struct folder_model *from)
     to->last_look = from->last_look;
 }
 
-/* Makes the names in this listing ("look") of the folder both the durable and the present ones, and
- * forgets the other files. */
+/* Resets the model to one earlier listing ("look") of the folder. The names in that listing
+ * become both the durable and the present names. Files without a name in it are forgotten. */
 static void model_keep_look(struct folder_model *model, size_t look)
 {
     size_t count = 0;

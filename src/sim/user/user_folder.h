@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 /* user_folder.h -- a real folder for a user's machine on disk, and a model of what a crash leaves of it.
  *
- * The machine uses the folder with any library. The model lists it in each decree_sim_fsync(),
- * which is called a "look", and notes what is durable from then on: the bytes of that file, or the
- * names of the folder. After a loss of power,
+ * The machine may use any library to access the folder. At each decree_sim_fsync(), the model lists
+ * the folder; such a listing is called a "look". The model also notes what that fsync makes durable:
+ * the bytes of a file, or the names in the folder. After a loss of power:
  *
- *     the folder has the names of any look since its last fsync, and
- *     each file has its durable or its present size, or has grown in part; each sector has either contents.
+ *     - the folder has the names of any one look since the folder's last fsync;
+ *     - each file has its durable size, its present size, or, if it has grown, a size in between;
+ *     - each sector has either its durable or its present contents.
  *
- * An open descriptor keeps each known file's inode from being used again.
+ * The model keeps each known file open, so that the file's inode number is not used again.
  */
 #ifndef DECREE_SIM_USER_FOLDER_H
 #define DECREE_SIM_USER_FOLDER_H

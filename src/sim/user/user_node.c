@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* user_node.c -- runs a user's state machine in a simulated node (sim_guest.h).
+/* user_node.c -- runs a user's state machine in a simulated node (sim_guest.h). A saved state is:
  *
- *     state    step u64 | size of the host's part u64 | the host's part | the user's part
+ *     step u64 | size of the host's part u64 | the host's part | the user's part
  *
- * The host's part is the simulator's own state (sim_state.h). A small state would be saved before
- * the next command comes, so a save lets turns of the engine pass until the machine has applied
- * one. */
+ * The host's part is the simulator's own state (sim_state.h).
+ *
+ * Commands should also be applied in the middle of a save. But a small state would be saved before
+ * the next command comes. So a save pauses for some turns of the engine, until the machine has
+ * applied a command.
+ */
 #include "user_run.h"
 
 #include <inttypes.h>
@@ -15,7 +18,8 @@
 #define HEADER_BYTES 16u
 /* A save lets at most this many turns pass while it waits for a command. */
 #define IDLE_TURNS_MAX 200u
-/* After this many calls of save_next, each turn makes more calls, so that a long save ends. */
+/* After every SINGLE_CALLS calls of save_next, a turn makes one call more than before, so that a
+ * long save ends. */
 #define SINGLE_CALLS 16u
 
 struct guest_save {
@@ -341,8 +345,8 @@ void user_node_stop(void *context, struct sim_node *node)
     user_machine_close(machine);
 }
 
-/* Returns the likely cause of a wrong state, assuming that apply by itself is deterministic. It may
- * return NULL. */
+/* Returns the likely cause of a wrong state, or NULL. It assumes that the user's apply function
+ * is deterministic. */
 static const char *guest_suspect(const struct user_machine *machine)
 {
     if (machine->has_loaded)

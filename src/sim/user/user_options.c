@@ -120,8 +120,8 @@ static void knobs_set_load(struct sim_options *knobs, const struct decree_sim_op
     knobs_raise(&knobs->proposal_bytes_max, 2 * knobs->value_bytes);
 }
 
-/* Sets the options so that nodes save several times in each run, and keep little of the log. Peers
- * that lag then need their saved states. */
+/* Sets the options so that nodes save several times in each run, and keep little of the log. A
+ * node that lags can then catch up only by loading a peer's saved state. */
 static void knobs_set_saves(struct sim_options *knobs, uint64_t requests)
 {
     struct prng prng;
@@ -167,9 +167,12 @@ void user_options_draw(const struct decree_sim_options *options, uint64_t seed,
     assert(sim_options_check(ret_knobs) == NULL);
 }
 
-/* The option `diverge` is switched off, because its faults are in the simulator's own machine,
- * which is in no checkpoint here. A seed that deletes a machine's files damages no data directory
- * and changes no members, so some node always keeps a state. */
+/* The option `diverge` is switched off. Its faults hit the simulator's own machine, which is not
+ * part of the checkpoints of a machine on disk.
+ *
+ * If the seed deletes the files of machines, it also switches off damage to data directories and
+ * changes of members. That ensures that some node always keeps a state.
+ */
 bool user_options_for_disk(const struct decree_sim_options *options, struct sim_options *knobs)
 {
     knobs->diverge = 0;

@@ -48,8 +48,9 @@ struct user_step {
     struct decree_value *command; /* NULL for a switch */
     uint32_t version;
     struct user_fingerprint fingerprint;
-    /* These are for a machine on disk: the field `history` of this step's struct decree_position,
-     * and the result of the simulator's own machine. */
+    /* These are used only for a machine on disk. `history` is the field of that name in this
+     * step's struct decree_position. `previous` is the result of the step's command in the
+     * simulator's own machine. */
     uint64_t history, previous;
 };
 
@@ -85,8 +86,8 @@ struct user_disk_node {
     /* A fault has deleted the machine's files or brought back old ones, and it has not synced
      * since. */
     bool is_set_back;
-    /* is_halting says that the node is crashing. ends_within says that the crash comes during the
-     * machine's last call, which leaves the files of folder.moment. */
+    /* is_halting says that the node is crashing. ends_within says that the crash comes in the
+     * middle of a call of the machine. The files that survive are then those in folder.moment. */
     bool is_halting, ends_within;
     struct decree_disk_machine calls;
     struct runner_job *job;       /* the job that has not run yet */
@@ -140,7 +141,8 @@ struct user_upgrade {
 struct user_request {
     struct byte_buffer bytes;
     bool is_query;
-    /* Some client had seen this step when the request began, so the answer must not be older. */
+    /* The latest step that any client had seen when the request began. The answer must not be
+     * older. */
     size_t least_step;
 };
 
@@ -170,12 +172,13 @@ struct decree_sim {
     uint8_t *portion; /* a buffer of USER_PORTION_BYTES for save_next */
     size_t seen_step; /* the latest step that a client has seen */
 
-    const struct decree_disk_machine
-        *disk; /* If this is NULL, the machine is in memory, and the following fields are unused. */
+    /* If this is NULL, the machine is in memory, and the following fields are unused. */
+    const struct decree_disk_machine *disk;
     decree_sim_make *make;
     struct sim_state log;    /* all decisions */
     uint32_t version_in_log; /* the version after the last switch; 0: there was none */
-    /* This is the field `history` of the next step's struct decree_position; see applier.h. */
+    /* The value that the next step will have in the field `history` of its struct
+     * decree_position; see applier.h. */
     uint64_t next_history;
     bool sets_back; /* This seed deletes the files of machines, or brings back old ones. */
 };
@@ -206,7 +209,8 @@ bool user_traces(const struct decree_sim *sim);
 __attribute__((format(printf, 3, 4))) void user_trace(struct decree_sim *sim, unsigned node,
                                                       const char *format, ...);
 
-/* Both describe a command in `text`, which holds USER_COMMAND_TEXT_BYTES, and return it. */
+/* Both write a description of a command into `text`, and return `text`. It must have room for
+ * USER_COMMAND_TEXT_BYTES. The second uses the user's function `describe`, if there is one. */
 const char *user_describe_bytes(const uint8_t *data, size_t size, char *text);
 const char *user_describe(const struct decree_sim *sim, const uint8_t *data, size_t size,
                           char *text);
@@ -224,10 +228,8 @@ struct decree_machine user_node_machine(void *context, struct sim_node *node);
 /* ---- user_machine.c; after a failure, these return CLOSED, false or NULL ---- */
 
 void user_machine_open(struct user_machine *machine, struct decree_sim *sim, uint32_t node);
-/*
- * Works like user_machine_open(), for a machine that has sim, node and is_old set, and is zero
- * otherwise.
- */
+/* Works like user_machine_open(), but the caller has prepared the struct: `sim`, `node` and
+ * is_old are set, and all other fields are zero. */
 void user_machine_make(struct user_machine *machine);
 void user_machine_close(struct user_machine *machine);
 bool user_machine_can_save(const struct user_machine *machine);
@@ -316,9 +318,9 @@ void user_reference_apply(struct decree_sim *sim, decree_slot slot, const uint8_
 void user_reference_switch(struct decree_sim *sim, decree_slot slot, uint32_t version);
 void user_reference_close(struct decree_sim *sim);
 
-/* Fails the run if the machine's state differs from the reference machine's at the same step. The
- * report names `cause`. But it blames apply if the states also differ without saves and loads, or
- * if `cause` is NULL. */
+/* Fails the run if the machine's state differs from the reference machine's at the same step.
+ * Normally the report gives `cause` as the reason. It blames the user's apply function instead
+ * if `cause` is NULL, or if the states differ even without saves and loads. */
 void user_compare(struct user_machine *machine, const char *when, const char *cause);
 
 /* ---- user_upgrade.c ---- */
@@ -328,17 +330,16 @@ void user_compare(struct user_machine *machine, const char *when, const char *ca
 int user_programs_read(struct user_programs *ret_programs, const struct decree_sim_options *options,
                        bool is_on_disk, char *sentence);
 
-/* Returns the versions and their functions for the machine's program, old or new. The functions may
- * be NULL. */
+/* Returns the versions that the machine's program (old or new) supports, with that program's
+ * functions for them. The functions may be NULL. */
 const struct decree_machine_versions *user_machine_versions(const struct user_machine *machine);
 
 /* Tells the machine the version of its present step. */
 void user_machine_name_version(struct user_machine *machine);
 
-/*
- * Chooses the program of a node that starts, and gives the node its versions with this `convert`.
- * Returns true for the old program.
- */
+/* Chooses whether a starting node runs the old or the new program, and returns true for the old
+ * one. It sets node->versions to that program's versions, with `convert` as the function that
+ * converts between them. */
 bool user_upgrade_start(struct decree_sim *sim, struct sim_node *node,
                         int (*convert)(void *, uint32_t, uint32_t, const struct decree_position *));
 
@@ -361,7 +362,8 @@ void user_try_state(struct user_machine *machine);
  * its states. */
 void user_try_at_end(struct decree_sim *sim);
 
-/* Checks the bytes of a save that began at this step, and had applies between its calls. */
+/* Checks the bytes of a save during which commands were applied. They must load as the state at
+ * `step`, where the save began. */
 void user_try_slow_save(struct decree_sim *sim, const struct byte_buffer *bytes, size_t step);
 
 #endif

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* user_trials.c -- loads a saved state into spare machines.
+/* user_trials.c -- tests a machine's load function, by loading a saved state into spare
+ * machines.
  *
- * A node's load can go wrong for many reasons at once. Each trial adds one difficulty to those that
- * have passed, so the first failure names the cause.
+ * When a node's load goes wrong, there are many possible causes. So each trial adds only one
+ * difficulty to the trials before it, and the first trial that fails shows the cause.
  */
 #include "user_run.h"
 
@@ -75,15 +76,16 @@ static void trial_run(const struct trial *trial, struct decree_sim *sim,
     if (error != 0 && !trial->cut)
         user_fail(sim, trial->cause, "%s returns %d (%s) for the %zu bytes that save_next wrote",
                   trial->name, error, decree_error_name(error), bytes->size);
-    /* A state that was cut short and still loads is not compared, because its first bytes may be a
-     * valid state. */
+    /* If the machine accepts a state that was cut short, the result is not compared, because the
+     * remaining bytes may be a valid state by themselves. */
     else if (error != 0 || !trial->cut)
         user_compare(&spare, when, trial->cause);
     user_machine_close(&spare);
 }
 
-/* Returns true if the trial applies to this machine. A machine on disk never gets a state that is
- * cut short, because its bytes are checked first. */
+/* Returns true if the trial applies to this machine. A machine on disk is not tried with a state
+ * that is cut short, because a real node checks the bytes before it passes them to such a
+ * machine. */
 static bool trial_is_due(const struct trial *trial, const struct user_machine *machine)
 {
     const struct decree_sim *sim = machine->sim;
@@ -110,7 +112,8 @@ void user_try_state(struct user_machine *machine)
     byte_buffer_release(&bytes);
 }
 
-/* The few saves of a short run may all be refused by chance, so a spare machine tries each state. */
+/* In a short run, the machine may by chance have refused all of the few saves. In that case a
+ * spare machine goes through the run's states, and tries to save each one. */
 void user_try_at_end(struct decree_sim *sim)
 {
     struct user_machine spare;

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /* user_upgrade.c -- simulates a rolling upgrade. An operator restarts nodes with the new and the
- * old program, and asks for the switch to the new version.
+ * old program, and asks for the switch to the new version. A run has these phases:
  *
- *     time 0        begins_ns                  asks_ns                        the faults end
- *     all are old   upgrades and rollbacks     the same, and nodes ask        all are new, and ask
+ *     from time 0        all nodes run the old program
+ *     from begins_ns     nodes are upgraded and rolled back
+ *     from asks_ns       that goes on, and nodes ask for the switch
+ *     after the faults   all nodes run the new program, and ask for the switch
  *
  * Rollbacks are most frequent while the members agree to a switch, because that is the dangerous moment.
  */
@@ -84,8 +86,9 @@ static bool upgrade_asks(struct user_upgrade *upgrade)
                                : prng_below(&upgrade->prng, 2) == 0;
 }
 
-/* Counts for how long all nodes have run the new program. When the switch is requested, it may roll
- * one node back, while the others still believe that this node runs the new program. */
+/* Counts for how many heartbeats all nodes have run the new program. At PATIENT_TICKS the
+ * operator may ask for the switch. At that very moment this function may roll one node back,
+ * while the others still believe that the node runs the new program. */
 static void upgrade_be_patient(struct decree_sim *sim)
 {
     struct user_upgrade *upgrade = &sim->upgrade;
@@ -164,9 +167,10 @@ static void upgrade_begin(struct decree_sim *sim)
 
 /* ---- starts ---- */
 
-/* Returns true if the node starts with the old program. After the request to switch, a node with an
- * old copy of its data directory never does. That copy does not know of the switch, so the old
- * program would open files that are converted already, and may fail as it likes. */
+/* Returns true if the node starts with the old program. Once the switch has been requested, a
+ * node with an old copy of its data directory always gets the new program. The copy does not
+ * know of the switch, so nothing would stop the old program from opening the machine's converted
+ * files. It could then fail in any way, and that would be no bug. */
 static bool upgrade_chooses_old(struct decree_sim *sim, const struct sim_node *node)
 {
     struct user_host *host = &sim->upgrade.hosts[node->id];
@@ -220,8 +224,8 @@ bool user_upgrade_start(struct decree_sim *sim, struct sim_node *node,
 
 /* ---- checks ---- */
 
-/* Fails the run if a member that took part in the switch runs the old program. It has recorded its
- * agreement on disk, so that program cannot start any more. */
+/* Fails the run if a member that took part in the switch runs the old program. The member has
+ * recorded on disk that it agreed to the switch, so a start of the old program must be refused. */
 static void upgrade_expect_new(struct decree_sim *sim, const struct sim_node *node)
 {
     const struct user_host *host = &sim->upgrade.hosts[node->id];

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* packet_control.c -- see packet_control.h. The world cannot cancel an event, so each arrival
- * checks that its packet is still due. */
+/* packet_control.c -- see packet_control.h. The world cannot cancel an event. So the event for
+ * an arrival first checks that its packet has not been dropped or rescheduled. */
 #include "packet_control.h"
 
 #include <assert.h>

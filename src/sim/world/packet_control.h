@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* packet_control.h -- keeps the simulated packets that are under way, so that the owner can delay,
- * drop or duplicate each.
+/* packet_control.h -- keeps the simulated packets that are under way, so that the owner can
+ * delay, drop or duplicate each.
  *
- * A packet that the owner leaves alone causes the same event in the world as without this module.
+ * If the owner leaves a packet alone, the packet arrives exactly as it would without this
+ * module.
  */
 #ifndef DECREE_SIM_PACKET_CONTROL_H
 #define DECREE_SIM_PACKET_CONTROL_H

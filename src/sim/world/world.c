@@ -100,9 +100,10 @@ void world_at(struct world *world, uint64_t at_ns, world_action *action, void *c
     heap_up(world->events, world->count++, &event);
 }
 
-/* Runs the next event. Most actions schedule an event that is due soon, which takes the place of
- * the root and stays near it. Otherwise the last event takes that place, and sinks through the
- * whole heap. */
+/* Runs the next event, which is the root of the heap. Its place is left free while its action
+ * runs. Most actions schedule a new event that is due soon. That event takes the free place, and
+ * need not sink far. If the action schedules nothing, the heap's last event takes the place, and
+ * sinks through the whole heap. */
 static inline void world_run_next(struct world *world)
 {
     struct world_event event = world->events[0];
