@@ -2,18 +2,17 @@
 /* broadcast.c -- the public API of total order broadcast. It is a node with machines/broadcast/ as
  * its machine.
  *
- *     any thread                                 loop thread
- *     decree_broadcast_send: number, propose  -> ... decided ... -> apply: hold back, deliver,
- *         queue the sender's completion                             complete the oldest if it is ours
+ * decree_broadcast_send() runs on any thread. It gives the message a sequence number, proposes it,
+ * and queues its completion. When the message is decided, apply() runs on the loop thread. It holds
+ * the message back until all earlier messages of the same sender are delivered, and then delivers it.
+ * So this member's own messages are delivered in the order of their completions in the queue.
  *
  * The saved state consists of the program's state and of the messages that are held back
- * (machines.h). Without functions for the program's state nothing is saved, and the journal keeps
- * all messages.
+ * (machines.h). If the program has no save functions, nothing is saved, and the journal keeps all
+ * messages.
  *
- * One lock guards the sequence numbers of messages and the senders that wait. It is held while a
- * message is handed to the node, so that messages are proposed in the order of their numbers. It is
- * never held during a callback. A member's own messages are delivered in that order, so the waiting
- * senders form a queue.
+ * One lock guards the sequence numbers and the queue. It is held while a message is proposed, so that
+ * messages are proposed in the order of their numbers. It is never held during a callback.
  */
 #include <assert.h>
 #include <stdlib.h>
@@ -252,8 +251,9 @@ static void add_machines(struct decree_broadcast *broadcast,
     machines_add(&broadcast->machines, ENVELOPE_MACHINE, &messages);
 }
 
-/* Is called when the proposal of a message ends. It does not complete the message, which may still
- * wait for earlier ones of its sender. */
+/* The completion of a message's proposal. It does nothing, because a decided message may still
+ * have to wait for earlier messages of its sender. The program's completion is called at
+ * delivery instead. */
 static void decided(void *argument, int error, decree_slot slot, void *result)
 {
     assert(error != 0 || slot > 0);

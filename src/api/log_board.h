@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* log_board.h -- the items of the ordered log, shared by threads: the loop's thread adds items,
- * others read them and wait for new ones.
+/* log_board.h -- shares the items of the ordered log between threads. The loop thread adds
+ * items, and other threads read them and wait for new ones.
  *
- * The loop's thread makes a system call for an item only if a thread waits for it. Items can be
- * dropped, or all replaced by a loaded state, while a thread reads them without the lock: each
- * reader is on a list, and its items stay in memory until log_board_end_read().
+ * Adding an item costs a system call only if a thread is waiting. Threads read items without the
+ * lock, although the loop thread may drop items meanwhile, or replace them all by a loaded
+ * state. That is safe because each reader registers first, and its items stay in memory until
+ * log_board_end_read().
  */
 #ifndef DECREE_NODE_LOG_BOARD_H
 #define DECREE_NODE_LOG_BOARD_H
@@ -43,7 +44,7 @@ struct ordered_log_result log_board_apply(struct log_board *board, const uint8_t
 /* Replaces all items by those of a loaded state, which the board then owns. Errors: NOMEM. */
 int log_board_replace(struct log_board *board, struct ordered_log *items);
 
-/* Ends all waits for items that do not exist. */
+/* Declares that no more items will be added, and wakes all threads that wait for one. */
 void log_board_end(struct log_board *board);
 
 /* Waits until the item exists. Errors: NOT_FOUND after the timeout, CLOSED after log_board_end(). */
@@ -52,10 +53,8 @@ int log_board_wait(struct log_board *board, uint64_t index, uint64_t timeout_ms)
 /* Waits for the next item, or until another thread signals `grown`. The caller holds the lock. */
 void log_board_sleep(struct log_board *board);
 
-/*
- * Registers that the reader reads items from this index on. It may be called again to move on. The
- * caller holds the lock.
- */
+/* Registers the reader, which keeps the items from `index` on in memory. Call it again to
+ * advance the index. The caller holds the lock. */
 void log_board_read(struct log_board *board, struct log_reader *reader, uint64_t index);
 
 /* Registers that the reader has finished. It may be called again. The caller holds the lock. */

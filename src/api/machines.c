@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* machines.c -- passes each command to the machine of its first byte, and joins the machines'
- * states into one.
- */
+/* machines.c -- passes each command to the machine that its first byte selects, and saves the
+ * states of all machines as one. */
 #include "machines.h"
 
 #include <assert.h>
@@ -23,8 +22,8 @@ static bool has_machine(const struct machines *machines, unsigned byte)
 struct machines_save {
     void *parts[256];
     struct state_writer state;
-    /* This is the first byte of the commands of the machine that is being saved. From 256 on, no
-     * machine is left. */
+    /* The machine that is being saved, as an index into machines->by_byte. 256 or more means
+     * that all machines are saved. */
     unsigned byte;
     bool named; /* `byte` has been written to the saved state. */
     bool done;
@@ -49,7 +48,7 @@ static void *machines_save_begin(void *context)
     struct writer head;
 
     if (machines->unknown > 0)
-        return NULL; /* a saved state would lack their effects */
+        return NULL; /* Commands of an unknown machine were skipped, so the state is incomplete. */
     save = calloc(1, sizeof(*save));
     if (save == NULL)
         return NULL;
@@ -329,7 +328,7 @@ static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_
     struct machines *machines = context;
     const struct decree_machine *machine = &machines->by_byte[size > 0 ? data[0] : 0];
 
-    if (machine->apply == NULL) { /* no machine has the byte 0 */
+    if (machine->apply == NULL) { /* also for an empty command, because by_byte[0] is never used */
         machines->unknown++;
         return NULL;
     }

@@ -1,20 +1,22 @@
 /* SPDX-License-Identifier: MIT */
 /* machines.h -- several state machines on one decided log.
  *
- *     decided command --> its first byte --> the machine of that byte
+ * The first byte of a command selects its machine:
  *
- * The first byte of a command names its machine: 0x4b the key-value store (machines/kv/command.h), 0x4c the
- * ordered log (machines/log/log_command.h), 0x42 broadcast (machines/broadcast/envelope.h). A machine receives only its
- * own commands, with that byte. A command of a machine that this member does not have changes nothing
- * and is counted: it comes from a member with more machines.
+ *     0x4b    the key-value store (machines/kv/command.h)
+ *     0x4c    the ordered log (machines/log/log_command.h)
+ *     0x42    broadcast (machines/broadcast/envelope.h)
  *
- * If all machines can save their states, they are saved as one. Version 1 is a stream of elements
- * (state_stream.h), which have these heads:
+ * A machine receives only its own commands, including that byte. Another member may have more machines than this
+ * one. A command for a machine that is missing here is only counted, and changes nothing.
+ *
+ * If all machines can save their states, they are saved as one stream of elements (state_stream.h). In version 1,
+ * the heads of the elements have these bytes:
  *
  *     4       "DMCH"
  *     1       1: the version
  *
- *     for each machine, in the order of the bytes that name them:
+ *     for each machine, in the order of the bytes that select them:
  *       1     this byte, not 0
  *       4     size of the next portion; the body is the portion
  *       ...
@@ -23,8 +25,8 @@
  *     1       0: the end
  *     8       the checksum (state_stream.h)
  *
- * A machine that a state does not name keeps its own state: the member that saved it had seen no command for it.
- * A state with a machine that this member does not have is refused with VERSION.
+ * If a loaded state lacks one of this member's machines, that machine stays as it is, because the member that saved the
+ * state had seen no command for it. A state with a machine that this member does not have is refused with VERSION.
  */
 #ifndef DECREE_NODE_MACHINES_H
 #define DECREE_NODE_MACHINES_H
@@ -41,12 +43,14 @@ void machines_init(struct machines *machines);
 /* Commands that begin with this byte, which is not 0, go to machine from now on. */
 void machines_add(struct machines *machines, uint8_t byte, const struct decree_machine *machine);
 
-/* Returns one machine that combines all added ones, for opening a node. machines is borrowed. A
- * command without a machine results in NULL.
+/* Returns one machine that combines all added ones, for opening a node. `machines` is borrowed.
+ * Its apply returns NULL for a command that no machine handles.
  *
- * Loaded states replace the present ones in the order of the machines' first bytes. If the first
- * machine refuses its state, nothing has changed. After an error of a later one the states do not
- * fit together, and the node must not go on; so a machine should find errors in load_next. */
+ * At the end of a load, the machines switch to their new states one by one, in the order of
+ * by_byte. If the first machine fails, nothing has changed. If a later one fails, some states
+ * are old and some are new, and the node must not go on. So a machine should detect errors
+ * earlier, in load_next.
+ */
 struct decree_machine machines_all(struct machines *machines);
 
 /*

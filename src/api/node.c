@@ -239,9 +239,9 @@ static void run_once(struct decree_node *node)
     loop_part_turn_all(&node->loop);
 }
 
-/* Opens a node that the program's own thread runs. libuv's descriptor reflects the loop's events
- * only after an iteration, so one runs here. The wakeup then makes the program call
- * decree_member_run(). */
+/* Opens a node that the program's own thread runs. It runs the loop once, because libuv
+ * registers events with the loop's descriptor only during an iteration. It then wakes the loop,
+ * so that the descriptor is readable and the program calls decree_member_run(). */
 static void open_driven(struct decree_node *node)
 {
     open_on_loop(node);
@@ -421,8 +421,9 @@ static int choose_disk_and_network(struct decree_node *node)
     return node_files_open(&node->files, extras->storage, node->sentence);
 }
 
-/* Sets up the machine of decree/disk.h, if the node has one. It gets a thread if the journal has
- * threads. Groups share their threads. */
+/* Sets up the machine of decree/disk.h, if the node has one. The machine gets its own thread,
+ * unless the node writes its journal on the loop, or is a group. A group's machine uses the
+ * threads that all groups share. */
 static int choose_disk_machine(struct decree_node *node)
 {
     struct host_options *host = &node->options;
@@ -509,8 +510,8 @@ static void node_free(struct decree_node *node)
     pages_give(node->pages, node, sizeof(*node));
 }
 
-/* If the error says that the data directory is locked, this adds that the process itself may have
- * it open. A lock does not say who holds it. */
+/* Extends the error "... is locked" by the hint that this very process may have the data
+ * directory open. The lock itself does not tell who holds it. */
 static void add_own_process(char sentence[SENTENCE_BYTES])
 {
     size_t used = strlen(sentence);
@@ -745,8 +746,9 @@ void decree_node_status(struct decree_node *node, struct decree_status *ret_stat
     host_status(node->host, ret_status);
 }
 
-/* Any thread may run a node of decree/member.h at any moment. So the caller collects the metrics
- * itself only if it gets the lock `driving`, or is in a callback of the node. */
+/* Normally the loop thread collects the metrics. The caller collects them itself only if the
+ * node cannot run meanwhile. That is so in a callback of the node, and for a node of
+ * decree/member.h if the caller gets the lock `driving`. */
 int decree_node_metrics(struct decree_node *node, struct decree_metrics *ret_metrics)
 {
     bool rests = node->is_driven && pthread_mutex_trylock(&node->driving) == 0;

@@ -4,11 +4,12 @@
 #ifndef DECREE_NODE_NODE_FAILURE_H
 #define DECREE_NODE_NODE_FAILURE_H
 
-/*
- * Reports from `apply` that there is no memory for the command. It takes no node, because `apply`
- * may run before decree_node_open() has returned one. The node of this thread ends with
- * DECREE_FATE_FAILED after its turn. Until then the machine must ignore commands, save nothing, and
- * complete requests with LOST.
+/* Ends the node with DECREE_FATE_FAILED after its present turn. A machine calls this from
+ * `apply` if it has no memory for a command. Until the node ends, the machine must ignore
+ * commands, save nothing, and complete requests with LOST.
+ *
+ * The node is the one that runs on the calling thread. It is not an argument, because `apply`
+ * may run before decree_node_open() has returned the node.
  */
 void node_fail_for_memory(void);
 

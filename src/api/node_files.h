@@ -11,9 +11,9 @@
 /* Messages show this in place of the data directory if a node uses the program's own storage. */
 #define NODE_FILES_STORAGE_NAME "(storage)"
 
-/* Makes a file system on a copy of `storage`. With NULL it uses the operating system's files, and a
- * forked child does not keep their locks. Errors: INVALID, NOMEM, with a reason in `sentence`,
- * which has SENTENCE_BYTES. */
+/* Makes a file system on a copy of `storage`. If `storage` is NULL, it uses the operating
+ * system's files, whose locks a forked child does not keep. Errors: INVALID, NOMEM, with a
+ * reason in `sentence`, a buffer of SENTENCE_BYTES. */
 int node_files_open(struct fs **ret_files, const struct decree_storage *storage, char *sentence);
 
 /* Frees the result of node_files_open(). NULL is allowed. */

@@ -29,9 +29,10 @@ struct node_carrier {
     void (*close)(void *group);
 };
 
-/* Works like decree_node_open_with(), for a group. The caller has ensured that nobody else opens
- * it. The options include those of the process. The node closes the group, even after an error.
- * `known` is the cluster of the process, and must outlive the node. */
+/* Works like decree_node_open_with(), for a group. The caller ensures that no other thread opens
+ * the same group. `options` already includes the options of the process. The node takes
+ * ownership of `group`, and closes it even if the open fails. `known` is the parsed
+ * decree_groups_options.cluster, and must outlive the node. */
 int node_open_in_group(struct decree_node **ret_node, const struct node_carrier *carrier,
                        void *group, const struct cluster_spec *known,
                        const struct decree_node_options *options,

@@ -11,8 +11,8 @@
 #include "user_transport.h"
 
 #define CHANGES_MAX 32u
-/* A group notes its members' progress only at this interval, because that takes a tenth of a busy
- * group's turn. */
+/* A group copies its members' progress into the public list at most this often. Doing so after
+ * every turn would take a tenth of a busy group's time. */
 #define GROUP_PROGRESS_NS UINT64_C(20000000)
 
 struct node_change {
@@ -114,8 +114,9 @@ void node_members_turn(struct node_members *members)
     uv_mutex_unlock(&members->lock);
 }
 
-/* Sets the digest with which the members compare their states. `kind` identifies the digest, and
- * has bit 32 set, because the kinds of decree's own machines are below 2^32. */
+/* Sets the digest function with which the members compare their states. The field `kind`
+ * identifies that function. It is the program's version with bit 32 set, so that it differs from
+ * the kinds of decree's own machines, which are below 2^32. */
 void node_members_compare(struct node_members *members, void *context,
                           uint64_t (*digest)(void *context), uint32_t version)
 {
@@ -184,8 +185,9 @@ static struct node_change *node_members_unasked(struct node_members *members)
     return change;
 }
 
-/* One call passes at most CHANGES_MAX changes to the engine. No change is left behind, because a
- * completion that adds one wakes the loop again. */
+/* Passes the queued changes to the engine, at most CHANGES_MAX of them. The queue holds no more
+ * than that. If a completion queues a further change meanwhile, it wakes the loop, so this
+ * function runs again. */
 void node_members_on_call(struct node_members *members)
 {
     struct node_change *change;
@@ -223,8 +225,9 @@ static int node_members_enqueue(struct node_members *members, struct node_change
     return error;
 }
 
-/* Fills in the missing addresses in a change of a group's members, which may name a process without
- * its address. In a ROSTER_SET, the name of a present member keeps that member. */
+/* For a group, a change may name a process without its address. This fills in such addresses
+ * from decree_groups_options.cluster. In a ROSTER_SET, a name that is already a member needs no
+ * address, because that member just stays. */
 static int node_members_add_addresses(struct node_members *members, struct roster_change *change,
                                       char *sentence)
 {
@@ -347,7 +350,7 @@ void node_members_start(struct node_members *members, uv_loop_t *loop, struct ho
 {
     int error = loop == NULL ? 0 : uv_async_init(loop, &members->wake, node_members_on_wake);
 
-    assert(error == 0); /* only a loop's first async handle needs a descriptor */
+    assert(error == 0); /* cannot fail: only a loop's first async handle allocates a descriptor */
     members->wake.data = members;
     members->host = host;
     members->carrier = host_carrier(host);

@@ -25,22 +25,22 @@ struct node_sleeper {
 struct node_waits {
     uv_mutex_t lock;
     struct list_link sleepers;
-    bool is_changing;      /* The members are changing, or their list lacks this node. */
+    bool is_changing;      /* A change of members is under way, or this node is not in the list. */
     atomic_bool are_ended; /* decree_node_end_waits() sets this. */
 };
 
 struct node_members {
     struct decree_member_options options;
     struct decree_transport *transport; /* the program's own transport, or NULL */
-    /* For a group, this is the cluster of its process. Otherwise it is NULL. */
+    /* For a group, this is the parsed decree_groups_options.cluster. Otherwise it is NULL. */
     const struct cluster_spec *known;
     struct host *host; /* NULL while the node opens or closes */
     uv_async_t wake;
     /* A group has no loop, and is woken through this instead of `wake`. */
     struct host_carrier *carrier;
-    /* This is the decided slot at which a group last noted the members' progress. */
+    /* A group's highest decided slot when it last copied its members' progress into `list`. */
     decree_slot decided;
-    /* A group notes the members' progress for newly decided slots only from this time on. */
+    /* A busy group does not copy its members' progress into `list` again before this time. */
     uint64_t progress_ns;
     atomic_bool has_ended; /* the node takes no more changes */
     /* This is 0 until the node ends. It is set once, after fate_errno and fate_text. */

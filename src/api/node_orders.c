@@ -18,7 +18,8 @@ struct node_order {
     uint64_t ends_ms;
     decree_machine_done *done;
     void *argument;
-    /* The engine has been asked to save, and has returned `ticket`. */
+    /* If is_asked is set, the engine has been asked to save, and `ticket` identifies that
+     * request. */
     bool is_asked;
     uint64_t ticket;
 };
@@ -146,8 +147,9 @@ static void orders_complete(struct node_orders *orders, struct node_order **link
     free(order);
 }
 
-/* Advances all orders, and completes those that are done or late. Of several switches, the one to
- * the lowest version goes first, because it has the fewest obstacles. */
+/* Advances all orders, and completes those that are done or have timed out. If several orders
+ * ask for a switch, the lowest version is tried first, because the members are most likely to
+ * support it. */
 void node_orders_turn(struct node_orders *orders, struct host *host)
 {
     struct node_order **link = &orders->taken;

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /* node_wait.c -- the functions of a node that block until their request is complete.
  *
- * A request cannot be taken back, so its completion may come after the caller has given up. The
- * caller and the completion share a struct waiter, and the one that finishes last frees it. The
- * completion calls the caller's take() under the waiter's lock, so the caller cannot return
- * meanwhile. The caller sleeps under the lock of struct node_waits instead, so take() may call any
- * function of the node.
+ * A request cannot be canceled, so its completion may come after the caller has timed out. The
+ * caller and the completion therefore share a struct waiter, and the one that finishes last
+ * frees it.
+ *
+ * There are two locks. The completion holds waiter->lock while it calls the program's take(), so
+ * that the caller cannot return meanwhile. The caller sleeps with the lock of struct node_waits.
+ * That lock is not held during take(), so take() may call any function of the node.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,7 +21,8 @@
 #include "node_members.h"
 
 #define MS_NS UINT64_C(1000000)
-/* One wait on a condition lasts at most this long, because libuv adds the clock's time to it. */
+/* A single uv_cond_timedwait() lasts at most this long. libuv adds the present time to the
+ * timeout, and the sum must not overflow. */
 #define WAIT_NS_MAX (3600000 * MS_NS)
 
 struct waiter {
@@ -329,7 +332,8 @@ static bool waiter_sees_rest(const struct waiter *waiter)
     return waiter_sees_end(waiter) || !waiter->members->waits.is_changing;
 }
 
-/* A node that ends fails its reads just before it sets its fate. So after such a failure, this waits for the fate. */
+/* If the read fails with LOST or CLOSED, this waits for the node's fate before it reports a
+ * result. A node that is ending fails its reads first, and sets its fate only afterwards. */
 int decree_node_settle_wait(struct decree_node *node, uint64_t timeout_ms)
 {
     struct waiter *waiter;

@@ -330,7 +330,8 @@ void node_watch_release(struct node_watch *watch)
     uv_mutex_destroy(&watch->lock);
 }
 
-/* This also wakes the loop, to report a leader that the node has found while it opened. */
+/* Starts the watch. It also wakes the loop, so that a leader that was found during the open is
+ * reported at once. */
 void node_watch_start(struct node_watch *watch, uv_loop_t *loop, struct host *host,
                       const struct host_options *options, const struct decree_node_extras *extras)
 {

@@ -7,11 +7,12 @@
  *     versions without TLS              decree_node_open_v3    see open_shorter.c
  *     this version                      decree_node_open_v4    those of node.h, by DECREE_SYMBOL
  *
- * The same holds for decree_log_open and decree_broadcast_open, whose options contain those of a
- * node. Versions of one symbol (.symver) would serve only finished programs: the linker gives the
- * newest version to an old source that is linked again, and so does dlsym().
+ * The same holds for decree_log_open and decree_broadcast_open, whose options contain those of a node.
  *
- * A binding that is written by hand may call the plain name with the present structs. entry_check() notices that where it can.
+ * Symbol versioning (.symver) would not be enough, because it helps only programs that are already linked. Old code
+ * that is linked again, or that uses dlsym(), would get the newest version of the symbol.
+ *
+ * A hand-written binding may wrongly pass the present structs to the plain name. entry_check() tries to detect that.
  *
  * The structs here never change. tests/compat/ runs programs against the headers of the release.
  */
@@ -94,10 +95,11 @@ static struct decree_node_options convert_node_options(const struct released_nod
 
 /* Detects a caller that passes the options of a later release to the function of release 0.1.0.
  *
- * Later options have the machine's seven functions for saving where the old ones have numbers. So
- * these numbers are then either addresses, which are refused, or all zero. A program of release
- * 0.1.0 may pass zeros too, and the bytes after the old struct must not be read. So zeros only get
- * a warning.
+ * The old struct has numeric options at the offsets where the later one has the machine's seven
+ * save and load functions. If these numbers look like addresses, the call is refused. If they
+ * are all zero, the caller may be a later program without such functions, or a genuine old
+ * program. Only the bytes beyond the old struct would tell, and they must not be read. So that
+ * case only gets a warning.
  */
 static int entry_check(const struct released_node_options *given, const char *kind,
                        char **ret_error_text)

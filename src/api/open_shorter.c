@@ -2,8 +2,10 @@
 /* open_shorter.c -- the open functions for programs that were compiled with a shorter struct of
  * node options; see open_released.c. The structs here never change.
  *
- *     given      | node      | rest, of a log or a broadcast |
- *     present    | node      | zeros | rest                          |
+ * The options of an ordered log or a broadcast begin with the node options, so their own fields move:
+ *
+ *     the program's struct    | old node options | own fields |
+ *     the present struct      | old node options | zeros | own fields |
  */
 #include <assert.h>
 #include <string.h>

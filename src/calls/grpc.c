@@ -16,7 +16,8 @@
 #define CLOCK_STEPS_MS 2u
 #define DRIFT_PARTS 1024u /* The clocks of two machines may drift apart by one part in this many. */
 
-/* Reads the counter grpc_options.spoils, which another thread may raise. */
+/* Returns the counter grpc_options.spoils, which rises when answers under way may have become
+ * invalid. Another thread may raise it. */
 static uint64_t server_spoils(const struct grpc_server *server)
 {
     const uint64_t *spoils = server->options.spoils;
@@ -144,8 +145,9 @@ void grpc_deadline_arm_own(struct grpc_call *call)
     grpc_deadline_arm(call, tasks_now_ms(server->tasks) + server->options.request_timeout_ms, true);
 }
 
-/* The deadline gets a margin, because etcd's Go client repeats even a put if DEADLINE_EXCEEDED
- * comes before its own timer has run out. */
+/* Arms the deadline that the client has asked for, plus a small margin, so that the client's own
+ * timer runs out first. If DEADLINE_EXCEEDED came earlier, etcd's Go client would repeat the
+ * call, even a put. */
 void grpc_deadline_arm_for_client(struct grpc_call *call)
 {
     call->ends_ms = call->started_ms + call->timeout_ms + call->timeout_ms / DRIFT_PARTS +
@@ -272,8 +274,9 @@ void grpc_log_refused(const struct grpc_call *call, const char *reason)
 
 /* ---- replies ---- */
 
-/* Returns false if the call is over. Call this before a message leaves, because it lets
- * grpc_options.spoil() fail a call whose answer may be invalid. */
+/* Call this before sending a message; it returns false if the call is over. If the answer may
+ * have become invalid since the call began, it first lets grpc_options.spoil() decide whether to
+ * fail the call. */
 static inline bool grpc_may_send(struct grpc_call *call)
 {
     const struct grpc_options *options = &call->server->options;
@@ -400,7 +403,8 @@ bool grpc_is_unopened_stream(const struct grpc_call *call)
     return call->method->stream != NULL && !call->opened;
 }
 
-/* A stream has the server's own deadline only while it waits for its admission. */
+/* Passes a stream through admit(), and opens it if that succeeds. The server's request timeout
+ * applies only while the stream waits to be admitted. */
 bool grpc_stream_admit(struct grpc_call *call)
 {
     struct grpc_server *server = call->server;

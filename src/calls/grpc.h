@@ -15,8 +15,8 @@
  *     open -> message x N -> half_close -> gone          what the client does
  *     grpc_stream_send() x N -> grpc_stream_end()        what the handler does, from open on
  *
- * Codes and texts of what goes wrong below the services are those of grpc-go, which etcd's clients
- * know.
+ * Errors of the gRPC layer itself use the same codes and texts as grpc-go, because etcd's clients
+ * know those.
  */
 #ifndef DECREE_CALLS_GRPC_H
 #define DECREE_CALLS_GRPC_H
@@ -52,7 +52,8 @@ struct grpc_call {
     /* The function that sends the answer once the client has read enough of the earlier ones. It is
      * NULL if no answer waits for that. */
     void (*answer)(struct grpc_call *call);
-    /* A service may store any function here while it keeps the call for a later answer. */
+    /* A service that keeps the call may store its continuation here, cast to this type. The gRPC
+     * layer never calls it. */
     void (*then)(void);
     bool is_local;     /* the call comes from inside the process */
     bool own_deadline; /* the deadline is the server's own, not the client's */
@@ -65,12 +66,13 @@ struct grpc_call {
     bool has_proposed; /* set by a handler: the call may change the store */
     /* A handler sets this if the client must not repeat the call; see grpc_fail_unknown(). */
     bool is_once_only;
-    /* The handlers of grpc_set_detour() have had the call, and have given it back. */
+    /* The call was diverted with grpc_detour(), and given back with grpc_end_detour(). */
     bool was_detoured;
     bool requires_leader;
-    bool is_of_decree;  /* the client's user-agent is that of the program decree */
+    bool is_of_decree;  /* the user-agent header says that the client is the decree program */
     bool has_admission; /* set by admit() when it first writes to admission */
-    /* Flags that the services keep while they offer the call again. They are 0 at first. */
+    /* Flags in which the services note what the call waits for, or has waited for. They start as
+     * 0, and survive grpc_offer_again(). */
     uint8_t waits;
     bool is_own;      /* the server makes the call for itself, not for a client */
     bool bad_version; /* The API version that the client names is not valid text. */
@@ -83,8 +85,9 @@ struct grpc_call {
     /* The stream's handler waits for room to send. */
     bool wants_writable;
     struct list_link stream_link; /* in the server's list of open streams */
-    /* The value of *grpc_options.spoils when the call began. If that has risen, the answer may be
-     * invalid. */
+    /* The value of the counter *grpc_options.spoils when the call began. The server's owner
+     * raises that counter after a read of damaged data, for example. So if it has risen, this
+     * call's answer may be invalid. */
     uint64_t spoils;
     uint64_t timeout_ms;
     uint64_t started_ms;
@@ -94,8 +97,8 @@ struct grpc_call {
     struct grpc_token *token;
     /* The bytes of messages since the call was last reported to grpc_meter.count(). */
     uint64_t received_bytes, sent_bytes;
-    /* A copy of the request's beginning, which outlasts the request's buffer; see grpc_keep_head().
-     * It may be NULL. */
+    /* A copy of the request's first bytes, for grpc_request_head() after the request's buffer is
+     * gone. It may be NULL. */
     struct grpc_head *head;
     _Alignas(16) uint8_t state[GRPC_STATE_BYTES];
     union {
@@ -111,8 +114,8 @@ typedef int grpc_handle(struct grpc_call *call, const uint8_t *message, size_t s
 
 /* The callbacks that serve a stream. The call is valid until gone() is called. */
 struct grpc_stream_handler {
-    /* The method is no real stream: it takes one message and answers with one. It has a stream
-     * handler because it waits for as long as the client likes, and must learn when the client has
+    /* The method is unary: it takes one message and answers with one. It has a stream handler
+     * only because it may wait indefinitely, as Lock does, and must learn when the client has
      * gone. */
     bool answers_once;
     /* Is called when the client opens the stream. The call's `state` is all zero then. It may
@@ -145,9 +148,9 @@ struct grpc_options {
     /* all services of the port; ends with NULL */
     const ProtobufCServiceDescriptor *const *services;
     const struct grpc_route *routes; /* the methods that are implemented; ends with a NULL path */
-    /* Every call passes here before its handler: a unary call when it is complete, and a stream
-     * when it opens. Returns false if the call was answered, or is kept until grpc_offer_again(). A
-     * call may pass more than once. */
+    /* Decides whether a call may reach its handler. It gets a unary call when the request is
+     * complete, and a stream when it opens. It returns false if it has answered the call itself,
+     * or keeps it until grpc_offer_again(). It may get the same call more than once. */
     bool (*admit)(struct grpc_call *call);
     /* Called once for a call with has_admission, when the call is over for its client. */
     void (*dismiss)(struct grpc_call *call);
@@ -185,9 +188,9 @@ bool grpc_is_unopened_stream(const struct grpc_call *call);
 /* Returns the time since the call's headers came. */
 uint64_t grpc_age_ms(const struct grpc_call *call);
 
-/* Finds the value of the metadata "token", or else of "authorization", without "Bearer ". Returns
- * its size, or 0 if there is none or the client has gone. A token that could not be kept reads as
- * "?". */
+/* Finds the call's login token: the value of the metadata "token", or else of "authorization",
+ * without "Bearer ". Returns its size, or 0 if there is none or the client has gone. If the
+ * server could not store the token, the result is "?". */
 size_t grpc_call_token(const struct grpc_call *call, const uint8_t **ret_token);
 
 /* Returns the call's client, never NULL. Its fields are empty if the client has gone. A local call
@@ -206,15 +209,17 @@ void grpc_each_stream(struct grpc_server *server, void (*visit)(struct grpc_call
 
 /* ---- detours: other handlers serve a call for a while ---- */
 
-/* Sets the handlers that serve diverted calls of any method. `stream` is copied. Errors: NOMEM. */
+/* Sets a second pair of handlers, to which grpc_detour() can divert a call of any method.
+ * `stream` is copied. Errors: NOMEM. */
 int grpc_set_detour(struct grpc_server *server, grpc_handle *handle,
                     const struct grpc_stream_handler *stream);
 
 /* admit() calls this to send the call to the handlers of grpc_set_detour() instead of its own. */
 void grpc_detour(struct grpc_call *call);
 
-/* Gives a diverted call back to its own handler, after it has passed admit() again. The call must
- * not be kept, and a stream must not have taken a message. The detour's gone() is not called. */
+/* Gives a diverted call back: it passes admit() again, and then goes to its method's own
+ * handler. The call must not be kept, and a stream must not have taken a message. gone() of the
+ * detour's handler is not called. */
 void grpc_end_detour(struct grpc_call *call);
 
 /* Works like grpc_each_stream(), but includes methods with answers_once, and leaves out calls that
@@ -226,8 +231,8 @@ void grpc_each_undiverted(struct grpc_server *server, void (*visit)(struct grpc_
 const ProtobufCMethodDescriptor *grpc_method_descriptor(const struct grpc_server *server,
                                                         const char *path);
 
-/* Returns true if the method has a stream handler without being a stream; see
- * grpc_stream_handler. */
+/* Returns true if the method is unary, but has a stream handler; see
+ * grpc_stream_handler.answers_once. */
 bool grpc_method_answers_once(const struct grpc_server *server, const char *path);
 
 /* ---- for handlers ---- */
@@ -251,9 +256,10 @@ void grpc_reply(struct grpc_call *call, const ProtobufCMessage *message);
  * long one is shortened. A stream that was ended before stays as it is. */
 void grpc_fail(struct grpc_call *call, enum grpc_status status, const char *text);
 
-/* Answers a change whose outcome is unknown, with the code UNKNOWN. etcd's Go client repeats any call that gets
- * DEADLINE_EXCEEDED before its own deadline, and retry policies of gRPC usually name UNAVAILABLE. The server's
- * own deadline ends a call with is_once_only in the same way. */
+/* Fails a write whose outcome is unknown. It uses the code UNKNOWN, so that the client does not
+ * repeat the write. The obvious codes would not do: etcd's Go client repeats a call after an
+ * early DEADLINE_EXCEEDED, and gRPC's retry policies usually repeat one after UNAVAILABLE. A
+ * call with is_once_only also fails in this way when the server's own deadline passes. */
 void grpc_fail_unknown(struct grpc_call *call, const char *reason);
 
 /* Logs that the call is refused for lack of room, at a bounded rate. */
@@ -297,9 +303,9 @@ void grpc_reply_whole(struct grpc_call *call, struct byte_buffer *reply);
  * false, the caller must forget the call. */
 bool grpc_resume(struct grpc_call *call);
 
-/* Calls answer() now, or as soon as the client has read enough of the earlier answers. This is for
- * large answers that are made from data that are kept anyway. answer() is not called if the client
- * goes away first, or if the deadline passes. */
+/* Calls answer() now, or as soon as the client has read enough of the earlier answers. Use this
+ * for a large answer that can just as well be built later, so that it takes no memory while it
+ * waits. answer() is not called if the client goes away first, or if the deadline passes. */
 void grpc_answer_in_turn(struct grpc_call *call, void (*answer)(struct grpc_call *call));
 
 /* ---- messages in pieces, for streams and for kept calls ---- */
@@ -314,20 +320,23 @@ bool grpc_takes_pieces(const struct grpc_call *call);
 /* Returns the unsent bytes of the answers on all connections. */
 size_t grpc_unsent_bytes(const struct grpc_call *call);
 
-/* Sends the next piece, which is copied; no other message may come between two pieces. A call that is no
- * stream keeps call->answer set, which is called when there is room after FULL. Errors: as
- * grpc_stream_send(), and TOO_LARGE. */
+/* Sends the next piece of a large message. The piece is copied. No other message may be sent
+ * between two pieces. For a unary call, call->answer must stay set; after FULL, that function is
+ * called when there is room again. Errors: those of grpc_stream_send(), and TOO_LARGE. */
 int grpc_send_piece(struct grpc_call *call, const struct grpc_piece *piece);
 
-/* Ends a call that is no stream, after its last piece and grpc_resume(). */
+/* Ends a unary call whose answer was sent in pieces. Call it after the last piece, and after
+ * grpc_resume(). */
 void grpc_reply_pieces_end(struct grpc_call *call);
 
 /* ---- for handlers of streams ---- */
 
-/* Sends a copy of the message. FULL means that the client does not read and nothing was taken;
- * writable() is called when half of the unsent bytes have left. After NOMEM nothing was taken
- * either, but writable() is not called. CLOSED means that the call was ended, or is about to be
- * gone. */
+/* Sends a copy of the message. After an error, nothing was sent:
+ *
+ *     FULL     The client reads too slowly. writable() is called when half of the unsent bytes have left.
+ *     NOMEM    There is no memory. writable() is not called.
+ *     CLOSED   The call was ended, or gone() is about to be called.
+ */
 int grpc_stream_send(struct grpc_call *call, const uint8_t *message, size_t size);
 int grpc_stream_send_message(struct grpc_call *call, const ProtobufCMessage *message);
 
@@ -335,8 +344,8 @@ int grpc_stream_send_message(struct grpc_call *call, const ProtobufCMessage *mes
  * copy. The message begins after GRPC_ROOM_BYTES bytes of the buffer. */
 int grpc_stream_send_whole(struct grpc_call *call, struct byte_buffer *buffer);
 
-/* Ends the stream when all that was sent before is out. `text` explains an error. Later calls do
- * nothing. */
+/* Ends the stream once all earlier messages are sent. `text` explains an error. Calling this
+ * function again does nothing. */
 void grpc_stream_end(struct grpc_call *call, enum grpc_status status, const char *text);
 
 /* Offers a message again, in a later turn, for which the handler's message() has returned FULL. */

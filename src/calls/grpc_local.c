@@ -1,13 +1,17 @@
 /* SPDX-License-Identifier: MIT */
 /* grpc_local.c -- makes gRPC calls from inside the process; see grpc_local.h.
  *
- *     a call     admit -> handler -> grpc_reply_end(), grpc_fail() -> its task -> done()
- *                          \-- FULL -> its task, some milliseconds later --> handler
- *     a stream   grpc_local_send() -> in -> its task -> handler
- *                grpc_stream_send() -> out -> its task -> events.message()
+ * Each call has a task (tasks.h), which runs the handler and reports to the caller:
  *
- * A handler may answer from inside a backend's completion, where the backend takes no new requests. That is
- * why the caller hears of it only from the task. Messages of streams wait behind their prefixes.
+ *     unary call   The task runs admit() and the handler, and tries again some milliseconds after FULL.
+ *                  Once the handler has answered, the task calls done().
+ *     stream       grpc_local_send() -> `in` -> the task -> the handler
+ *                  grpc_stream_send() -> `out` -> the task -> events.message()
+ *
+ * In the buffers `in` and `out`, each message of a stream has its gRPC prefix.
+ *
+ * Answers go through the task because a handler may answer from inside a backend's completion. The backend
+ * accepts no new requests at that point, so the caller could not make its next call.
  */
 #include "grpc_local.h"
 
@@ -132,8 +136,9 @@ static bool local_takes_pieces(const struct grpc_call *call)
     return local_of(call)->piece != NULL;
 }
 
-/* Passes a piece to the caller, once it has taken all earlier messages. A caller may always have
- * room, so a stream also pauses after PIECE_BYTES_PER_TURN. */
+/* Passes a piece of an answer to the caller, or returns FULL if the caller has not taken all
+ * earlier messages. A stream also gets FULL after PIECE_BYTES_PER_TURN, so that it lets other
+ * work run even if the caller always has room. */
 static int local_piece(struct grpc_call *call, const struct grpc_piece *piece)
 {
     struct grpc_local *local = local_of(call);
@@ -365,8 +370,8 @@ static void local_report_messages(struct grpc_local *local)
     }
 }
 
-/* Notifies a handler that waits for room to send, if the caller has taken all messages. A caller
- * that is blocked makes no room, so the handler would only be refused again. */
+/* Calls writable() for a handler that waits for room to send. It does nothing while the caller
+ * refuses messages, because the handler would only get FULL again. */
 static void local_report_room(struct grpc_local *local)
 {
     struct grpc_call *call = &local->call;

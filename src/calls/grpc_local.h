@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* grpc_local.h -- calls from inside the process, so that a method has one implementation however it is
- * reached: the JSON gateway, the health checks and the simulator call as a client would, with admit() and
- * deadlines.
+/* grpc_local.h -- makes gRPC calls from inside the process. The JSON gateway, the health checks
+ * and the simulator use this, so each method needs only one implementation. A local call passes
+ * admit() and has deadlines, like the call of any client.
  *
- * Callbacks come later, from a turn of the server's tasks, and never from inside a handler or a completion.
+ * Callbacks come later, from a turn of the server's tasks, and never from inside a handler or a
+ * completion.
  */
 #ifndef DECREE_CALLS_GRPC_LOCAL_H
 #define DECREE_CALLS_GRPC_LOCAL_H
@@ -17,9 +18,10 @@ struct grpc_local;
 typedef void grpc_local_done(void *context, enum grpc_status status, const char *text,
                              const uint8_t *message, size_t size);
 
-/* Takes a piece of an answer, which is borrowed for the call. After FULL the same piece comes again
- * after grpc_local_writable(), or, if the call is no stream, after grpc_local_piece_writable().
- * Other errors end the call. After the pieces of its answer, done() gets an empty message. */
+/* Takes a piece of an answer; the piece is borrowed for the call. If this returns FULL, the same
+ * piece is offered again once the caller reports room: with grpc_local_writable() for a stream,
+ * and with grpc_local_piece_writable() for a unary call. Other errors end the call. If an answer
+ * came in pieces, done() gets an empty message. */
 typedef int grpc_local_piece(void *context, struct grpc_call *call, const struct grpc_piece *piece);
 void grpc_local_piece_writable(struct grpc_call *call);
 
@@ -61,9 +63,10 @@ struct grpc_local_events {
     void (*ended)(void *context, enum grpc_status status, const char *text);
 };
 
-/* Calls a method that has a stream handler, as Lock and Campaign have too. Unless it stays open, the
- * stream has the request's message and is then half-closed. events are borrowed until the end. Errors:
- * NOMEM; INVALID: no stream has this path. */
+/* Calls a method that has a stream handler. That includes the unary methods Lock and Campaign.
+ * Unless request->stays_open is set, the stream sends the request's message and is then
+ * half-closed. `events` is borrowed until the stream ends. Errors: NOMEM; INVALID: no stream has
+ * this path. */
 int grpc_local_stream(struct grpc_local **ret_local, struct grpc_server *server,
                       const struct grpc_local_request *request,
                       const struct grpc_local_events *events);

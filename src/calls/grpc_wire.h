@@ -13,9 +13,12 @@
 
 #define GRPC_ERROR_TEXT_BYTES_MAX 1024u /* The longest text of an error, after escaping. */
 
-/* The functions of a wire, which carries calls over HTTP/2 or inside the process. let_go() and
- * peer() may be called at any time, keep() and may_answer() until the call is closed, and the rest
- * until it is over. */
+/* The functions of a wire, which carries calls over HTTP/2 or inside the process. They may be called:
+ *
+ *     let_go(), peer()         at any time
+ *     keep(), may_answer()     until grpc_call_close()
+ *     all others               until call->is_over is set
+ */
 struct grpc_wire {
     void (*let_go)(struct grpc_call *call); /* undoes keep(); may free the call */
     const struct channel_peer *(*peer)(const struct grpc_call *call);
@@ -48,8 +51,8 @@ struct grpc_counters {
 struct grpc_server {
     struct grpc_options options;
     struct grpc_methods methods;
-    /* A copy of each method, with the handlers of grpc_set_detour(). It is NULL before that
-     * call. */
+    /* The methods that diverted calls use: a copy of each method, with the handlers of
+     * grpc_set_detour(). It is NULL until that function is called. */
     struct grpc_method *detours;
     struct grpc_stream_handler detour_streams[2]; /* indexed by answers_once */
     struct grpc_counters counters;
@@ -69,8 +72,8 @@ struct grpc_server {
     void (*log_refused)(void *port, const struct channel_peer *peer, const char *reason);
 };
 
-/* Initialises a call in memory that is all zero. That memory may then carry one call after the
- * other. */
+/* Initialises a call in memory that is all zero. The same struct may then be reused for later
+ * calls. */
 void grpc_call_init(struct grpc_call *call, struct grpc_server *server,
                     const struct grpc_wire *wire, struct byte_buffer *in, struct byte_buffer *out);
 
@@ -126,7 +129,8 @@ void grpc_spare_tokens_free(struct grpc_server *server);
 int grpc_counters_init(struct grpc_counters *counters, const struct grpc_methods *methods);
 void grpc_counters_release(struct grpc_counters *counters);
 
-/* Copies the beginning of the request for the meter, because the first piece of an answer makes the wire drop the request. */
+/* Copies the first bytes of the request, for grpc_request_head(). This is needed before an
+ * answer is sent in pieces, because the wire frees the request at the first piece. */
 void grpc_keep_head(struct grpc_call *call);
 
 uint8_t grpc_count_version(struct grpc_counters *counters, const uint8_t *version, size_t size);

@@ -75,7 +75,7 @@ int client_new(struct client **ret_client, const struct client_options *options,
     uv_timer_init(&client->loop, &client->timer);
     uv_timer_init(&client->loop, &client->keepalive);
     client->timer.data = client->keepalive.data = client;
-    /* This cannot fail, because a loop has its descriptor for wakeups from the start. */
+    /* This cannot fail, because the loop has already allocated its descriptor for wakeups. */
     (void)uv_async_init(&client->loop, &client->wakeup, client_on_wakeup);
     uv_unref((uv_handle_t *)&client->wakeup);
     client->keepalive_ms = options->keepalive_ms;
@@ -274,7 +274,8 @@ static bool connect_within(struct client *client, uint64_t timeout_ms)
     uv_run(&client->loop, UV_RUN_NOWAIT); /* notice a connection that has closed */
     if (client->connection != NULL)
         return true;
-    if (client->own_tls != NULL && client->has_connected) /* a watch may outlive its certificate */
+    /* Reload the certificate, which may have been renewed during a long watch. */
+    if (client->own_tls != NULL && client->has_connected)
         (void)tls_context_reload(client->own_tls);
     client->connection_count++;
     client->connection = grpc_client_open(&client->loop, &client->endpoints.items[client->at],
@@ -376,9 +377,10 @@ bool client_prepare(struct client *client, struct grpc_client_call *call, uint64
     return true;
 }
 
-/* Returns true if the server says that it does not know the outcome of a write. The server uses the
- * code UNKNOWN, so that other clients do not repeat the call. This client repeats only calls that
- * are safe to repeat, so it treats the answer like any timeout. */
+/* Returns true if the server says that it does not know the outcome of a write. The caller
+ * treats that like a timeout. The server reports it as UNKNOWN only to keep other clients from
+ * repeating the write. This client needs no such protection, because it repeats only calls that
+ * are safe to repeat. */
 static bool is_lost_change(const struct reply *reply)
 {
     return reply->code == GRPC_UNKNOWN && strstr(reply->text, GRPC_OUTCOME_UNKNOWN_TEXT) != NULL;
@@ -403,10 +405,8 @@ void client_exchange(struct client *client, struct grpc_client_call *call, uint6
         call->reply.code = GRPC_DEADLINE_EXCEEDED;
 }
 
-/*
- * Makes one attempt at one endpoint. A call whose token is refused has changed nothing, so even a
- * write is repeated after a new login.
- */
+/* Makes the call at one endpoint. If the server refuses the token, this logs in again and
+ * repeats the call. That is safe even for a write, because the refused call has changed nothing. */
 static void attempt(struct client *client, struct grpc_client_call *call, uint64_t timeout_ms)
 {
     uint64_t start_ns = uv_hrtime();
@@ -450,8 +450,8 @@ static bool may_try_next(const struct client_method *method, const struct grpc_c
     return false;
 }
 
-/* This is the error to report when all servers have failed. A server's answer is preferred, then a
- * failed TLS handshake, and last a server that cannot be reached. */
+/* The error to report when all servers have failed. Of their errors, the most informative is
+ * kept: an answer from a server beats a failed TLS handshake, which beats a failure to connect. */
 struct failure {
     enum grpc_status code; /* GRPC_OK: no server has failed yet */
     char text[REPLY_TEXT_BYTES];

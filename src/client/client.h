@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /* client.h -- a blocking client of the etcd v3 API: one call at a time, over several servers.
  *
- * A call goes to the server that answered last. When that one cannot be reached, is a learner, or answers
- * UNAVAILABLE, the next of the list is tried, each once. A read may always be sent again, but a
- * write only when the server surely did not see it. A read divides its time among the servers not
- * yet tried, so that a stopped one does not use it all up.
+ * A call goes to the server that answered last. If that server cannot be reached, is a learner,
+ * or answers UNAVAILABLE, the client tries the other servers of its list, each once. A read may
+ * always be sent again, but a write only if the server surely did not see it. A read divides its
+ * timeout among the servers not yet tried, so that a frozen server cannot use it all up.
  *
- * If a client was once connected and all servers now refuse its certificate, calls fail as UNAUTHENTICATED.
+ * If a client was once connected and all servers now refuse its certificate, calls fail as
+ * UNAUTHENTICATED.
  *
  * A client belongs to one thread.
  */
@@ -46,10 +47,8 @@ struct client_options {       /* A field that is 0 gets its default. */
      * host.
      */
     const char *tls_host;
-    /*
-     * If this has a context, all endpoints use TLS. With allows_plain, only those that begin with
-     * https:// do.
-     */
+    /* If tls.context is set, all endpoints use TLS. If tls.allows_plain is set too, only the
+     * endpoints that begin with https:// use it. */
     struct tls_policy tls;
     bool owns_tls; /* the client reloads the context before it connects again, and frees it */
     struct client_login *login; /* borrowed; NULL: there is no user */
@@ -149,10 +148,8 @@ CLIENT_CALL(client_members_replace, Decree__V1__MembersReplaceRequest, Decree__V
 CLIENT_CALL(client_members_set, Decree__V1__MembersSetRequest, Decree__V1__MembersReport)
 CLIENT_CALL(client_members_settle, Decree__V1__MembersSettleRequest, Decree__V1__MembersReport)
 
-/*
- * This call also returns UNAVAILABLE while the node of `decree synod` knows of no chosen value; see
- * client_was_answered().
- */
+/* UNAVAILABLE has a second meaning for this call: the node of `decree synod` knows of no chosen
+ * value yet. client_was_answered() tells that apart from an unreachable server. */
 CLIENT_CALL(client_synod_value, Decree__V1__Empty, Decree__V1__ChosenValue)
 
 enum grpc_status client_status(struct client *client, Etcdserverpb__StatusResponse **ret_response);
@@ -173,16 +170,13 @@ typedef bool client_members_take(void *context, Decree__V1__MembersReport *repor
 enum grpc_status client_members_observe(struct client *client, uint64_t silence_ms,
                                         client_members_take *take, void *context);
 
-/*
- * Receives one borrowed blob of a snapshot. `left` is the number of bytes still to come before the
- * SHA-256, which is the last blob. Returns false to end the stream.
- */
+/* Receives one blob of a snapshot; the blob is borrowed. `left` is the number of bytes still to
+ * come, not counting the final blob, which holds the SHA-256. Returns false to end the stream. */
 typedef bool client_blob(void *context, uint64_t left, const uint8_t *data, size_t size);
 
-/*
- * These take a snapshot of one server's store, in etcd's format or in the native one. A server that
- * has only one format sends that. timeout_ms limits each silence of the server.
- */
+/* These download a snapshot of one server's store, in etcd's format or in the native one. A
+ * server that supports only one format sends that one. timeout_ms limits the wait for each
+ * message, not the whole call. */
 enum grpc_status client_snapshot(struct client *client, uint64_t timeout_ms, client_blob *take,
                                  void *context);
 enum grpc_status client_native_snapshot(struct client *client, uint64_t timeout_ms,

@@ -19,8 +19,8 @@ struct contention {
     struct client *client;
     ProtobufCBinaryData key, value, prefix, prefix_end;
     int64_t lease;
-    /* These are the revisions at which the contender's key was created, and at which it became the
-     * oldest under its prefix. Each is 0 until then. */
+    /* `made` is the revision that created the contender's key. `won` is the revision at which
+     * that key became the oldest under its prefix. Each is 0 until then. */
     int64_t made, won;
 };
 

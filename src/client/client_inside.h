@@ -15,8 +15,8 @@
 struct client {
     uv_loop_t loop;
     uv_timer_t timer, keepalive;
-    /* Another thread sends this to make client_talk() call its ask() at once. Its `data` points to
-     * the open stream, or is NULL. */
+    /* Another thread signals this handle to make client_talk() call its ask() at once.
+     * wakeup.data points to the open stream, or is NULL. */
     uv_async_t wakeup;
     atomic_uint progress_wanted;
     uint64_t await_ms;
@@ -53,20 +53,17 @@ struct client {
 enum grpc_status client_call(struct client *client, const struct client_method *method,
                              const ProtobufCMessage *request, ProtobufCMessage **ret_response);
 
-/*
- * Makes a call whose answer is a stream, at one endpoint. `take` borrows each message as it comes.
- * If it returns false, the call ends with GRPC_CANCELLED. timeout_ms limits each silence.
- * Connecting, logins and repeats count as silence before the first message.
- */
+/* Makes a call whose answer is a stream, at one endpoint. `take` borrows each message as it
+ * comes. If it returns false, the call ends with GRPC_CANCELLED. timeout_ms limits the wait for
+ * each message. For the first message, that includes the time to connect, log in and retry. */
 enum grpc_status client_stream(struct client *client, const char *path,
                                const ProtobufCMessage *request, uint64_t timeout_ms,
                                bool (*take)(void *context, const uint8_t *message, size_t size),
                                void *context);
 
-/*
- * Works like client_stream() for one request on a bidirectional stream. The client closes its side
- * only after the first answer, because etcd's gRPC proxy ends the whole call as soon as it does.
- */
+/* Works like client_stream(), but sends one request on a bidirectional stream. The client
+ * half-closes the stream only after the first answer, because etcd's gRPC proxy ends the whole
+ * call at a half-close. */
 enum grpc_status client_stream_once(
     struct client *client, const char *path, const ProtobufCMessage *request, uint64_t timeout_ms,
     bool (*take)(void *context, const uint8_t *message, size_t size), void *context);
@@ -80,7 +77,7 @@ struct client_talk {
 };
 
 /* Opens a stream with a request. If talk->ask is set, the client keeps its side open for more
- * requests. A member that knows of no leader ends the stream. */
+ * requests. The stream requires a leader: the server ends it if it knows of none. */
 enum grpc_status client_talk(struct client *client, const char *path,
                              const ProtobufCMessage *request, const struct client_talk *talk,
                              void *context);
@@ -128,8 +125,9 @@ bool client_find_token(struct client *client, uint64_t timeout_ms, struct reply 
 /* Forgets the token. The next call logs in, unless another client has a newer token. */
 void client_drop_token(struct client *client);
 
-/* Returns true, and drops the token, if a new login may cure the error and the call has repeats left.
- * repeats is the call's counter, which begins at 0. */
+/* Returns true if the call should be repeated after a new login, and then drops the token. That
+ * is so if a login may cure the error, and the call has not used up its repeats. *repeats counts
+ * them, and starts at 0 for each call. */
 bool client_should_log_in_again(struct client *client, const char *error_text, unsigned *repeats);
 
 #endif

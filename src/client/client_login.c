@@ -124,16 +124,21 @@ void client_drop_token(struct client *client)
     client->needs_no_token = false;
 }
 
-/* Returns true if a new login may cure this error. Only the text counts, because etcd's locks,
- * snapshots and watches report these errors with other codes and prefixes. If a call without a
- * token is denied, authentication has been switched on, and the server took the user from the
- * certificate. */
+/* Returns true if a new login may cure this error. It looks at the text, not at the code,
+ * because etcd's locks, snapshots and watches report the same errors with other codes and
+ * prefixes.
+ *
+ * "permission denied" and "user name not found" count only if the last login found
+ * authentication off. They then show that it has been switched on since, and that the server,
+ * lacking a token, took the user from the client's certificate.
+ */
 static bool login_may_cure(const struct client *client, const char *error_text)
 {
     static const char *const texts[] = {"user name is empty", "invalid auth token"};
 
+    /* Retry even without a login: etcd also says this to a user who is known by certificate. */
     if (strstr(error_text, "revision of auth store is old") != NULL)
-        return true; /* etcd also says this to a user who is known by certificate */
+        return true;
     if (client->login == NULL)
         return false;
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 /* client_login.h -- a user's name and password, and the token of the last login.
  *
- * A client logs in before its first call, and continues without a token if authentication is off. When a server
- * refuses the token, the client logs in again and repeats the call.
+ * A client logs in before its first call, and continues without a token if authentication is
+ * off. When a server refuses the token, the client logs in again and repeats the call.
  *
- * Clients of any threads may share one login. They then share its token, so the servers hash the password once,
- * and a member that cannot reach a quorum still answers `decree status --cluster`.
+ * Several clients may share one login and its token, even across threads. The servers then hash
+ * the password only once. A shared token also lets `decree status --cluster` ask a member that
+ * cannot reach a quorum, where a new login would fail.
  */
 #ifndef DECREE_CLIENT_CLIENT_LOGIN_H
 #define DECREE_CLIENT_CLIENT_LOGIN_H

@@ -89,8 +89,10 @@ struct observation {
     int64_t create_revision, mod_revision;
 };
 
-/* Returns true, and remembers the leader's key, if it is newer than the last one passed to take().
- * A new stream repeats the present value, and later leaders have younger keys. */
+/* Returns true if `pair` is newer than the last value passed to take(), and then remembers its
+ * revisions. This filters out repeats, because each new stream begins with the present value. A
+ * later leader's key has a higher create_revision, and a later value of the same leader has a
+ * higher mod_revision. */
 static bool observation_advance(struct observation *observation, const Mvccpb__KeyValue *pair)
 {
     if (pair->create_revision < observation->create_revision ||

@@ -23,10 +23,13 @@ enum grpc_status client_renew(struct client *client, int64_t lease, uint64_t tim
 enum grpc_status client_lease_keep_alive(struct client *client, int64_t lease, uint64_t timeout_ms,
                                          int64_t *ret_seconds);
 
-/* Observes an election, and calls take() with each value that a leader proclaims. The response is
- * borrowed for the call. It ends when take() returns false (GRPC_CANCELLED), or when a server
- * refuses. After a failure it continues at the next server, and skips a value that it has passed on
- * already. It returns UNAVAILABLE if it has never reached a server. */
+/* Observes an election, and calls take() with each value that a leader proclaims. take() borrows
+ * the response. If a server fails, the observation continues at the next one, without repeating
+ * a value.
+ *
+ * Returns GRPC_CANCELLED when take() returns false, the server's error if it refuses the call,
+ * or UNAVAILABLE if no server was ever reached.
+ */
 enum grpc_status client_observe(
     struct client *client, const V3electionpb__LeaderRequest *request, uint64_t timeout_ms,
     bool (*take)(void *context, const V3electionpb__LeaderResponse *response), void *context);

@@ -22,20 +22,20 @@ struct client_watch_sink {
     void (*moved)(void *context);
 };
 
-/* Watches until take() returns false (CANCELLED), or a server refuses or cancels the watch. A
- * cancelled watch returns OUT_OF_RANGE if its revision is compacted, and otherwise the status in
- * the server's reason, or UNKNOWN.
+/* Watches until take() returns false, which gives CANCELLED, or until a server refuses or
+ * cancels the watch. If the server cancels it, the result is OUT_OF_RANGE for a compacted
+ * revision. Otherwise it is the status that the server's reason names, or UNKNOWN.
  *
- * Until the watch is first created, each server is tried only once, and then the code is
- * UNAVAILABLE or DEADLINE_EXCEEDED. After that it keeps trying, unless all servers refuse the
- * certificate.
+ * Until the watch is first created, each server is tried only once; if all fail, the result is
+ * UNAVAILABLE or DEADLINE_EXCEEDED. After that, the client keeps trying, unless all servers
+ * refuse its certificate.
  */
 enum grpc_status client_watch(struct client *client,
                               const Etcdserverpb__WatchCreateRequest *request,
                               const struct client_watch_sink *sink);
 
-/* Asks the server for the progress of this client's watch. The sink gets the answer once. Any
- * thread may call this. */
+/* Asks the server for the progress of this client's watch. The sink's take() gets one progress
+ * response for each call. Any thread may call this. */
 void client_watch_request_progress(struct client *client);
 
 #endif

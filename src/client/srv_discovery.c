@@ -25,9 +25,9 @@ struct srv_search {
     bool resolver_failed;
 };
 
-/* Reads one SRV record, and returns false if it is unusable. That includes the target ".", which
- * says that the service does not exist, and a target with a comma, which would add an endpoint to
- * the list. */
+/* Reads one SRV record, and returns false if it is unusable. The target "." is unusable, because
+ * it means that the service does not exist. So is a target with a comma, which would be read as
+ * two endpoints. */
 static bool srv_read_record(ns_msg *message, int index, struct srv_record *record)
 {
     const unsigned char *data;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* cpu_quota.c -- reads the CPU quota of this process; see cpu_quota.h. Version 2 of control groups
- * has quota and period in one file, and version 1 in two. A container may see its own group as the
- * root, so missing folders are skipped. */
+/* cpu_quota.c -- reads the CPU quota of this process; see cpu_quota.h. cgroup v2 has the quota
+ * and its period in one file, and cgroup v1 in two files. A directory in the group's path that
+ * does not exist is skipped, because a container may see its own group as the root. */
 #include "cpu_quota.h"
 
 #include <limits.h>

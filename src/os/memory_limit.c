@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* memory_limit.c -- finds how much memory this process may use; see memory_limit.h.
  *
- * /proc/self/cgroup names the process' group in each hierarchy. /proc/self/mountinfo shows where a
- * hierarchy is mounted, and which of its groups is the top of that mount: a container often sees only its
- * own group. The usual places below /sys/fs/cgroup are read in any case, because a sandbox may hide /proc.
+ * /proc/self/cgroup names the process's group in each cgroup hierarchy. /proc/self/mountinfo
+ * shows where each hierarchy is mounted, and which group is at the top of that mount. The top
+ * matters because a container often sees only its own group. The usual directories below
+ * /sys/fs/cgroup are always read too, because a sandbox may hide /proc.
  */
 #include "memory_limit.h"
 
@@ -84,7 +85,8 @@ static void limit_of_folder(struct memory_limit *limit, const char *folder, bool
                 MEMORY_CGROUP_V1);
 }
 
-/* Reads the process' group and its parents, up to the group `top`, which is mounted at `place`. */
+/* Reads the limits of the process's group and of its parents, up to the group `top`. That group
+ * is mounted at the directory `place`. */
 static void limit_of_mount(struct limit_search *search, const char *place, const char *top,
                            bool is_version_1)
 {
@@ -189,8 +191,8 @@ static void limit_each_line(struct limit_search *search, const char *name,
     (void)fclose(file);
 }
 
-/* Returns RLIMIT_AS or RLIMIT_DATA. The resource is no argument, because the C libraries do not
- * agree on its type. */
+/* Returns the process's RLIMIT_AS or RLIMIT_DATA. A bool selects between them, because the type
+ * of the RLIMIT_ constants differs among C libraries. */
 static uint64_t limit_of_resource(bool is_address_space)
 {
     struct rlimit limit;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* memory_limit.h -- the memory that this process may use: the lowest of the machine's memory, the limits of
- * its control groups and their parents, its resource limits, and a limit that the user names. */
+/* memory_limit.h -- finds how much memory this process may use. That is the lowest of four
+ * amounts: the machine's memory, the limits of the process's control groups and their parents,
+ * the process's resource limits, and a limit that the user sets. */
 #ifndef DECREE_OS_MEMORY_LIMIT_H
 #define DECREE_OS_MEMORY_LIMIT_H
 

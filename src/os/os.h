@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: MIT */
-/* os.h -- all that decree asks of the operating system beyond ISO C, libuv and the part of POSIX that every
- * system has.
+/* os.h -- declares the services of the operating system that decree needs and that are not
+ * portable. Everything else comes from ISO C, libuv, and the part of POSIX that every system
+ * has.
  *
- * There are two implementations, and Meson's option `os` chooses one. os_linux.c uses whatever makes Linux
- * fast. os_posix.c uses POSIX, and more only where macOS or FreeBSD need it to be correct. This header is the
- * same for both, so a test can link either one to the same objects.
+ * There are two implementations, and Meson's option `os` chooses one. os_linux.c uses Linux's
+ * own calls where they are faster. os_posix.c uses POSIX, and other calls only where macOS or
+ * FreeBSD need them for correctness. This header is the same for both, so a test can link either
+ * implementation to the same objects.
  *
- * Errors are negative errnos. A function without a result is a hint, which an implementation may ignore. New
- * descriptors are closed on exec.
+ * Errors are negative errnos. A function that returns nothing is a hint, which an implementation
+ * may ignore. New descriptors are closed on exec.
  */
 #ifndef DECREE_OS_H
 #define DECREE_OS_H
@@ -27,7 +29,8 @@ int os_sync(int file);
 /* Works like os_sync(), and also syncs all attributes. For a directory, it syncs the names. */
 int os_sync_whole(int file);
 
-/* Waits until the disk has what was written. It need not be durable. */
+/* Waits until the written data have been handed to the disk. Unlike os_sync(), this does not
+ * make them durable. */
 int os_write_back(int file);
 
 /* Lets the system begin to write this part to the disk. */
@@ -41,7 +44,8 @@ ssize_t os_write_at(int file, const struct iovec *pieces, int count, uint64_t of
  * -EOPNOTSUPP if the file system cannot do that. */
 int os_reserve(int file, uint64_t bytes);
 
-/* Works like os_reserve() for an empty file on any file system, and writes zeros if it must. */
+/* Works like os_reserve(), but only for an empty file. If the file system cannot reserve space,
+ * it writes zeros instead. */
 int os_reserve_surely(int file, uint64_t bytes);
 
 enum os_file_use { OS_FILE_IN_ORDER = 1, OS_FILE_SOON, OS_FILE_NOT_SOON };
@@ -63,10 +67,8 @@ int os_open_temporary(char *pattern);
 
 /* ---- direct writes: past the page cache, and each durable when it ends ---- */
 
-/*
- * Returns true if direct writes in this directory are known to be durable. Use the rest of this
- * section only then. ret_kind gets the name of the file system.
- */
+/* Returns true if direct writes in this directory are known to be durable. Use the other
+ * os_direct_ functions only if it does. ret_kind gets the name of the file system. */
 bool os_direct_is_durable(const char *directory, char *ret_kind, size_t kind_bytes);
 
 /* Opens a file for direct writes, and returns its descriptor. */
@@ -81,7 +83,8 @@ bool os_direct_takes_sectors(int file);
  */
 int os_direct_set(int file, bool is_direct);
 
-/* Returns the first offset from this one on that was never written, or is only reserved. */
+/* Returns the offset of the file's first hole at or after `offset`. A hole is a part that was
+ * never written, even if its space is reserved. */
 int64_t os_direct_hole(int file, uint64_t offset);
 
 struct os_direct_queue {

@@ -22,8 +22,8 @@
 /* A deadline is limited to this, because time_t may have 32 bits. */
 #define WAIT_S_MAX UINT64_C(0x7fffffff)
 
-/* This uses flock(). The locks of fcntl() belong to the process, so two nodes in one process could
- * share a folder. */
+/* This uses flock() instead of fcntl(). A lock of fcntl() belongs to the whole process, so it
+ * would not keep two nodes in one process from opening the same data directory. */
 int os_lock(int file)
 {
     return flock(file, LOCK_EX | LOCK_NB) == 0 ? 0 : -errno;
@@ -108,7 +108,8 @@ void os_tcp_probes(int socket, int interval_s, int count)
     (void)setsockopt(socket, IPPROTO_TCP, TCP_KEEPCNT, &count, sizeof(count));
 }
 
-/* Writing eight bytes suits both an eventfd and a pipe. A pipe that is full is readable already. */
+/* An eventfd requires a write of eight bytes, and a pipe accepts that too. If the pipe is full,
+ * the write may fail without harm, because the pipe is readable already. */
 void os_event_raise(const struct os_event *event)
 {
     static const uint64_t one = 1;
@@ -117,7 +118,8 @@ void os_event_raise(const struct os_event *event)
         continue;
 }
 
-/* An eventfd returns only eight bytes, so the loop ends after one read. A pipe may need more. */
+/* Reads until the event is empty. One read empties an eventfd, and returns only eight bytes,
+ * which ends the loop. A pipe may need several reads. */
 void os_event_clear(const struct os_event *event)
 {
     uint64_t counts[32];

@@ -72,10 +72,12 @@ int os_open_unnamed(const char *directory)
 
 /* ---- direct writes: O_DIRECT, O_DSYNC and asynchronous I/O ---- */
 
-/* These file systems are known by name, and is_durable says whether direct writes are used on them.
- * Each serves O_DSYNC in its own way. FUSE with direct_io only passes the flag to its daemon, and
- * so do virtiofs and 9p to their host. overlayfs hides which file system is below it. tmpfs keeps
- * nothing. The others are left out because they gain little from direct writes. */
+/* The file systems that are known by name. Direct writes are used only on those with is_durable.
+ *
+ * The others have it unset for these reasons. FUSE with direct_io only passes O_DSYNC on to its
+ * daemon, and virtiofs and 9p only pass it on to their host. overlayfs hides which file system
+ * is below it. tmpfs stores nothing durably. The remaining ones gain little from direct writes.
+ */
 static const struct {
     uint32_t magic; /* see statfs(2) */
     bool is_durable;
@@ -106,10 +108,8 @@ bool os_direct_is_durable(const char *directory, char *ret_kind, size_t kind_byt
     return false;
 }
 
-/*
- * The file's pages are dropped from the cache, because the kernel would not begin a write without
- * waiting while it has pages of that range.
- */
+/* This also drops the file's pages from the page cache. If the cache has pages in the range of a
+ * direct write, the kernel cannot begin that write without making the caller wait. */
 int os_direct_open(const char *path)
 {
     int file = result_of(open(path, O_RDWR | O_CLOEXEC | O_DIRECT | O_DSYNC));
@@ -119,7 +119,8 @@ int os_direct_open(const char *path)
     return file;
 }
 
-/* Before Linux 6.6, ext4 may make the caller wait for a write that is not whole blocks, even if it was only begun. */
+/* This returns false before Linux 6.6. There, ext4 may block the caller of an asynchronous write
+ * that does not consist of whole blocks. */
 bool os_direct_takes_sectors(int file)
 {
 #ifdef STATX_DIOALIGN
@@ -150,7 +151,8 @@ int os_direct_set(int file, bool is_direct)
     return result_of(fcntl(file, F_SETFL, is_direct ? flags | O_DIRECT : flags & ~O_DIRECT));
 }
 
-/* Reserved space counts as a hole while the cache has none of its pages. */
+/* SEEK_HOLE also reports reserved space as a hole, as long as none of its pages are in the page
+ * cache. */
 int64_t os_direct_hole(int file, uint64_t offset)
 {
     off_t hole = lseek(file, (off_t)offset, SEEK_HOLE);
@@ -221,8 +223,9 @@ void os_direct_release(struct os_direct_queue *queue)
 
 /* ---- memory ---- */
 
-/* Huge pages are turned off. Neighbouring blocks merge into one mapping, and a huge page there
- * would make the untouched pages resident. */
+/* This turns off huge pages for the new memory. The kernel merges adjacent mappings into one,
+ * which may be large enough for a huge page. That page would make the untouched pages resident
+ * too. */
 void *os_map_sparse(size_t size)
 {
     void *pages = os_map_zeros(size);
@@ -261,8 +264,8 @@ int os_socket(int family, int type, bool blocks)
     return socket(family, type | SOCK_CLOEXEC | (blocks ? 0 : SOCK_NONBLOCK), 0);
 }
 
-/* This is the beginning of the kernel's struct tcp_info. glibc's version ends before bytes_acked,
- * and the kernel's own header conflicts with glibc's. */
+/* The beginning of the kernel's struct tcp_info. It is declared here because glibc's struct ends
+ * before bytes_acked, and the kernel's header conflicts with glibc's. */
 struct told {
     uint8_t others[120];
     uint64_t bytes_acked;

@@ -50,11 +50,10 @@ static int sync_with(int (*sync)(int file), int file)
 
 #ifdef __APPLE__
 
-/*
- * On macOS, fsync() leaves the data in the disk's cache. So it is only the fallback for file
- * systems that know nothing stronger, such as those of networks. After any other failure, a sync
- * that succeeds would hide a loss.
- */
+/* Syncs a file on macOS with F_FULLFSYNC, because fsync() leaves the data in the disk's cache
+ * there. It falls back to fsync() only if the file system does not support F_FULLFSYNC, such as
+ * one on a network. After any other error it does not, because a successful fsync() would then
+ * hide a loss of data. */
 static int sync_fully(int file)
 {
     if (fcntl(file, F_FULLFSYNC) != -1)
@@ -186,8 +185,8 @@ void *os_map_sparse(size_t size)
     return os_map_zeros(size);
 }
 
-/* This aborts if mmap() fails, because that may leave a hole in which the next access would
- * crash. */
+/* Maps fresh pages of zeros over the old ones. If mmap() fails, the range may be left unmapped,
+ * and the next access would crash. So the process aborts at once. */
 void os_drop_zeros(void *pages, size_t size)
 {
     if (mmap(pages, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0) ==
@@ -213,8 +212,9 @@ size_t os_block_bytes(void *block)
 
 /* ---- sockets and events ---- */
 
-/* Sets close-on-exec, and O_NONBLOCK unless `blocks` is set. A program that another thread starts
- * before this call inherits the descriptor. */
+/* Sets close-on-exec, and also O_NONBLOCK unless `blocks` is set. This is not atomic with the
+ * creation of the descriptor: if another thread starts a program in between, that program
+ * inherits the descriptor. */
 static bool prepare_descriptor(int descriptor, bool blocks)
 {
     return fcntl(descriptor, F_SETFD, FD_CLOEXEC) != -1 &&
@@ -227,7 +227,8 @@ int os_socket(int family, int type, bool blocks)
 
     if (descriptor < 0)
         return -1;
-#ifdef SO_NOSIGPIPE /* macOS sends the signal to the process, so to block it in one thread is not enough */
+/* macOS sends SIGPIPE to the whole process, so blocking it in one thread is not enough */
+#ifdef SO_NOSIGPIPE
     (void)setsockopt(descriptor, SOL_SOCKET, SO_NOSIGPIPE, &(int){1}, sizeof(int));
 #endif
     if (prepare_descriptor(descriptor, blocks))

@@ -116,8 +116,8 @@ static void names_free(struct disk_names *names, const struct disk_names *end)
     }
 }
 
-/* Appends a new table of file names, which lacks the name `from`, and in which `to` names `file`.
- * Each name may be NULL. */
+/* Records a create, rename or remove. It appends a copy of the present table of names, in which
+ * the name `from` is removed and the name `to` refers to `file`. Either name may be NULL. */
 static int names_change(struct power_disk *disk, const char *from, const char *to,
                         struct disk_file *file)
 {
@@ -301,8 +301,9 @@ static void file_forget_writes(struct disk_file *file)
     bytes_put(&file->now, 0, file->durable.data, file->durable.size);
 }
 
-/* Simulates a power cut for one file. It replays the writes since the last sync, and after each one
- * makes some of its sectors durable. One write may be torn within its sectors. */
+/* Simulates a power cut for one file. It goes through the writes since the last sync, and keeps
+ * a random subset of the sectors of each. For one of the writes, it may also keep only the
+ * beginning of a sector. */
 static void file_cut(struct disk_file *file, struct prng *prng)
 {
     uint64_t kept_of_four = prng_below(prng, 5), torn = prng_below(prng, 4), number = 0;
@@ -352,9 +353,9 @@ void power_disk_cut(struct power_disk *disk, struct prng *prng)
 
 /* ---- judging an outcome ---- */
 
-/* Returns true if a power cut may leave the bytes `found` in this sector. They must begin like a
- * version that the sector has had since the last sync, and end like the same version or an earlier
- * one. */
+/* Returns true if a power cut could leave the bytes `found` in this sector. They must equal a
+ * version that the sector has had since the last sync. Or they may be torn: the beginning of one
+ * such version, followed by the end of an earlier one. */
 static bool file_allows_sector(const struct disk_file *file, size_t sector, const uint8_t *found,
                                size_t size)
 {
@@ -423,8 +424,9 @@ static bool name_allows(const struct power_disk *disk, const struct disk_entry *
     return false;
 }
 
-/* Returns true if this name has belonged to this file at some time since the names were last
- * synced. With in_all, it must have done so all the time. NULL matches any name or file. */
+/* Returns true if `name` has referred to `file` at some time since the names were last synced.
+ * If in_all is set, it must have done so the whole time. A NULL name matches any name, and a
+ * NULL file any file. */
 static bool disk_had(const struct power_disk *disk, const char *name, const struct disk_file *file,
                      bool in_all)
 {

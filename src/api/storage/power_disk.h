@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* power_disk.h -- a storage in memory that remembers what is not synced, so it knows all outcomes of a power cut.
+/* power_disk.h -- a storage in memory that tracks which changes are not synced, and so knows all
+ * possible outcomes of a power cut.
  *
- * decree_storage_check() uses two. The storage under test keeps its data on one, which loses a random part at a cut.
- * Another gets the same calls as that storage, and judges whether its outcome is allowed.
+ * decree_storage_check() uses two such disks. The storage under test keeps its data on the
+ * first, which loses a random part of the unsynced changes at a power cut. The second is the
+ * model: it gets the same calls as the storage under test, and judges whether the outcome is
+ * allowed.
  */
 #ifndef DECREE_NODE_POWER_DISK_H
 #define DECREE_NODE_POWER_DISK_H
@@ -17,8 +20,8 @@ struct power_disk { /* An empty disk is all zero. */
     /* Each create, rename or remove appends a table of all file names to a list. These point to the
      * last synced table and to the present one. */
     struct disk_names *durable, *names;
-    /* If this is not 0, each call that changes something counts it down. The power fails when it
-     * reaches 0. */
+    /* A countdown to a power failure; 0 turns it off. Each call that changes the disk decrements
+     * it, and the call that reaches 0 fails. */
     uint32_t fuse;
     bool is_off;       /* all calls fail until power_disk_cut() */
     bool lacks_memory; /* A call has failed for lack of memory, so the contents are wrong. */
@@ -27,7 +30,8 @@ struct power_disk { /* An empty disk is all zero. */
 
 void power_disk_release(struct power_disk *disk);
 
-/* Returns the disk as a storage. Its functions accept wrong calls too, and return their errno. */
+/* Returns the disk as a storage. If a call breaks the rules of storage.h, the function returns
+ * an errno. */
 struct decree_storage power_disk_storage(struct power_disk *disk);
 
 /* Loses a random part of what is not synced, and switches the power on. */

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* storage_check.c -- decree_storage_check(): gives the same calls to a storage and to a model, and compares them.
+/* storage_check.c -- decree_storage_check(): makes the same calls on a storage and on a model, and compares them.
  *
- *     each round:  random calls, whose results must be the model's
- *                  close; mostly a power cut; open
- *                  the files must be an outcome that the model allows
- *                  sync all of them: they are the model's files for the next round
+ * Each round has these steps:
+ *
+ *     1. Make random calls. The storage must give the same results as the model.
+ *     2. Close the storage, cut the power in most rounds, and open the storage again.
+ *     3. Check that the model allows the files that remain.
+ *     4. Sync these files, and copy them into the model for the next round.
  *
  * If the storage uses the simulated disk, the power also fails within its calls, and within its open.
  */
@@ -46,7 +48,7 @@ struct check {
     uint32_t round;
     int error; /* The check ends when this is not 0. */
     char text[SENTENCE_BYTES];
-    char trace[TRACE_BYTES]; /* the calls since the last round */
+    char trace[TRACE_BYTES]; /* the recent calls, for the text of a failure */
     uint8_t data[STORAGE_WRITE_BYTES_MAX], wanted[STORAGE_WRITE_BYTES_MAX];
 };
 

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* storage_fs.c -- the journal's file operations on a program's own storage; see storage_fs.h.
  *
- * The journal deletes a checkpoint while a slow peer still reads it. So a file that is open gets the hidden name
- * "gone.N" instead, until it is closed. The next start removes those that a crash has left.
+ * The journal may delete a checkpoint that is still being read for a slow peer. So removing an
+ * open file only renames it to the hidden name "gone.N", and the file is deleted when it is
+ * closed. If a crash leaves such files behind, the next start deletes them.
  */
 #include "storage_fs.h"
 
@@ -16,7 +17,7 @@
 #include "sized.h"
 
 #define FILES_MAX 64
-/* The lock on the data directory gets this descriptor, which has no file. */
+/* A dummy descriptor that stands for the lock on the data directory. No file has this number. */
 #define LOCK_FILE FILES_MAX
 #define GONE "gone."
 

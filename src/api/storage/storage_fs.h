@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* storage_fs.h -- implements the journal's file operations (fs.h) on a storage of decree/storage.h.
+/* storage_fs.h -- implements the journal's file operations (fs.h) on a storage of
+ * decree/storage.h.
  *
- * It adds what such a storage lacks. An open file stays usable after its name is removed, and a
- * write may leave a gap. It also ignores the directories in paths, checks for missing files, and
- * holds a lock around each call.
+ * It adds two features that such a storage lacks: an open file stays usable after its name is
+ * removed, and a write may begin beyond the end of a file. It also ignores the directories in
+ * paths, checks for missing files, and holds a lock around each call.
  */
 #ifndef DECREE_NODE_STORAGE_FS_H
 #define DECREE_NODE_STORAGE_FS_H
