@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* needs.h -- what a test needs of the machine. needs.py is the same for Python.
+/* needs.h -- lets a test say what it needs of the computer. needs.py does the same for Python.
  *
- * A case that calls need...() is skipped at once if the machine lacks the thing, and
+ * A test that calls a function need...() is skipped at once if the computer lacks that thing.
  * scripts/test-results lists the reason.
  */
 #ifndef DECREE_TESTS_NEEDS_H

@@ -23,8 +23,8 @@
     for (uint64_t began_ns = uv_hrtime(); !(condition);) \
     bed_wait(began_ns)
 
-/* Waits for bed_notify(), or for a heartbeat, since the progress of members has no callback. Fails 40
- * seconds after began_ns. */
+/* Waits until bed_notify() is called, but at most for a heartbeat, because no callback reports
+ * the progress of members. Fails the test if 40 seconds have passed since began_ns. */
 void bed_wait(uint64_t began_ns);
 void bed_notify(void);
 
@@ -81,8 +81,8 @@ void bed_join(int at, decree_node_id id);
 void bed_close(int at);
 void bed_erase(int at);
 
-/* Changes the cluster's members, and waits. Returns the error, or the id of the added member, or
- * 0. */
+/* Changes the cluster's members, and waits for the outcome. Returns the error if the change
+ * fails. Otherwise it returns the id of the added member, or 0 if none was added. */
 int bed_change(int at, struct decree_change change);
 
 /* Returns the newest member with this name. Its id is 0 if no member has the name. */

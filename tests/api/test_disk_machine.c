@@ -369,8 +369,9 @@ static void the_checkpoint_of_another_kind_of_machine_is_refused(void **state)
     assert_int_equal(open_in_memory(0), 0);
 }
 
-/* The library closes its lock in a forked child. It must not close the program's own files, even
- * if they have the former lock's descriptor and inode. */
+/* In a forked child, the library closes the descriptor of its lock file. After the node is
+ * closed, the program may open the same file and get the same descriptor. The library must leave
+ * that one open. */
 static void a_child_keeps_the_programs_own_files(void **state)
 {
     int files[32], status;
@@ -452,7 +453,8 @@ static void a_stuck_machine_holds_up_only_its_own_requests(void **state)
     messages = metrics(stuck).messages_sent;
     WAIT_UNTIL(metrics(stuck).messages_sent > messages + 10);
     for (unsigned sent = 0;
-         sent < FLOOD;) { /* in waves, since votes of one turn exceed the queue */
+         /* Send in waves. The votes of a single turn may overfill the queue before the machine. */
+         sent < FLOOD;) {
         uint64_t turns;
 
         for (unsigned end = sent + FLOOD / 20; sent < end; sent++)

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* test_failures.c -- a failed sync or allocation ends a node, a log or a broadcast, but not the process.
+/* test_failures.c -- a failed sync or allocation ends a node, a log or a broadcast, but not the
+ * process.
  *
- * The linker sends the library's calls to the functions below. All file systems seem to be FUSE, so each batch has
- * a call of fdatasync().
+ * The linker sends the library's calls to the functions below. They report every file system as
+ * FUSE. The journal then makes no direct writes, and calls fdatasync() for each batch, which the
+ * tests can make fail.
  */
 #include <errno.h>
 #include <ftw.h>
@@ -316,7 +318,8 @@ static void test_a_log_without_memory_ends_and_skips_no_item(void **state)
     decree_log_close(log);
 }
 
-/* The message of another member comes before its predecessors, so it must be held back. */
+/* A large message of another member arrives before that member's earlier messages. The broadcast
+ * must keep a copy of it, and the allocation for that copy fails. */
 static void test_a_broadcast_without_memory_ends(void **state)
 {
     static uint8_t command[ENVELOPE_BYTES_MAX + LARGE_BYTES];

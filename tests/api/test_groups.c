@@ -240,8 +240,9 @@ static void make_again(int at, const char *token)
     assert_int_equal(try_open(at, &as[at], "a", NULL, false), 0);
 }
 
-/* Three groups get the name "a" in turn. n3 misses the second one, and n2 the third. So n2 and
- * n3 have both removed one group, and only the token shows that their groups differ. */
+/* Three groups get the name "a", one after the other. n2 ends up in the second, and n3 in the
+ * third. Both processes have removed exactly one group of that name, so only the token shows
+ * that their groups differ. */
 static void test_a_token_tells_groups_of_one_name_apart(void **state)
 {
     (void)state;
@@ -498,7 +499,8 @@ static void test_a_group_has_its_own_members(void **state)
     assert_int_equal(try_open(0, &as[0], "a", NULL, false), DECREE_IDENTITY);
 }
 
-/* A direct write needs no sync, but a group that closes does. */
+/* The test closes a group to cause a sync, because ordinary writes may be direct ones, which
+ * need none. */
 static void test_a_failed_sync_ends_all_groups(void **state)
 {
     (void)state;
@@ -518,8 +520,8 @@ static void test_a_failed_sync_ends_all_groups(void **state)
     assert_int_equal(read_count(&bs[0]), 1);
 }
 
-/* Makes group "a" fail by a failed sync, and waits until its thread has finished that turn.
- * Asking for the metrics does this, because the thread collects them in a later turn. */
+/* Makes group "a" fail through a failed sync, and waits until its thread has finished that turn.
+ * To wait, it asks for the metrics, which the thread collects only in a later turn. */
 static void fail_group_a(void)
 {
     struct decree_metrics metrics = {.struct_size = sizeof(metrics)};

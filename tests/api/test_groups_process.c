@@ -239,7 +239,8 @@ static int count_leads(int at, int groups)
     return count;
 }
 
-/* A group falls asleep only when its members know each other's directories. */
+/* Makes the groups in three processes, and waits until they sleep. That shows that the members
+ * of each group know each other's data directories. */
 static void make_groups(int groups)
 {
     for (int group = 0; group < groups; group++)
@@ -367,7 +368,8 @@ static void on_written(void *argument, const struct decree_register_answer *answ
     uv_mutex_unlock(&lock);
 }
 
-/* A register needs no leader, and without n1 the first election comes late. */
+/* A group writes a register before it has decided any command. That is possible because a
+ * register needs no leader, and without n1 the first election comes late. */
 static void test_a_group_that_has_only_written_a_register_is_told_from_a_second_one(void **state)
 {
     static atomic_int outcome;
@@ -437,7 +439,8 @@ static void test_a_process_starts_on_a_full_disk_and_removes_a_group(void **stat
     (void)state;
     for (int group = 0; group < 2; group++)
         assert_int_equal(try_open(0, group, "n1", false), 0);
-    /* Remove g1 and create it again. Its next removal must then be recorded with a number. */
+    /* Remove g1 and create it again, so that its later removal on the full disk is the second
+     * one, and has to record a number. */
     decree_node_close(node(0, 1));
     assert_int_equal(decree_group_remove(processes[0].groups, "g1", NULL), 0);
     assert_int_equal(try_open(0, 1, "n1", false), 0);
@@ -490,7 +493,8 @@ static void change(int at, struct decree_change wish)
         fail_msg("%s", why);
 }
 
-/* In the end only n4 has the group, and n1 has never heard of n4. */
+/* While n1 is down, the group moves to n4 alone. n1 has never heard of n4, and must still learn
+ * that it was removed. */
 static void test_a_member_that_has_missed_all_moves_is_told(void **state)
 {
     (void)state;

@@ -210,8 +210,9 @@ static void a_member_without_a_directory_cannot_return(void **state)
     bed_expect_all(2);
 }
 
-/* A member returns without its data. The only running peer has never met it before, so only the
- * log exposes it: an old message there has the same id as its new message. */
+/* A member returns without its data. The only running peer has never met it, and cannot expose
+ * the loss. The member must notice it by itself: the log has an old message of its own with the
+ * same id as its new message. */
 static void its_own_commands_expose_a_returned_member(void **state)
 {
     static _Atomic int error;
@@ -313,7 +314,8 @@ static void an_old_copy_is_exposed_after_all_have_restarted(void **state)
     bed_expect_all(2);
 }
 
-/* The machine has applied the beginning of the journal when the damage is found. */
+/* The damage is late in the journal, so the machine has already applied the earlier commands
+ * when the start finds it. */
 static void a_damaged_member_applies_each_command_once(void **state)
 {
     (void)state;

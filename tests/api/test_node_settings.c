@@ -231,8 +231,9 @@ static void test_each_member_has_its_own_limit(void **state)
     finish();
 }
 
-/* The command takes a while, so the members have no disks and a long election timeout. That
- * timeout only protects a leader that the members already know. */
+/* The large command takes a while. To avoid an election meanwhile, the members have no disks and
+ * a long election timeout. That timeout protects only a leader that the members already know, so
+ * small commands come first. */
 static void test_no_command_is_too_large_for_the_network(void **state)
 {
     prepare(*state);

@@ -381,8 +381,8 @@ static void a_new_cluster_begins_with_a_version_that_a_quorum_can_run(void **sta
     expect_all();
 }
 
-/* Returns a digest that depends on the version. The context points to the purse, and so also to
- * its place, whose first field that is. */
+/* Returns a digest that depends on the version. The context points to a purse, which is the
+ * first field of its struct place. So the context can be used as a pointer to that place. */
 static uint64_t digest_with_version(void *context)
 {
     struct place *place = context;
@@ -405,7 +405,9 @@ static bool has_decided(int at)
     return status.decided > 0;
 }
 
-/* The first program of n3 holds the switch back, so the members compare the slots before it for several rounds. */
+/* At first n3 runs a program that lacks version 2, so the switch to that version cannot happen
+ * yet. Meanwhile the members compare their states for several rounds, and the two that await
+ * version 2 must not make n3 end. */
 static void founders_that_await_their_version_outvote_nobody(void **state)
 {
     uint32_t enough;
@@ -432,7 +434,9 @@ static void note_outcome(void *argument, int error, decree_slot slot, void *resu
     *(atomic_int *)argument = error;
 }
 
-/* The first program of n1 holds the switch back, so the cluster stops with a roster, and still at version 1. */
+/* At first n1 runs a program that lacks version 2, so the switch to that version cannot happen
+ * yet. The members are then restarted, at a point where the cluster has decided a roster but is
+ * still at version 1. */
 static void a_founder_that_restarts_before_the_first_switch_waits_for_it(void **state)
 {
     static atomic_int outcome;

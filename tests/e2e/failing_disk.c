@@ -109,7 +109,8 @@ int fsync(int file)
     return fails(file) ? -1 : next(file);
 }
 
-/* With 64-bit offsets, the headers give this function and the next ones the names that end with 64. */
+/* With 64-bit file offsets, the headers rename this function and the following ones, for example
+ * to pwritev64. */
 ssize_t pwritev(int file, const struct iovec *pieces, int count, off_t offset)
 {
     ssize_t (*next)(int, const struct iovec *, int, off_t);

@@ -28,8 +28,9 @@
 #define NAME_BYTES 128
 #define LOST_BYTE 100
 
-/* Calls libc's own function. The symbol is named separately, because with 64-bit offsets the
- * headers give some functions names that end with 64. */
+/* Calls libc's own version of the function. `symbol` is the function's name in libc. It may
+ * differ from `function`, because with 64-bit file offsets the headers append "64" to some
+ * names. */
 #define CALL_NEXT(function, symbol, ...)        \
     __typeof__(&function) next;                 \
     *(void **)&next = dlsym(RTLD_NEXT, symbol); \

@@ -8,7 +8,8 @@
 
 typedef int resolver(const char *, const char *, const struct addrinfo *, struct addrinfo **);
 
-/* The main thread gets numeric addresses, and learns at once that a name is unknown, so that the start goes on. */
+/* In the main thread, this resolves numeric addresses and fails at once for names, so that the
+ * program can start. In any other thread it hangs for ever. */
 __attribute__((visibility("default"))) int getaddrinfo(const char *restrict host,
                                                        const char *restrict service,
                                                        const struct addrinfo *restrict hints,

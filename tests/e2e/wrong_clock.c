@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* wrong_clock.c -- for LD_PRELOAD: adds the seconds in the file that WRONG_CLOCK_FILE names to the time of day, at each reading. */
+/* wrong_clock.c -- a library for LD_PRELOAD that shifts the time of day. The variable
+ * WRONG_CLOCK_FILE names a file with the shift in seconds. That file is read again whenever the
+ * program reads the clock. */
 #include <dlfcn.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_disk_guard.c -- on a disk of any size, writes end while a deletion, a checkpoint and a rewrite still fit. */
+/* test_disk_guard.c -- tests that the disk guard stops writes in time, on a disk of any size.
+ * There must still be room for a deletion, a checkpoint and the rewrite of a slab file. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -12,14 +13,16 @@
 #define MIB (UINT64_C(1) << 20)
 #define STEP_NS (DISK_GUARD_WAIT_NS / 20)
 
-struct model { /* of a member whose only checkpoints are those of the guard */
+/* A model of a member's disk. The member writes a checkpoint only when the guard orders one. */
+struct model {
     uint64_t disk, segment, file;
     uint64_t journal, tail, unfiled, filed;
     struct disk_guard guard;
     uint64_t now_ns;
 };
 
-/* The journal has its next segment in advance. */
+/* Returns the free space on the disk. The journal also occupies its next segment, which is made
+ * in advance. */
 static uint64_t room_of(const struct model *model)
 {
     uint64_t used = (model->journal / model->segment + 2) * model->segment + model->tail +
@@ -29,7 +32,8 @@ static uint64_t room_of(const struct model *model)
     return model->disk - used;
 }
 
-/* Writers offer all that the guard admits. */
+/* Carries out the guard's orders for one step. Writers offer `offered` bytes, and write as many
+ * of them as the guard admits. */
 static void take_step(struct model *model, uint64_t offered)
 {
     const struct disk_facts facts = {.room = room_of(model),
@@ -85,8 +89,8 @@ static void writes_wait_before_they_are_refused(void **state)
 
     (void)state;
     assert_true(orders.undecided_bytes == 0 && orders.trims_journal && !guard.is_low);
-    assert_false(
-        orders.wants_checkpoint); /* it would free nothing, and an idle member writes nothing */
+    /* A checkpoint would free nothing, so the idle member must not write one. */
+    assert_false(orders.wants_checkpoint);
     (void)disk_guard_judge(&guard, &facts, 5 + DISK_GUARD_WAIT_NS);
     assert_true(guard.is_low);
     facts.journal_room = UINT64_MAX;
@@ -184,7 +188,8 @@ static void peers_leave_the_room_for_a_checkpoint_and_a_state_fits_in_the_place_
     }
 }
 
-/* The member has paused with 16 MiB for its state and the free space together. */
+/* The member's slab files and the free space add up to 16 MiB in each case. The largest whole
+ * state that it accepts from a peer must be the same, however those 16 MiB are divided. */
 static void the_same_whole_state_fits_wherever_the_member_holds_its_own(void **state)
 {
     (void)state;

@@ -80,7 +80,8 @@ static struct bolt_findings check_tree(uint32_t count, size_t key_bytes, size_t 
     return findings;
 }
 
-/* Each entry fills a leaf, and 13 children fill a branch. So the levels end with every number of children. */
+/* Each entry fills a leaf, and 13 children fill a branch. The test varies the number of entries,
+ * so that the last branch of a level is left with each possible number of children. */
 static void test_no_branch_has_a_single_child(void **state)
 {
     size_t size;
@@ -309,7 +310,8 @@ static void damage_value(const struct kv *kv, int64_t revision)
     *(uint8_t *)(uintptr_t)change.pair.value.data ^= 1;
 }
 
-/* Each read of a damaged value is counted, so the count shows what was read. */
+/* The store counts each read of a damaged value. The test damages two values, so that this count
+ * shows which values were read, and how often. */
 static void test_files_and_hashes_read_each_value_once_and_only_if_they_have_it(void **state)
 {
     struct slab_bed bed = {0};

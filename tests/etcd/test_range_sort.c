@@ -314,8 +314,8 @@ static void test_only_a_short_range_is_read_at_once(void **state)
     request.limit = 200;
     assert_int_equal(read_at_once(&request, true), 800);
     request.limit = 0;
-    request.revision = kv_revision(kv) -
-                       1; /* at an earlier revision, the count is not known in advance */
+    /* at an earlier revision, the count is not known in advance */
+    request.revision = kv_revision(kv) - 1;
     assert_int_equal(read_at_once(&request, false), 1024);
 }
 

@@ -160,8 +160,9 @@ static uint64_t edge_number(struct prng *prng)
     return (UINT64_MAX >> (64 - count)) + 1 - prng_below(prng, 3);
 }
 
-/* Keeps length fields right when the input grows at `place`. It adds `growth` to each earlier
- * varint that equals the length of the rest of its part. */
+/* Keeps length fields right when the input grows by `growth` bytes at `place`. Any varint before
+ * `place` is taken for a length field if its value equals the number of bytes between it and the
+ * end of its part. Each such varint is increased by `growth`. */
 static void keep_lengths(uint8_t *data, size_t size, size_t place, size_t growth)
 {
     const uint8_t *mark = memmem(data + place, size - place, FUZZ_PART_END, PART_END_BYTES);

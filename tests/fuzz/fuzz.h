@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* fuzz.h -- what all fuzzers share. Each file fuzz_NAME.c is one program: under `make fuzz` libFuzzer
- * drives it, and under `make test` it runs its seeds and the inputs in failed/NAME/.
+/* fuzz.h -- what all fuzzers share. Each file fuzz_NAME.c is one program. Under `make fuzz`,
+ * libFuzzer drives it. Under `make test`, it runs its seeds and the inputs in failed/NAME/.
  *
- * CHECKSUMS. In these programs every checksum is the same number, for writers and readers alike. So a
- * changed input stays sealed at all levels of a format, and reaches the code behind the checksums.
+ * CHECKSUMS. In these programs every checksum is the same number, for writers and readers alike.
+ * So a mutated input still passes all checks of checksums, and reaches the code behind them.
  *
- * PARTS. Most inputs are a list of parts: a byte for the kind, the contents, and FUZZ_PART_END. With a
- * mark instead of a length, a part can grow or shrink and leave the later ones whole.
+ * PARTS. Most inputs are a list of parts. A part is one byte for its kind, then its contents,
+ * and then the mark FUZZ_PART_END. Parts have no length field, so a mutation can grow or shrink
+ * one part without breaking the later ones.
  */
 #ifndef DECREE_TESTS_FUZZ_H
 #define DECREE_TESTS_FUZZ_H

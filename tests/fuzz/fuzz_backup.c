@@ -85,8 +85,8 @@ static void add_frames(struct byte_buffer *file, struct change_feed *feed)
     change_feed_close(feed);
 }
 
-/* Makes a seed from these sets of sample commands. It opens a second feed of changes, which adds
- * a copy of the users and leases. */
+/* Makes a seed from these sets of sample commands. At the end it opens the feed of changes a
+ * second time, so that the seed also has the copy of all users and leases that a new feed sends. */
 static void make_seed(unsigned sets)
 {
     struct seeding seeding = {.kv = kv_new(NULL)};

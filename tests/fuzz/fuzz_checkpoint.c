@@ -2,8 +2,9 @@
 /* fuzz_checkpoint.c -- fuzzes the contents of a checkpoint, and each of the saved states in it.
  * fuzz_journal.c covers the file around them.
  *
- * The parts STANDING, CONTENTS and REGISTERS make a folder, on which an engine starts. Each other part is
- * a state by itself. A state that loads must save to bytes that load again, and save to the same.
+ * The parts STANDING, CONTENTS and REGISTERS make a folder, on which an engine starts. Each
+ * other part is a saved state by itself. If such a state loads, it is saved again. Those bytes
+ * must load too, and saving once more must give the same bytes.
  */
 #include "fuzz.h"
 #include "holdback_state.h"
@@ -57,8 +58,8 @@ static bool copy_core(const uint8_t *data, size_t size, struct byte_buffer *out)
     return is_loaded;
 }
 
-/* The loader does not check the index against the records (see TRUST in image.h), so the scrub
- * runs here too. */
+/* Loads an image, and writes it again. The loader does not check the index against the records
+ * (see TRUST in image.h). So only a store that also passes the scrub is written. */
 static bool copy_image(const uint8_t *data, size_t size, struct byte_buffer *out)
 {
     struct kv *kv = store_load_image(data, size, portion_for(size));

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* fuzz_commands.c -- fuzzes the commands of the three state machines, and the requests that decree decodes without protobuf-c.
+/* fuzz_commands.c -- fuzzes the commands of the three state machines, and the requests that
+ * decree decodes without protobuf-c.
  *
- * Each part is a command or a request. One store applies the commands as they are. Another applies them
- * after they were decoded and encoded again, and does long work in the smallest slices. Both must stay
- * equal. protobuf-c is the judge of the requests.
+ * Each part is a command or a request. One store applies the commands as they are. A second
+ * store applies them after they were decoded and encoded again, and does long work in the
+ * smallest slices. The two stores must stay equal. For a request, decree's decoder must agree
+ * with protobuf-c.
  */
 #include "fuzz.h"
 #include "holdback.h"
@@ -315,9 +317,10 @@ static bool judge(struct bed *bed, enum part kind, const uint8_t *data, size_t s
                              : judge_watch(data, size, theirs);
 }
 
-/* Compares decree's decoder with protobuf-c. protobuf-c accepts odd bytes, such as numbers that
- * overflow, and the JSON of a message leaves unknown fields out. So both are compared on the
- * bytes that protobuf-c writes for that JSON. */
+/* Compares decree's decoder with protobuf-c. The raw input is not suitable for that: protobuf-c
+ * accepts odd bytes, such as numbers that overflow, and keeps unknown fields. So the message is
+ * first normalised by converting it to JSON and back. The two decoders are compared on the bytes
+ * of the result. */
 static bool take_request(struct bed *bed, enum part kind, const uint8_t *data, size_t size)
 {
     ProtobufCMessage *message = protobuf_c_message_unpack(descriptors[kind], &bed->arena.allocator,

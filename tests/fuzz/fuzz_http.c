@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* fuzz_http.c -- fuzzes HTTP/1.1: requests to the real server over a pair of sockets, and answers to the
- * client's reader, with the build's parser and with decree's own.
+/* fuzz_http.c -- fuzzes HTTP/1.1. Requests go to the real server over a pair of sockets. Answers
+ * go to the client's reader, both with the parser that the build has chosen and with decree's
+ * own.
  *
- * Input: a byte for the role, a byte for the size of the portions, and the bytes of a connection. Each is
- * read at once and in portions, and no message may differ between the two. All that the server
- * writes must be HTTP.
+ * Input: a byte for the role, a byte for the size of the portions, and the bytes of a
+ * connection. These bytes are read twice, once as a whole and once in portions, and no message
+ * may differ between the two readings. All that the server writes must be valid HTTP.
  */
 #include <sys/socket.h>
 #include <unistd.h>
@@ -207,7 +208,8 @@ static bool serve(const uint8_t *data, size_t size, size_t portion, struct byte_
     http1_close(server, 0, on_closed, server);
     uv_run(bed.loop, UV_RUN_DEFAULT);
     http1_free(server);
-    /* The answer to HEAD has a length but no body, which only its client can know. */
+    /* An answer to HEAD has a length but no body. The reader does not know the request, and
+     * would fail on it. */
     if (memmem(data, size, "HEAD", strlen("HEAD")) == NULL)
         assert(read_answers(CLIENT, bed.answers.data, bed.answers.size, 0, &ignored));
     byte_buffer_release(&ignored);

@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* fuzz_journal.c -- fuzzes a data folder in memory: its recovery, its salvage, and a start on it.
+/* fuzz_journal.c -- fuzzes a data folder in memory: its recovery, its salvage, and a start on
+ * it.
  *
- * A part names a file, or writes bytes to the last one that was named; all other bytes are zeros. A
- * damaged folder must open after it is set aside. A folder that opens must take a further record, and
- * then return the same records and that one.
+ * A part either names a file, or writes bytes to the file that was named last. Bytes that no
+ * part writes are zeros.
+ *
+ * If the folder is damaged, it must open after the damaged files are set aside. A folder that
+ * opens must accept one more record. When it is opened again, it must return all its earlier
+ * records and the new one.
  */
 #include <stdio.h>
 

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* fuzz_json.c -- fuzzes the conversion of JSON to Protocol Buffers, which the gateway and the transport http use.
+/* fuzz_json.c -- fuzzes the conversion of JSON to Protocol Buffers, which the gateway and the
+ * transport http use.
  *
- * Input: a byte that selects the message, and the text. A message that is read must come back equal
- * from its own JSON, and the converter of large answers must write the same JSON in pieces.
+ * Input: a byte that selects the message type, and the text. If the text is accepted, the
+ * message is written as JSON and read again, and must be unchanged. The converter of large
+ * answers (json_pieces.h) must write the same JSON.
  */
 #include <jansson.h>
 #include <stdio.h>

@@ -196,8 +196,8 @@ static void assert_items_read_back(void)
     assert(reader_done(&text));
 }
 
-/* Parses a CHANGE line directly. The service parses its members only if it has a real node,
- * which would then call their addresses. */
+/* Parses a CHANGE line directly, without the service. The service parses the line's members only
+ * if it has a real node, and a real node would connect to the fuzzed addresses. */
 static void parse_change(const uint8_t *data, size_t size)
 {
     const uint8_t *end = memchr(data, '\n', size);

@@ -1,8 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* fuzz_takeover.c -- what a takeover reads beside the database: the log of etcd, and the claims of other members.
+/* fuzz_takeover.c -- fuzzes what a takeover reads besides the database: the log of etcd, and the
+ * claims of other members. The kinds of parts are:
  *
- * Parts: 0 to 5 the data of a record of this type, which gets its frame and its CRC; 6 bytes of the file as they are; 7 the
- * file ends; 8 a claim. The requests are tried on a store, which they must not change.
+ *     0 to 5   the data of a log record of this type; the fuzzer adds its frame and its CRC
+ *     6        raw bytes of the log file
+ *     7        the end of the file
+ *     8        a claim
+ *
+ * The requests in the log are tried on a store, which they must not change.
  */
 #include <stdlib.h>
 
@@ -197,7 +202,7 @@ void fuzz_make_seeds(void)
     fuzz_add_part(&seed, 5, TEXT("\10\1\20\1"));
     seed_request(&seed, 2, TEXT("\102\4\10\74\20\10")); /* a grant */
     seed_request(&seed, 3, TEXT("\112\2\10\10"));       /* its revocation */
-    seed_request(&seed, 4, TEXT("\42\5\12\1b\30\10"));  /* a put with it */
+    seed_request(&seed, 4, TEXT("\42\5\12\1b\30\10"));  /* a put with that lease */
     seed_request(&seed, 5,
                  TEXT("\62\21\12\10\20\3\32\1a\72\1y\22\5\22\3\12\1a")); /* a txn that fails */
     fuzz_add_part(&seed, PART_NEXT_FILE, TEXT(""));

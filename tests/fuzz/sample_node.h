@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* sample_node.h -- a real engine whose folder is in memory, and which a list of steps drives.
  *
- * An engine does the same for the same calls. So the steps that one node has taken in a cluster bring a
- * node without any peer to the same state, and are a seed in which each message has its place.
+ * An engine is deterministic. So the steps that one node has taken in a cluster can be replayed
+ * on a single node without peers, and lead to the same state. Such a list of steps makes a good
+ * seed, because each message in it arrives in a state where it makes sense.
  */
 #ifndef DECREE_TESTS_SAMPLE_NODE_H
 #define DECREE_TESTS_SAMPLE_NODE_H
@@ -57,8 +58,8 @@ struct sample_node {
     uint64_t finished_bytes;
     decree_node_id piece_for; /* the peer that has asked for a piece of the checkpoint, or 0 */
     uint64_t piece_offset;
-    /* Each message that the node sends is added here as a part, with its receiver and a
-     * STEP_FRAME. */
+    /* Each message that the node sends is appended here as one part (fuzz.h). The part has the
+     * receiver, and the message in the form of a STEP_FRAME. */
     struct byte_buffer *outbox;
 };
 

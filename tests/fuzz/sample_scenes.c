@@ -2,7 +2,8 @@
 /* sample_scenes.c -- runs small clusters through short scenes, from which the fuzzers' seeds are
  * taken; see sample_node.h.
  *
- * Each scene asserts that it has got where it should, so that the seeds keep their kinds of messages.
+ * Each scene asserts that it has reached its goal. Otherwise a change of the protocol could
+ * silently remove some kinds of messages from the seeds.
  */
 #include "engine_members.h"
 #include "fuzz.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* checkpoint_fixture.c -- writes checkpoints for the journal of the test fixture. The contents
- * begin with the number of the last record that they replace, and with their size. All other
- * bytes are computed from these two. */
+/* checkpoint_fixture.c -- writes checkpoints for the journal of the test fixture. A checkpoint's
+ * contents begin with two numbers: the lsn of the last record that the checkpoint replaces, and
+ * the size of the contents. All other bytes are computed from these two numbers. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>

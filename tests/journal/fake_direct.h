@@ -14,13 +14,14 @@ struct fake_direct {
     struct fs_ops ops;
     /* The next attach or write fails with this negative errno. */
     atomic_int attach_error, write_error;
-    /* Counts the writes that were equal to the refused write before them. */
+    /* Counts how often a write that ended with EAGAIN was repeated with the same bytes and
+     * offset. */
     atomic_int repeats;
 
     /* Only the thread that begins writes uses the fields from here on. */
     int begin_error;
-    /* The result of end(). With an error, half of the bytes are written. With -EINPROGRESS, the
-     * write stalls. */
+    /* The result that end() returns. If it is an error, half of the bytes are still written. If
+     * it is -EINPROGRESS, the write stalls. */
     int outcome;
     bool is_begun;
     uint32_t begins; /* how often begin() was called */

@@ -128,8 +128,8 @@ static void test_contents_come_back_whatever_the_portions(void **state)
         bed.place.incarnation = 5;
         assert_int_equal(write_checkpoint(&bed, sizes[i], 3 * PIECE), 0);
         assert_int_equal(bed.header.number, 2);
-        assert_int_equal(bed.header.digest,
-                         header.digest); /* equal contents have the same digest in any directory */
+        /* equal contents have the same digest in any directory */
+        assert_int_equal(bed.header.digest, header.digest);
         assert_int_equal(read_checkpoint(&bed, 2, sizes[i]), 0);
         bed_release(&bed);
     }

@@ -193,8 +193,10 @@ static void test_each_operation_may_fail_once(void **state)
     end_at_each_operation(WENT_ON, ENOSPC);
 }
 
-/* The process ends between the rename of a checkpoint and the sync of the directory. A power failure could keep a
- * later deletion and lose the name, so the next start deletes nothing before its own sync. */
+/* The process ends after it has renamed a new checkpoint, but before it has synced the
+ * directory. So the checkpoint's name is not durable. The next start must sync the directory
+ * before it deletes the older files. Otherwise a power failure could keep the deletions and lose
+ * the new checkpoint. */
 static void test_a_start_deletes_nothing_for_a_name_that_is_not_durable(void **state)
 {
     struct fixture fixture;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_cut_tables.c -- compares the slot index and the table of segments with plain arrays,
- * while the journal is cut. */
+/* test_cut_tables.c -- tests the slot index and the table of segments while the journal is cut,
+ * which discards its beginning. Both are compared with plain arrays. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -102,7 +102,8 @@ static void test_slots_after_a_long_gap_are_found_after_a_cut(void **state)
     slot_index_release(&index);
 }
 
-/* The model has the segments by number. One whose first_lsn is 0 is not in the table. */
+/* The model is an array of segments, indexed by their numbers. An entry whose first_lsn is 0 is
+ * not in the real table. */
 struct model {
     struct segment_entry segments[SEGMENTS];
     uint64_t first, last;

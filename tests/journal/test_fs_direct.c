@@ -81,7 +81,8 @@ static void test_writes_of_any_size_change_only_their_own_bytes(void **state)
     check_file();
 }
 
-/* The kernel may refuse any asynchronous write, and does so while the page cache has its pages. */
+/* The kernel may refuse any asynchronous write. It always does while the affected pages are in
+ * the page cache. The test then repeats the write synchronously. */
 static void test_a_write_that_was_begun_ends_with_an_event_or_can_be_repeated(void **state)
 {
     struct pollfd event = {.fd = eventfd(0, 0), .events = POLLIN};
@@ -114,7 +115,8 @@ static void test_a_write_that_was_begun_ends_with_an_event_or_can_be_repeated(vo
     close(event.fd);
 }
 
-/* The file is sparse behind its first block, which is as good as reserved. */
+/* The test makes the file sparse after its first block. For this purpose, a hole behaves like
+ * reserved space. */
 static void test_a_small_write_to_reserved_space_fills_the_blocks_ahead(void **state)
 {
     const size_t size = 3 * (size_t)FS_AHEAD_BYTES - FS_BLOCK_BYTES;

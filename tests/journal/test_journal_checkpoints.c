@@ -2,7 +2,8 @@
 /* test_journal_checkpoints.c -- tests checkpoints with the journal's real thread: writing them,
  * cutting the journal, a full disk, closing, and reading pieces for peers.
  *
- * Every wait is for something that the journal reports; the suite's timeout ends a wait that is in vain.
+ * The tests wait only for reports of the journal, and without a time limit. If a report never
+ * comes, the suite's timeout ends the test.
  */
 #include <errno.h>
 #include <setjmp.h>
@@ -192,8 +193,8 @@ static void append(struct owner *owner, uint32_t batches)
     }
 }
 
-/* Starts a journal, and permits checkpoints. It then appends two batches, because the second one
- * is durable only after the journal's thread has seen the permission. */
+/* Starts a journal, and permits checkpoints. To be sure that the journal's thread has seen the
+ * permission, it then appends two batches. The second one can become durable only after that. */
 static void owner_init(struct owner *owner)
 {
     *owner = (struct owner){.disk = fake_disk_new(1), .checkpoint_bytes = FIXTURE_SEGMENT_BYTES};
@@ -320,7 +321,8 @@ static void test_what_outlives_a_cut_makes_no_checkpoint_due(void **state)
     owner_release(&owner);
 }
 
-/* After a burst of writes nothing more may come, but the journal is still too large. */
+/* Records that are written during a checkpoint count towards the next one. Otherwise the journal
+ * would stay too large if no more writes came after a burst. */
 static void test_what_is_written_meanwhile_makes_the_next_one_due(void **state)
 {
     struct owner owner;
@@ -381,8 +383,8 @@ static void test_the_tail_gives_way_on_a_full_disk(void **state)
     (void)state;
     owner_init(&owner);
     owner_stop(&owner);
-    owner.checkpoint_bytes =
-        10 * FIXTURE_SEGMENT_BYTES; /* as much of the journal's end also survives a cut */
+    /* a cut keeps this many bytes of the journal's end */
+    owner.checkpoint_bytes = 10 * FIXTURE_SEGMENT_BYTES;
     owner_start(&owner);
     append(&owner, 10);
     checkpoint(&owner, 1);
@@ -484,7 +486,7 @@ static void test_peers_read_one_checkpoint_to_its_end(void **state)
     ask_piece(&owner, digest + 1, PIECE); /* this checkpoint is gone, so the peer must begin anew */
     assert_int_equal(owner.answer_offset, 0);
     assert_int_equal(owner.answer_digest, digest);
-    ask_piece(&owner, 0, 0); /* it has loaded that one, and lacks what came after it */
+    ask_piece(&owner, 0, 0); /* the peer has loaded the first checkpoint, and needs a later one */
     assert_int_equal(owner.answer_first, 20);
     owner_release(&owner);
 }

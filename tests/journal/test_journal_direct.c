@@ -141,8 +141,8 @@ static void await_all(void)
         turn();
 }
 
-/* Appends until the owner has begun a write itself. It does so only soon after a sync, while the
- * journal's thread sleeps. */
+/* Appends records until the owner's thread begins a write itself, and sets the outcome of that
+ * write. The owner writes by itself only soon after a sync, while the journal's thread sleeps. */
 static void begin_write(int outcome)
 {
     for (append(1, true); !owner.fake.is_begun; append(1, true))
@@ -241,8 +241,8 @@ static void test_a_full_disk_is_a_pause(void **state)
         atomic_store(&owner.fake.write_error, -errors[i]);
         append(5, true);
         await_all();
-        assert_int_equal(atomic_load(&owner.fake.write_error),
-                         0); /* the journal's thread has got the error too */
+        /* the journal's thread has got the error too */
+        assert_int_equal(atomic_load(&owner.fake.write_error), 0);
         assert_int_equal(atomic_load(&owner.fatals), 0);
     }
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* test_reuse.c -- tests segments whose files are reused. They need not be filled with zeros, a
- * torn end is told apart from damage, and their old records never come back. */
+/* test_reuse.c -- tests segments whose files are reused. Such a file need not be filled with
+ * zeros first. A torn write at its end must still be told apart from damage, and its old records
+ * must never come back. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -120,9 +121,13 @@ static void test_a_power_cut_at_any_operation_is_no_damage(void **state)
 }
 
 /* The process is killed and the end mark is lost, so nothing proves that the last frame was
- * complete. By chance, a sector of it may begin with a zero, or end in the byte that it had
- * before the reuse (its edge; see format.h). So in a few cases the damage looks like a torn
- * write. */
+ * written completely. A flipped bit in that frame must still be reported as damage in most
+ * cases.
+ *
+ * In a few cases it passes for a torn write, because a sector of the frame looks unwritten by
+ * chance. That happens if the sector begins with a zero, or if its last byte is the same as
+ * before the file was reused (its "edge"; see format.h).
+ */
 static void test_rot_in_the_last_frame_is_found_without_a_mark(void **state)
 {
     unsigned found = 0;

@@ -109,8 +109,8 @@ static int end(void **state)
     return 0;
 }
 
-/* Lets the writer's sleep end while the journal's owner does a write itself. Returns true if the
- * end of that write wakes the writer. */
+/* Lets the journal's owner do a write itself. The writer's timer runs out meanwhile, and the
+ * writer goes back to sleep. Returns true if the end of the owner's write wakes the writer. */
 static bool is_woken_after_lending(void)
 {
     struct job *job;
@@ -200,7 +200,8 @@ static struct job *name_checkpoint(void)
     return take(WORKER_CHECKPOINTS, JOB_FINISH);
 }
 
-/* Only the cut can free the space that the write waits for. */
+/* A write waits for space on a full disk. The cut of the journal must not wait behind that
+ * write, because only the cut can free the space. */
 static void test_a_write_on_a_full_disk_delays_no_cut(void **state)
 {
     struct job *job = name_checkpoint();

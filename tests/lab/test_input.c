@@ -17,8 +17,8 @@ static void assert_json(const struct byte_buffer *events)
     }
 }
 
-/* Asserts that the lab rejects the script for this reason. It must report that even before the
- * first time whose events are asked for. */
+/* Asserts that the lab rejects the script for this reason. The test asks only for events from
+ * one second on, and a rejection must be reported even if it comes earlier. */
 static void assert_rejected(const char *script, const char *reason)
 {
     struct byte_buffer events = transcript_play(script, SIM_SECOND, 0);

@@ -21,7 +21,8 @@ void transcript_append(void *context, const char *line, size_t size);
 
 const char *transcript_text(const struct byte_buffer *transcript);
 
-/* Returns the number behind the first occurrence of the key, which includes its colon. */
+/* Returns the number after the first occurrence of `key` in the line. `key` must include the
+ * colon. */
 uint64_t transcript_number(const char *line, const char *key);
 
 /* Runs a script, whose lines all end with a newline, in one call. Skips lines that the lab rejects. */

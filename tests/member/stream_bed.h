@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* stream_bed.h -- five engines in memory, whose machines have local checkpoints.
+/* stream_bed.h -- a test fixture: five engines in memory, whose machines have local checkpoints.
  *
- * Their journals give no slot to a peer, so one that is some slots behind needs a stream. A machine has the number of its
- * commands; its stream is that number in 8 bytes, again and again.
+ * The journals never serve slots to a peer. So a peer that is some slots behind can catch up
+ * only through a stream of the state. A machine's state is just its number of commands. Its
+ * stream repeats that number many times, in 8 bytes each.
  */
 #ifndef DECREE_TESTS_STREAM_BED_H
 #define DECREE_TESTS_STREAM_BED_H
@@ -40,8 +41,9 @@ struct node {
     decree_lsn records;
     uint64_t commands, tail_bytes;
     bool is_cut_off, is_released, is_damaged, can_mend, refuses, waits;
-    bool has_rot;        /* it has damage in a record that no command needs */
-    bool has_lost_value; /* It gives its state only to a peer whose hint accepts damage. */
+    bool has_rot; /* it has damage in a record that no command needs */
+    /* It sends its state only to a peer that has said that it accepts damage. */
+    bool has_lost_value;
     bool accepts_damage;
     unsigned abstentions;
     bool has_order, has_finish, wants_checkpoint, has_local, saves_locally, is_failing;
@@ -73,8 +75,9 @@ int propose_at(struct node *node);
 void propose(unsigned count);
 void open_engine(struct node *node);
 
-/* The setup for cmocka. *state may point to n5's field is_released or machine_slot, to make n5
- * differ in that. */
+/* The setup for cmocka. If *state points to n5->is_released, n5 acts as an earlier release
+ * without local checkpoints, and begins cut off. If it points to n5->machine_slot, n5's machine
+ * begins at slot 1000. */
 int start_all(void **state);
 
 int stop_all(void **state);

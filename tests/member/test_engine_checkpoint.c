@@ -344,8 +344,9 @@ static void test_the_rest_after_a_checkpoint_ends_with_the_load(void **state)
     close_bed(bed);
 }
 
-/* The machine has a peer's state, but the disk was full, so the core has not followed. A checkpoint of
- * both would have the machine perform the slots in between twice after a restart. */
+/* The machine has loaded a peer's state, but the disk was full, so the core is still at its old
+ * slot. No checkpoint may be written in this state. After a restart from it, the machine would
+ * apply the slots in between a second time. */
 static void test_a_machine_that_is_ahead_of_the_core_is_not_saved(void **state)
 {
     struct bed *bed = open_bed();

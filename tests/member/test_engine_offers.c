@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* test_engine_offers.c -- a member whose state may be wrong gives its checkpoint to no peer.
+/* test_engine_offers.c -- tests that a member whose state may be wrong gives its checkpoint to
+ * no peer.
  *
- * Three engines run in memory. n1 and n2 have different states, and n3 knows no digest, like a member that waits
- * for a checkpoint. A copy of n1's state at n3 would outvote n2.
+ * Three engines run in memory. n1 and n2 have different states. n3 has no digest, like a member
+ * that waits for a checkpoint, so it cannot settle which is right. If n3 got a copy of n1's
+ * state, those two would outvote n2, even if n2 is right.
  */
 #include <setjmp.h>
 #include <stdarg.h>

@@ -26,7 +26,8 @@ static void let_first_node_lead(void)
     propose(1);
 }
 
-/* The fourth node proposes a command while all messages of this type are lost. A change of the leader must not hide that. */
+/* The fourth node proposes a command while all messages of this type are lost. Expects that the
+ * nodes in the set `expected` report a stall, even if the leader changes meanwhile. */
 static void expect_stall(enum decree_message_type type, unsigned expected)
 {
     struct decree_value *value = decree_value_copy(&(uint8_t){(uint8_t)nodes[0].commands}, 1);

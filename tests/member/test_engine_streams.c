@@ -246,7 +246,8 @@ static void a_damaged_member_votes_however_many_learners_are_stuck(void **state)
     expect_service_beside_stuck_nodes(&nodes[2]);
 }
 
-/* The journal of n5 waits for space, and a peer's state would fit only in the place of its own. */
+/* Tells n5 that its journal waits for space, and that a peer's state would fit only if n5
+ * deleted its own. Returns true if n5 then decides to give up its state. */
 static bool stuck_n5_gives_up(void)
 {
     const struct shortage_room room = {.instead_bytes = 2 * STREAM_BYTES, .is_stuck = true};
@@ -287,7 +288,10 @@ static void a_damaged_state_is_no_proof_for_giving_up(void **state)
     RUN_UNTIL(stuck_n5_gives_up());
 }
 
-/* The cluster is idle, so no vote waits for the stuck journals. The member that gets stuck last is needed for a quorum, so it does not pause. */
+/* n5 may give up its state only if a quorum of its peers can still vote (shortage.h). Here two
+ * peers are stuck too, on a full disk. That is hard to see from outside. The cluster is idle, so
+ * no vote is overdue. And the peer that gets stuck last is needed for a quorum, so it does not
+ * pause. */
 static void a_stuck_peer_is_no_proof_for_giving_up(void **state)
 {
     const struct shortage_room stuck = {.is_stuck = true};

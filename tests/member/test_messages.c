@@ -109,7 +109,7 @@ static uint64_t flags_of(const struct greeting *greeting)
 
 static struct greeting greeting_with(uint64_t flags)
 {
-    static const uint8_t rest[20] = {[8] = 1}; /* the run must not be 0 */
+    static const uint8_t rest[20] = {[8] = 1}; /* the greeting's field `run` must not be 0 */
     static struct roster roster;
     struct greeting greeting;
     struct writer writer;
@@ -149,8 +149,8 @@ static void flags_and_levels_keep_their_bits(void **state)
         assert_int_equal(flags_of(&cases[i].greeting), cases[i].flags);
         assert_int_equal(flags_of(&decoded), cases[i].flags);
     }
-    assert_int_equal(greeting_with(64 + 512).level,
-                     FEATURES_USERS); /* a level counts only with all levels before it */
+    /* a level counts only with all levels before it */
+    assert_int_equal(greeting_with(64 + 512).level, FEATURES_USERS);
     assert_int_equal(greeting_with(UINT64_MAX).level,
                      FEATURES_OWN); /* a later release has more levels */
 }

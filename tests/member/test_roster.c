@@ -115,7 +115,8 @@ static void the_votes_pass_when_all_newcomers_have_caught_up(void **state)
     assert_int_equal(ask(set, 0), 0);
     assert_int_equal(ask(set, 0), 0);
     assert_int_equal(roster.count, 5);
-    assert_false(roster_advance(&roster, all_well)); /* their folders are unknown */
+    /* the new members' folders are not known yet */
+    assert_false(roster_advance(&roster, all_well));
     start_all();
     assert_false(roster_advance(&roster, (struct roster_health){UINT32_MAX, ~(1u << 5)}));
     assert_true(roster_advance(&roster, all_well));

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* test_shortage.c -- a member without room drops commands only if it may, and gives up its state only for a quorum's proofs. */
+/* test_shortage.c -- tests a member whose disk is full (shortage.h). It may drop commands only
+ * if no quorum needs its vote. It may give up its state only after a quorum of peers has shown a
+ * state that contains it. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

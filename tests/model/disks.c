@@ -103,8 +103,8 @@ void disks_put_vote(const struct decree_paxos *paxos, decree_slot slot)
     events_put("has_vote", "nb#c", paxos->config.self, vote->ballot, slot, &vote->command);
 }
 
-/* Reports a restart. The model crashes and restarts in one step, so it first gets all records
- * that have reached the disk. */
+/* Reports a restart. The model handles a crash and a restart as one step. So before the restart,
+ * this function reports all records that have reached the disk as synced. */
 static void disks_on_start(struct member_disk *disk, const struct decree_paxos *paxos)
 {
     if (disk->snapshot != 0)

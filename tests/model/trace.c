@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* trace.c -- trace FILE [OPTION...]: one run of `decree sim`, which also writes to FILE what the cores do.
+/* trace.c -- the program `trace FILE [OPTION...]`. It makes one run of `decree sim`, and also
+ * writes to FILE what the Paxos cores do.
  *
- * The linker leads some calls of src/paxos/ through the functions below (--wrap). They report the call, and judge nothing. So
- * the core and the simulator are the shipped objects, and a seed gives the same run as in `decree sim`.
+ * The linker redirects some calls in src/paxos/ to the functions below (--wrap). These only
+ * report each call, and check nothing. The core and the simulator are the unchanged object
+ * files, so a seed gives the same run as in `decree sim`.
  */
 #include <assert.h>
 #include <errno.h>
@@ -16,7 +18,8 @@
 #include "rest.h"
 #include "sim_cluster.h"
 
-/* Declares the function of src/paxos/ as __real_NAME, and begins the one that takes its calls. */
+/* Declares the original function of src/paxos/ as __real_NAME, and begins the definition of the
+ * wrapper that gets its calls. */
 /* NOLINTBEGIN(clang-diagnostic-reserved-identifier): the linker chooses these names */
 #define WRAP(result, name, ...)        \
     result __real_##name(__VA_ARGS__); \
@@ -28,8 +31,10 @@
  * before the core's start. */
 static struct decree_paxos *core;
 static const struct decree_message *p2a; /* the p2a that its acceptor is handling */
-static const char *decides_by = "count"; /* the name of the event for its next decision */
-static struct decree_ballot decides_in;  /* the ballot of that event, unless it is the leader's */
+/* The event that reports the core's next decision: "count", "learn" or "follow". */
+static const char *decides_by = "count";
+/* The ballot of that event. "count" uses the leader's ballot instead. */
+static struct decree_ballot decides_in;
 
 /* ---- what the host calls ---- */
 
@@ -71,8 +76,8 @@ struct state {
     uint64_t epoch;
 };
 
-/* Summarises the state of a core. A change of members raises the epoch as soon as it is decided,
- * as in a p1b. */
+/* Summarises the state of a core. The summary has the next epoch as soon as a change of members
+ * is decided, just as the core's p1b messages do. */
 static struct state trace_state(const struct decree_paxos *paxos)
 {
     return (struct state){paxos->outbox.taken ? 0 : paxos->outbox.message_count,
@@ -89,7 +94,8 @@ static void trace_put_state(const struct decree_paxos *paxos, const struct state
         events_put("has_state", "nb##", paxos->config.self, now.promised, now.decided, now.epoch);
 }
 
-/* Returns true if the receivers take this message's watermark for that of the ballot's leader. */
+/* Returns true if this message announces a leader's watermark. That is so for some types of
+ * messages, if their sender is the leader of their ballot. */
 static bool trace_announces(const struct decree_message *message)
 {
     return message->ballot.node == message->from &&

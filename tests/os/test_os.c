@@ -76,7 +76,7 @@ static void test_a_lock_excludes_its_own_process(void **state)
     close(second);
 }
 
-/* An event that uses a pipe would fill it after 8,192 raises. */
+/* If the event is implemented with a pipe, 8,192 raises would fill that pipe. */
 static void test_an_event_takes_any_number_of_raises(void **state)
 {
     struct os_event event;

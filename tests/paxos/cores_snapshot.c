@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* cores_snapshot.c -- snapshots of the cores, and journals that are cut; see cores.h.
+/* cores_snapshot.c -- takes snapshots of the test's cores, and cuts their journals; see cores.h.
  *
- * The records before a cut stay in memory, but neither a start nor the rules see them.
+ * The records that a cut discards stay in memory, but both a restart and the fixture's checks
+ * ignore them.
  */
 #include <assert.h>
 #include <stdlib.h>

@@ -120,7 +120,8 @@ static void test_dropped_changes_are_found_by_a_scan(void **state)
     assert_caught_up(bed);
 }
 
-/* At their restart, nodes 1 and 2 drop old versions because they keep only so many. They do that
+/* Node 3 misses a compaction, and must still learn of it from nodes 1 and 2 after these have
+ * restarted. They keep only one version, so at their restart they drop the old versions even
  * before they read the record of the compaction. */
 static void test_a_compaction_reaches_a_node_that_keeps_more_after_restarts(void **state)
 {

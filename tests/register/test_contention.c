@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* test_contention.c -- many operations of one key end, although their ballots defeat each other.
+/* test_contention.c -- tests that many operations on one key all finish, although their ballots
+ * defeat each other.
  *
- * See CONTENDERS in src/register/operation.h and ORDER in src/register/copy.c. Ballots meet only on a network
- * that takes time, so here each message takes half of a retransmission interval.
+ * See CONTENDERS in src/register/operation.h and ORDER in src/register/copy.c. Ballots can
+ * collide only if messages take time, so here each message takes half of a retransmission
+ * interval.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -125,8 +127,9 @@ static void move_to_the_others(struct bed *bed)
     assert_true(registers_have_moved(bed->nodes[3].registers));
 }
 
-/* If each version were resolved by itself, its prepare would also cover the versions below it,
- * and defeat their ballots. */
+/* The new voters must resolve each run of undecided versions as a whole. If they prepared each
+ * version by itself, each prepare would also cover the versions below it, and would defeat the
+ * ballots that are under way there. */
 static void test_two_new_voters_resolve_runs_as_a_whole(void **state)
 {
     struct story *story = *state;
@@ -167,7 +170,8 @@ static void test_a_repair_skips_the_orphans_below_one(void **state)
     assert_in_range(story->prepares, MANY, 8 * MANY);
 }
 
-/* Each promise counts for the whole key, because no higher version is chosen yet. */
+/* No higher version is chosen yet, so each promise covers the whole key. The sets of different
+ * versions would defeat each other unless they take turns. */
 static void test_sets_of_many_versions_take_turns(void **state)
 {
     struct bed *bed = begin(*state, 0x7);
@@ -181,8 +185,8 @@ static void test_sets_of_many_versions_take_turns(void **state)
     }
 }
 
-/* Each node sets the key again and again. If a refused node paused for much less than a round
- * trip, it would only interrupt the rival that has defeated it. */
+/* Each node sets the key again and again. A node that is refused must pause for about a round
+ * trip. After a much shorter pause, it would only interrupt the rival that has just defeated it. */
 static void test_a_refused_set_leaves_its_rival_time_for_slow_rounds(void **state)
 {
     struct story *story = *state;
@@ -195,8 +199,8 @@ static void test_a_refused_set_leaves_its_rival_time_for_slow_rounds(void **stat
         for (decree_node_id id = 1; id <= NODES; id++)
             expect_answer(bed, id, names[id], until_ns);
     }
-    assert_in_range(story->prepares, 2 * MANY,
-                    8 * MANY); /* short pauses would need 10 prepares for each turn */
+    /* short pauses would need 10 prepares for each turn */
+    assert_in_range(story->prepares, 2 * MANY, 8 * MANY);
 }
 
 static void test_also_for_rounds_that_outlast_the_retransmission_interval(void **state)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_marks.c -- appends beside named versions, absent keys, deletions and losses; see src/register/mark.h. */
+/* test_marks.c -- tests the kinds of votes in src/register/mark.h. It covers appends to a key
+ * that also has explicitly named versions, absent keys, deletions, and lost votes. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -90,7 +91,9 @@ static void set_from_outside(struct bed *bed, uint64_t version, const char *text
     decree_value_unref(message.value);
 }
 
-/* Node 1 holds the key, and has missed the named version. Its own vote must not be completed. */
+/* Node 1 has a valid ballot for the key, but has missed that a client has set version 6 by name.
+ * Its append must land at version 7, and only there: its first vote, at a lower version, must
+ * never be chosen. */
 static void test_an_append_lands_above_a_named_version_that_its_node_has_missed(void **state)
 {
     struct bed *bed = *state;
@@ -102,7 +105,7 @@ static void test_an_append_lands_above_a_named_version_that_its_node_has_missed(
     assert_int_equal(expect(bed, 1, bed_set(bed, 1, "k", "once", 0), 0)->versions[0], 7);
     isolate(bed, 2);
     assert_int_equal(count_in_history(bed, 3, "once"), 1);
-    expect(bed, 3, bed_set(bed, 3, "k", "late", 2), 0); /* the gap stays open */
+    expect(bed, 3, bed_set(bed, 3, "k", "late", 2), 0); /* the versions below 6 can still be set */
 }
 
 static void test_a_node_that_has_seen_a_jump_gives_up_its_ballot(void **state)
@@ -117,7 +120,8 @@ static void test_a_node_that_has_seen_a_jump_gives_up_its_ballot(void **state)
     assert_int_equal(expect(bed, 1, name, 0)->versions[0], 7);
 }
 
-/* Node 1 gets the outsider's version, but no blank. It has tried version 2, and only node 1 has voted. */
+/* An outside proposer sets version 6 at nodes 2 and 3. Node 1 then begins an append, which tries
+ * version 2, and for which only node 1 has voted so far. Returns the name of that request. */
 static uint64_t try_below_an_outsider(struct bed *bed)
 {
     expect(bed, 1, bed_set(bed, 1, "k", "first", 0), 0);
@@ -318,8 +322,9 @@ static void lose_everywhere(struct bed *bed, uint64_t version)
     }
 }
 
-/* Node 1 has no record of the decision. It is repaired, and votes again, before the others have
- * begun their repairs. */
+/* All nodes lose their votes for version 2. Node 1 has no record that it was decided either. The
+ * nodes are repaired one after the other, so node 1 votes again before the others have begun
+ * their repairs. */
 static void test_a_version_that_is_damaged_everywhere_gets_no_second_value(void **state)
 {
     struct bed *bed = *state;

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* test_members_random.c -- clients write while the registers move between any sets of voters, with any
- * quorums. Messages are lost, copied and reordered; nodes crash, and hear of configurations late.
+/* test_members_random.c -- clients write while the registers move between any sets of voters,
+ * with any quorums. Messages are lost, duplicated and reordered. Nodes crash, and hear of
+ * configurations late. The program's argument is the number of seeds.
  *
- * With odd seeds, nodes also lose records. Quorums then have two nodes or more, and the records of a key
- * are lost at one node at a time, so each is whole somewhere. An argument gives the number of seeds.
+ * With odd seeds, nodes also lose records. Quorums then have at least two nodes, and only one
+ * node at a time loses records of a given key. So a copy of each record survives.
  *
- * In the second test sets come in bursts, and are proposed as runs. Clients also set given versions of the
- * last key, so that one has holes.
+ * In the second test, sets come in bursts, and are proposed as runs. Clients also set explicitly
+ * named versions of the last key, so that key has gaps between its versions.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -232,8 +233,8 @@ static void restart(struct run *run, decree_node_id id)
     check(run, bed_start(&run->bed, id) == 0, "a node restores its journal");
 }
 
-/* Draws whether a message is lost. Lost accepts and decisions leave undecided votes at few
- * nodes, which is the hard case for a copy. */
+/* Draws whether a message is lost. When accepts and decisions are lost, only a few nodes have an
+ * undecided vote. That is the hard case for copying the registers to new voters. */
 static bool is_lost(struct run *run, enum decree_register_message_type type)
 {
     if (type == DECREE_REGISTER_ACCEPT && run->bed.runs)

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* test_rewrite.c -- a journal that was cut at a rewrite restores the same acceptor as before.
+/* test_rewrite.c -- tests the rewrite of the registers' state into the journal. If the journal
+ * is cut where a rewrite began, it must restore the same acceptor as before.
  *
- * The rewrite comes in slices, and operations change the keys between them. Large values end a slice in
- * the middle of a key. The vote of each version is compared with its last record in the whole journal.
+ * The rewrite runs in slices, and operations change the keys between them. Large values make a
+ * slice end in the middle of a key. The restored vote of each version is compared with that
+ * version's last record in the uncut journal.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -75,8 +77,8 @@ static bool last_vote(const struct bed_node *node, const struct cell *cell, uint
     return false;
 }
 
-/* Checks a restored version. Either it is compacted, and the node never votes there again, or it
- * has its last vote. */
+/* Checks a restored version. It must have its last vote, unless it is compacted. In that case
+ * the node must never vote for it again. */
 static void check_version(const struct bed_node *node, const struct cell *now,
                           const struct cell *restored, uint64_t version)
 {
@@ -178,8 +180,9 @@ static void tell(struct bed *bed, enum decree_register_message_type type, uint64
     assert_int_equal(bed_deliver(bed, 2, 1, 0), 0);
 }
 
-/* While the rewrite has copied only some of a key's versions, version 13 is chosen and those
- * before it are compacted. The records of this refer to a vote that the rewrite appends later. */
+/* While the rewrite has copied only some of a key's versions, version 13 is chosen, and the
+ * versions before it are compacted. The records of that decision and compaction refer to the
+ * vote for version 13, which the rewrite appends only later. */
 static void test_a_compaction_between_two_slices_is_kept(void **state)
 {
     static uint8_t bytes[LARGE_BYTES];
@@ -311,8 +314,9 @@ static bool has_compaction(const struct bed *bed)
     return false;
 }
 
-/* Sometimes begins a rewrite, or ends a complete one. It then checks that the journal restores
- * without its beginning, and sometimes really restarts the node from there. */
+/* Sometimes begins a rewrite, or ends one that is complete. After ending one, it checks that the
+ * state can be restored without the records before the rewrite. Sometimes it really restarts the
+ * node without them. */
 static void turn_of_rewrite(struct bed *bed, struct rewriting *rewriting, struct prng *prng,
                             uint32_t *cuts)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_gateway_large.c -- the gateway's large answers leave threads of libuv's pool free,
- * because TLS handshakes need them too. */
+/* test_gateway_large.c -- tests that the gateway's large answers do not occupy all threads of
+ * libuv's pool, because TLS handshakes need those threads too. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

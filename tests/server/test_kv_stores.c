@@ -457,8 +457,9 @@ static void a_watch_gets_a_large_deletion_once(void **state)
     close_watch(fixture);
 }
 
-/* As after a start: a checkpoint was loaded, and the journal after it ends with a large deletion. A client
- * resumes its watch before the tombstones are written. */
+/* This is the situation after a start: a checkpoint was loaded, and the rest of the journal ends
+ * with a large deletion. A client resumes its watch before the deletion's tombstones are
+ * written. */
 static void a_watch_resumes_at_a_large_deletion_that_is_not_settled(void **state)
 {
     struct fixture *fixture = *state;

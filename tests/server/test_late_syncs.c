@@ -17,7 +17,7 @@
 #define DESCRIPTORS_MAX 40u
 #define FILES 100u
 
-/* The disk knows a file by its size, which is its number. */
+/* The fake disk tells files apart by their sizes: file number n has n bytes. */
 static struct {
     unsigned syncs[FILES], directory_syncs, closes;
     off_t failing_file;

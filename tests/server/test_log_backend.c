@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_log_backend.c -- the right to append an item is checked when it is applied, whatever its
- * member knew when it proposed it. */
+/* test_log_backend.c -- tests that the right to append an item is checked when the item is
+ * applied. What the proposing member knew of the rights must not matter. */
 #include "auth_help.h"
 #include "log_backend.h"
 

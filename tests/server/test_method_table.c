@@ -70,7 +70,8 @@ static void test_what_answers_without_a_quorum_answers_without_a_slab_file(void 
             fail_msg("method_table.h: %s needs .shows = SHOWS_NO_KEYS", row->path);
 }
 
-/* A migration that relayed only a part of a service would answer from two stores. */
+/* A migration must relay either all methods of a service or none. Otherwise that service would
+ * answer from two different stores. */
 static void test_the_methods_of_a_service_move_together(void **state)
 {
     const struct method *row = method_table;

@@ -17,7 +17,8 @@
 
 #define FILE_BYTES 300000u
 
-static struct sigaction own_action; /* cmocka installs its own for each test */
+/* the handler of safe_map.c; saved, because cmocka installs its own for each test */
+static struct sigaction own_action;
 
 static uint8_t *map_new_file(FILE **ret_file)
 {
@@ -32,8 +33,8 @@ static uint8_t *map_new_file(FILE **ret_file)
     return bytes;
 }
 
-/* Only a file system that never overwrites a block raises SIGBUS for a page that it can read. So
- * the test calls the signal handler itself. */
+/* The test calls the signal handler itself, because the real case is hard to cause. Only a
+ * copy-on-write file system raises SIGBUS for lack of space in a page that it can still read. */
 static void a_page_without_space_continues_in_memory(void **state)
 {
     (void)state;

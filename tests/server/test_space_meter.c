@@ -44,7 +44,8 @@ static void test_a_hung_disk_delays_only_its_figures(void **state)
     sem_post(&disk_works);
     while (space_meter_is_busy(meter))
         sched_yield();
-    sem_post(&disk_works); /* for a measurement that a slow machine has made due */
+    /* On a slow computer, another measurement may have begun. Let it finish. */
+    sem_post(&disk_works);
     space_meter_free(meter);
 }
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_tokens.c -- the life and the bounds of simple tokens, and the caller at a member that lags. */
+/* test_tokens.c -- tests the lifetime and the limits of simple tokens. It also tests how a
+ * member that lags behind identifies a caller. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -79,8 +80,8 @@ static void test_old_logins_revive_no_token(void **state)
     simple_token_note(&table, &login, WALL_MS + 2000, 9000,
                       LIFE_MS); /* an old login, while the member catches up */
     assert_int_equal(table.count, 0);
-    simple_token_note(&table, &login, WALL_MS - 500, 10,
-                      LIFE_MS); /* a clock that is a little slow */
+    /* a clock that is a little slow */
+    simple_token_note(&table, &login, WALL_MS - 500, 10, LIFE_MS);
     assert_int_equal(table.count, 1);
     token_table_release(&table);
 }

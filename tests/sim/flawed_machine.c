@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* flawed_machine.c -- see flawed_machine.h. Cell 0 counts the commands, and the others mix them in.
- * The saved state is a record for each cell, one in each portion. */
+/* flawed_machine.c -- see flawed_machine.h. The state is an array of cells. Cell 0 counts the
+ * commands, and the commands' bytes are mixed into the other cells. A saved state has one record
+ * for each cell, and each portion of a save carries one record. */
 #include "flawed_machine.h"
 
 #include <assert.h>

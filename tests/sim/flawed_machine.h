@@ -65,7 +65,8 @@ struct flawed_test {
     bool found;
 };
 
-/* Sets all callbacks but describe. They fail the run if the simulator breaks a promise of sim.h. */
+/* Returns options with all callbacks set, except `describe`. The callbacks fail the run if the
+ * simulator breaks a promise of sim.h. */
 struct decree_sim_options flawed_options(struct flawed_test *test, bool with_digest);
 
 #endif

@@ -29,8 +29,9 @@ uint64_t purse_after_switch(uint64_t sum, uint32_t from, uint32_t to)
 
 /* ---- both kinds ---- */
 
-/* Returns the version under which the purse acts, which is the newest one if it has this flaw. A
- * program with versions must have been given one that it supports. */
+/* Returns the version by whose rules the purse acts. That is normally its present version. If
+ * the purse has this flaw, it wrongly uses its newest version instead. Asserts that the purse
+ * was given a version that it supports. */
 static uint32_t version_of(const struct purse *purse, enum purse_flaw flaw)
 {
     if (purse->newest == 0)

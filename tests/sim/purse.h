@@ -19,7 +19,7 @@ enum purse_flaw {
 };
 
 struct purse {
-    uint32_t newest; /* the newest version of its program; 0: that names no versions */
+    uint32_t newest; /* the newest version of its program; 0: the program declares no versions */
     enum purse_flaw flaw;
     const char *folder; /* NULL: it is in memory */
     uint32_t version, loading;
@@ -32,8 +32,8 @@ struct purse {
 
 struct decree_machine purse_in_memory(struct purse *purse);
 extern const struct decree_disk_machine purse_on_disk; /* the user sets its context */
-extern const struct decree_machine_versions
-    purse_versions; /* the user sets `oldest` and `newest` */
+/* the user sets `oldest` and `newest` */
+extern const struct decree_machine_versions purse_versions;
 
 /* These compute the right sum after a command, and after a switch of the version. */
 uint64_t purse_after_command(uint64_t sum, uint32_t version, uint8_t first_byte);

@@ -129,7 +129,8 @@ static uint32_t first_batch(decree_lsn persisted)
     return count;
 }
 
-/* The applier merges the appends that it has no room for, so their commands wait for the last of them. */
+/* The applier tracks only APPLIER_VOTES_MAX appends to the journal. It merges further ones, so
+ * all of their commands wait until the last of them is durable. */
 static void a_sound_applier_waits_for_durable_votes(void **state)
 {
     (void)state;

@@ -98,8 +98,8 @@ static void take_delta(struct kv *kv, const struct kv *sender, bool is_completed
     byte_buffer_release(&delta);
 }
 
-/* Makes random changes, the same ones for the same seed. A deletion of more than three keys
- * writes its tombstones later. */
+/* Makes random changes, the same ones for the same seed. Some delete more than three keys at
+ * once, for which the store may put off writing the tombstones. */
 static void change_some(struct kv *kv, uint64_t seed, int64_t compacted_max)
 {
     struct prng choices;

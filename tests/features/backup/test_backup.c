@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* test_backup.c -- a store is followed into a file of changes in memory. Each moment that the file gives back must be one that
- * the store has had, also when the file is cut off or damaged at any byte. */
+/* test_backup.c -- backs a store up into a file of changes in memory. Each state that is
+ * restored from the file must be one that the store has really had, even if the file is cut off
+ * or damaged at any byte. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -300,8 +301,9 @@ static void test_a_snapshot_that_is_ahead_of_its_file(void **state)
     bed_end(&bed);
 }
 
-/* Asserts that a file with a fault at this byte restores the step that has the byte, or the step
- * before. Both are right, because each complete frame of a step gives that step's state. */
+/* Checks the restore of a file that is cut off or damaged at this byte. The result must be the
+ * state after the step that contains the byte, or after the step before. A step may have several
+ * frames, and one complete frame is enough to give that step's state. */
 static void assert_is_last_before(const struct bed *bed, const struct outcome *outcome, size_t byte)
 {
     size_t step = 0;
@@ -422,7 +424,8 @@ static void test_a_wrong_clock_makes_nothing_older(void **state)
 {
     enum { YEAR = 365 * 86400 };
     static const struct {
-        /* The time by the follower's clock. In truth the checks come one second apart. */
+        /* What the follower's clock shows. The clock jumps: the checks are really one second
+         * apart. */
         size_t second;
         bool is_first;
         int64_t followed_ms;

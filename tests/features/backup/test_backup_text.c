@@ -31,7 +31,8 @@ static void set_zone(const char *zone)
     tzset();
 }
 
-/* The present time of day must mean the present, at each hour and in each time zone. */
+/* A time of day without a date gets its date from the time zone that it names. So the present
+ * time of day must parse as the present, at each hour and in each zone. */
 static void a_time_of_day_has_the_date_of_its_zone(void **state)
 {
     static const char *const zones[] = {"UTC0", "EAST-13", "WEST+11"};

@@ -178,8 +178,8 @@ static void trim_nothing(void *memory, size_t size)
     (void)memory, (void)size;
 }
 
-/* Opens a group's engine. It gets `pages`, so that the log's ring buffer begins small, and a
- * sleeping group frees its tables. */
+/* Opens a group's engine. The engine is given the allocator `pages`. With that, the log's ring
+ * buffer begins small, and a sleeping group frees its tables. */
 static int open_engine(void *context)
 {
     static const struct pages pages = {take_zeros, give_zeros, trim_nothing};
@@ -299,8 +299,8 @@ static void member_run(struct sim_group *member, struct disk_journal *disk)
     member->turn_ns = member->disk_ns = world.now_ns;
 }
 
-/* It also checks that the member has every record that it has reported as durable, or else knows
- * that it has lost data. */
+/* This also checks that the member still has every record that it has reported as durable. The
+ * only excuse is a damaged or wiped disk, and the member must then know that it needs a repair. */
 void process_open_group(struct sim_group *member)
 {
     static struct opening opening;

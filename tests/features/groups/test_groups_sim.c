@@ -1,11 +1,20 @@
 /* SPDX-License-Identifier: MIT */
-/* test_groups_sim.c [FIRST_SEED [LAST_SEED]] -- three processes with four groups each, under faults.
+/* test_groups_sim.c -- three processes with four groups each, under faults.
+ * The program takes the arguments [FIRST_SEED [LAST_SEED]].
  *
- *     faults -> calm: all groups agree -> one works, and the journals stay small -> all sleep, and the leaders are spread
- *            -> a leader dies in silence
+ * Each seed goes through these phases:
  *
- * Some seeds also run shorter stories: a process loses its disk; it then has to wait for the only process that has its groups;
- * the links of a leader lose large messages.
+ *     1. Faults happen.
+ *     2. The faults end, and all groups must agree.
+ *     3. Only one group works, and the journals must stay small.
+ *     4. All groups sleep, and their leaders must be spread over the processes.
+ *     5. A process with leaders dies silently, and its groups must elect new ones.
+ *
+ * Some seeds also run shorter stories:
+ *
+ *     - A process loses its disk.
+ *     - After such a loss, it has to wait for the only other process that has its groups.
+ *     - The links of a leader lose large messages.
  *
  * sim_process.c checks meanwhile that members apply the same commands, and lose no record that was reported as durable.
  */
@@ -139,8 +148,8 @@ static void damage(struct sim_process *process, bool deletes)
     process->was_damaged = true;
 }
 
-/* Takes one step towards running the group's latest life: it starts the process, closes or
- * removes an earlier group of this name, or opens the group. */
+/* Takes one step towards running the latest group of this name: it starts the process, closes or
+ * removes an earlier group of the name, or opens the group. */
 static void mend(struct sim_group *member)
 {
     bool is_old = member->life < wanted_lives[member->index];
@@ -298,7 +307,8 @@ static void expect_sleep_and_new_leaders(void)
         EXPECT(++dead < PROCESSES);
     network.is_silent[dead] = true;
     process_end(&world.processes[dead], true);
-    run_for(4 * ELECTION_NS); /* half of the groups wait for a place */
+    /* Half of the groups must first wait for their turn to wake; see waking_line.h. */
+    run_for(4 * ELECTION_NS);
     for (unsigned i = 0; i < GROUPS; i++)
         EXPECT(member_leads(member_at(i)) + member_leads(member_at(GROUPS + i)) +
                    member_leads(member_at(2 * GROUPS + i)) ==
@@ -333,7 +343,8 @@ static void propose_until_done(struct sim_group *member)
     }
 }
 
-/* n1 and n2 make all groups but the last. n3 has the first of them, or has never run. */
+/* n1 and n2 make all groups but the last. With has_third_run, n3 takes part in the first group
+ * and then stops. Otherwise n3 has never run. */
 static void make_groups_with_two_copies(bool has_third_run)
 {
     for (unsigned i = 0; i < 2u + has_third_run; i++)
@@ -348,7 +359,8 @@ static void make_groups_with_two_copies(bool has_third_run)
     }
 }
 
-/* sim_process.c notices a group that is founded anew, because its commands differ from the earlier ones. */
+/* n1 loses its disk, and must not found its groups anew together with n3. If it did,
+ * sim_process.c would notice that their commands differ from the earlier ones. */
 static void lose_a_disk(void)
 {
     bool has_third_run = draw(3) != 0;
@@ -402,9 +414,13 @@ static void expect_no_founding(unsigned group)
     }
 }
 
-/* Tests rule 2 of founding.h. lose_a_disk() hardly needs that rule, because n2 answers there
- * with a list of members (a roster) that shows n1's loss. Here n1 gets no roster: n2 has none
- * for one group, and is down when n1 opens the other. */
+/* Tests rule 2 of founding.h: a process that may have lost its disk waits until every other
+ * member has cleared it.
+ *
+ * lose_a_disk() hardly needs that rule, because there n2 sends n1 a roster that reveals the
+ * loss. Here n1 gets no roster. For one group, n2 has none. For the other group, n2 is down when
+ * n1 opens it.
+ */
 static void wait_for_the_only_witness(void)
 {
     enum { WITH_ROSTER, WITHOUT_ROSTER };
@@ -437,8 +453,9 @@ static void wait_for_the_only_witness(void)
 
 /* ---- failed links ---- */
 
-/* A leader whose links lose its commands must give up after five seconds. If its transport did
- * not report the failure, it would also wait as long as the commands take on a slow line. */
+/* A leader whose links lose its commands must give up the lead after five seconds. That requires
+ * its transport to report the failure. Otherwise the leader would assume a slow line, and wait
+ * longer. */
 static void lose_large_messages(void)
 {
     unsigned leader = 0;

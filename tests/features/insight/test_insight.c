@@ -180,8 +180,9 @@ static void compact(void)
     apply(&(struct command){.op = COMMAND_COMPACT, .u.compact = (uint64_t)kv_revision(model.kv)});
 }
 
-/* Computes the usage of a prefix from the list of all changes. A compaction keeps what was
- * current at its revision, and a deletion that has just this revision. */
+/* Computes the usage of a prefix from the list of all changes. Of the changes up to the
+ * compacted revision, two kinds still count: each value that was current at that revision, and a
+ * deletion made in exactly that revision. */
 static struct kv_usage model_usage(struct kv_bytes prefix)
 {
     int64_t compacted = kv_compacted(model.kv);
@@ -249,7 +250,8 @@ static int model_close(void **state)
     return 0;
 }
 
-/* The keys below "c/" change between the steps, so only that folder has no single right answer. */
+/* The keys below "c/" change during the scan, so the scan's result for them is not compared. All
+ * other prefixes must match the model. */
 static void a_scan_equals_the_model_while_the_store_changes(void **state)
 {
     (void)state;

@@ -99,8 +99,8 @@ static void judge(uint32_t answering)
 
 /* ---- the failures that a cluster survives: the claim against the truth ---- */
 
-/* Returns true if the cores decide a command after the members in `stopped` have stopped. The
- * links are cut while a leader works. */
+/* Returns true if the cores still decide a command after the members in `stopped` have stopped.
+ * The cores first elect a leader, and only then are the links cut and the members stopped. */
 static bool decides_without(uint32_t stopped)
 {
     static struct cores cores;

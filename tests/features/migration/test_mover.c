@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* test_mover.c -- a migration there and back with one fault at each call of the mover's ports, and some stories. */
+/* test_mover.c -- tests the mover (mover.h), which migrates a store from etcd to decree and
+ * back. A whole migration is repeated with one fault at each call of the mover's ports in turn.
+ * Other tests play single scenarios. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -27,7 +29,8 @@ static void close_world(void)
                  world.verdict.text);
 }
 
-/* A new leader finds etcd serving. */
+/* Starts a new mover, as a new leader would after etcd serves again. Checks that it renews all
+ * leases in etcd. */
 static void assert_leases_were_renewed(void)
 {
     struct kv_lease lease;
@@ -41,7 +44,8 @@ static void assert_leases_were_renewed(void)
     assert_int_equal(kv_migration(world.decree)->owes_renewals, 0);
 }
 
-/* Returns the number of calls. */
+/* Migrates to decree and back, with this fault at call number fault_at. Returns how many calls
+ * of the ports that took. */
 static unsigned run(enum move_fault fault, unsigned fault_at)
 {
     struct kv_user user;
@@ -49,7 +53,8 @@ static unsigned run(enum move_fault fault, unsigned fault_at)
 
     open_world(fault, fault_at);
     move_run_until(&world, true);
-    world.fault_at *= world.fault_at > world.calls + 20; /* the judges have no faults */
+    /* Cancel a fault that would hit the calls of the following check. */
+    world.fault_at *= world.fault_at > world.calls + 20;
     move_check_one_side_has_all(&world);
     move_run_until(&world, false);
     calls = world.calls;
@@ -93,7 +98,9 @@ static void a_silent_watcher_of_etcd_prevents_the_cut_over(void **state)
     close_world();
 }
 
-/* etcd counts each call of decree in two places, and a page can show one count without the other. */
+/* The mover looks for other clients in etcd's metrics. etcd counts each of decree's own calls in
+ * two metrics, and a page may show it in only one of them. Such a brief difference must not be
+ * taken for another client. */
 static void a_count_that_passes_is_no_client(void **state)
 {
     (void)state;
@@ -103,7 +110,8 @@ static void a_count_that_passes_is_no_client(void **state)
     close_world();
 }
 
-/* An etcd that hashes stops its writers, and on the way back it lets its leases run out. */
+/* The mover must never ask etcd for a hash. While etcd computes one, it stops its writers, and
+ * during the migration back it would let its leases run out. */
 static void etcd_is_not_asked_for_a_hash(void **state)
 {
     (void)state;
@@ -128,7 +136,7 @@ static void a_cluster_that_is_recovered_in_the_pause_lets_etcd_serve(void **stat
         assert_in_range(steps, 0, MOVE_STEPS_MAX);
     move_actor_release(&actor);
     assert_int_equal(move_phase(&world), MIGRATION_FENCED);
-    world.former_identity = 0; /* It was recovered twice. */
+    world.former_identity = 0; /* Act as if the cluster had been recovered twice. */
     move_actor_init(&world, &actor);
     for (unsigned steps = 0; kv_migration(world.decree)->wants_cut_over != 0; steps++)
         assert_true(steps < MOVE_STEPS_MAX && mover_step(actor.mover));
@@ -153,7 +161,8 @@ static void take_a_lock_in_etcd(void)
                 move_apply(&world, world.backend.kv, &put) == KV_OK);
 }
 
-/* The end of a lease stands for all that a lock cannot stop, such as a write with root's certificate. */
+/* Ends a lease in etcd. This is an example of a change that happens although the mover has
+ * locked etcd's users out. A write with root's certificate would be another. */
 static void end_a_lease_in_etcd(void)
 {
     assert_int_equal(move_apply(&world, world.backend.kv,
@@ -197,7 +206,8 @@ static void open_world_with_old_etcd(void)
                 move_order(&world, MIGRATION_CUT_OVER) == KV_OK);
 }
 
-/* decree either has the whole change, or has none of it and reports it. The mover dies just after the commit. */
+/* A change happens in etcd although etcd is locked. decree must either get the whole change, or
+ * get none of it and report that. The mover dies just after the commit. */
 static void a_change_that_passes_the_lock_is_copied_or_reported(void **state)
 {
     unsigned reported = 0, taken_back = 0;
@@ -231,7 +241,8 @@ static void a_change_that_passes_the_lock_is_copied_or_reported(void **state)
     }
     close_world();
     assert_int_not_equal(taken_back, 0);
-    assert_in_range(reported, 1, 2); /* Only the last note and the commit follow the last look. */
+    /* Only two calls come after the mover's last check of etcd: the last note and the commit. */
+    assert_in_range(reported, 1, 2);
 }
 
 static void assert_the_lock_can_end(void)
@@ -256,7 +267,9 @@ static void end_the_lock(void *owner)
         end_a_lease_in_etcd();
 }
 
-/* etcd could be lost at any call, and decree would then serve the lock as it is. */
+/* A client's lock in etcd ends while the mover copies it. Its key must never have an endless
+ * lease in decree, not even briefly. If etcd were lost at that moment, decree would keep the
+ * lock for ever. */
 static void a_copied_key_never_has_a_lease_without_an_end(void **state)
 {
     (void)state;
@@ -304,7 +317,8 @@ static enum kv_error enter(uint64_t attempt, enum migration_phase next)
                           .u.extension = {MIGRATION_ENTER, attempt, {next, 1, 0}, {0}}});
 }
 
-/* etcd was open in between, so the first mover's knowledge is old. */
+/* The commit of an earlier attempt must be refused. etcd has accepted writes since that attempt,
+ * so its mover's knowledge is out of date. */
 static void a_commit_of_an_earlier_try_is_void(void **state)
 {
     (void)state;
@@ -333,7 +347,8 @@ static void open_world_serving(void)
     world.is_quiet = true;
 }
 
-/* A lock that was taken and released leaves no trace that a compare could see. */
+/* Takes and releases two locks in decree. Their keys are gone afterwards, so a compare in a txn
+ * cannot tell whether etcd has already got these changes. */
 static void take_and_release_locks(void)
 {
     write_to_decree((struct command){.op = COMMAND_PUT, .u.put.key = TEXT("lock")});
@@ -371,8 +386,8 @@ static void a_late_call_changes_nothing(void **state)
     }
 }
 
-/* The first mover dies while its txn is in the network, and the txn arrives after some steps of the successor.
- * Returns false if etcd has dropped it by then. */
+/* The first mover dies while its txn is in the network. The txn reaches etcd after the next
+ * mover has made steps_before steps. Returns false if it is too late by then to take effect. */
 static bool run_with_txn_of_dead_mover(unsigned steps_before)
 {
     struct move_actor actor;
@@ -405,7 +420,9 @@ static bool run_with_txn_of_dead_mover(unsigned steps_before)
     return arrives;
 }
 
-/* It is not enough to delay the hand-over, because a txn that comes after the successor's own makes a revision again. */
+/* The next mover must not send txns while a txn of the dead mover can still arrive. Only
+ * delaying the hand-over would not be enough: if the late txn came after the next mover's own
+ * copy of it, etcd would make the same revision twice. */
 static void a_successor_sends_nothing_while_a_late_txn_can_arrive(void **state)
 {
     unsigned steps = 0;
@@ -456,7 +473,7 @@ static void renewals_can_be_owed_with_users(void **state)
     close_world();
 }
 
-/* A copy that comes late must not make a revision again. */
+/* One call of each batch reaches etcd late. It must not repeat a revision that etcd already has. */
 static void a_long_tail_arrives_in_order(void **state)
 {
     char key[8];
@@ -502,7 +519,9 @@ static void a_new_access_remembers_that_etcd_was_changed(void **state)
     }
 }
 
-/* The right etcd is still locked, and has no fence. */
+/* The operator cancels the migration back, but the mover now reaches a wrong etcd, which refuses
+ * it. The cancellation must not complete, because the right etcd is still locked and has no
+ * fence yet. */
 static void a_refusal_of_another_etcd_ends_no_recall(void **state)
 {
     struct move_actor actor;
@@ -610,7 +629,8 @@ static void a_lock_is_opened_again_within_the_pause(void **state)
     assert_int_equal(world.pauses, 0);
 }
 
-/* The lock stays closed while the call may still arrive, but no longer. */
+/* A call to etcd gets no answer. etcd must stay locked while that call may still take effect
+ * (REMOTE_DOUBT_MS), but no longer. */
 static void a_call_without_an_answer_is_waited_for_only_once(void **state)
 {
     (void)state;
@@ -643,7 +663,8 @@ static void the_pause_of_the_way_back_counts_a_new_login(void **state)
     close_world();
 }
 
-/* The limit outlasts failed calls, but not an etcd that stays away. */
+/* The limit on decree's writers stays while a few calls to etcd fail. It is lifted if etcd stays
+ * unreachable for long. */
 static void fast_writers_are_limited_while_decree_waits_for_etcd(void **state)
 {
     struct move_actor actor;
@@ -669,7 +690,9 @@ static void fast_writers_are_limited_while_decree_waits_for_etcd(void **state)
     close_world();
 }
 
-/* A write that the limit holds when the hand-over begins waits for the pause too, which may take all of --max-pause. */
+/* A write that the rate limit is delaying when the hand-over begins must also wait for the
+ * hand-over's pause, which may take all of --max-pause. Both waits together must stay below two
+ * seconds. */
 static void no_limited_write_waits_two_seconds(void **state)
 {
     (void)state;
@@ -693,7 +716,8 @@ static void rename_root(struct byte_buffer *snapshot)
         }
 }
 
-/* A locked etcd may have users and roles that no store of decree would take. Here they lack root. */
+/* While etcd is locked, its users and roles may be in a state that decree's store would refuse
+ * to load. In this test, root is missing. */
 static void the_hash_of_a_snapshot_ignores_its_users(void **state)
 {
     (void)state;
@@ -704,7 +728,8 @@ static void the_hash_of_a_snapshot_ignores_its_users(void **state)
     assert_int_not_equal(renamed_roots, 0);
 }
 
-/* etcd hashes a password before it proposes the change, so the wait begins only when the call has failed. */
+/* etcd hashes a password before it proposes the change, which can take long. So for such a call,
+ * the wait of REMOTE_DOUBT_MS begins only when the call has failed. */
 static void a_password_without_an_answer_is_waited_for_longer(void **state)
 {
     (void)state;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_pace.c -- the brake of the way back, with writers that each wait for their last answer. */
+/* test_pace.c -- tests how decree's writers are slowed during a migration back to etcd (pace.h).
+ * Each writer waits for an answer before it writes again. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -12,7 +13,7 @@
 #define MEMBERS 3u
 #define FREE_RATE 20000u
 
-/* These are the earliest and the latest end that any estimate of a run has named. */
+/* The earliest and the latest time of completion that the estimates of one run have predicted. */
 static uint64_t earliest_end_ms, latest_end_ms;
 
 static void note_estimate(uint64_t end_ms)
@@ -21,7 +22,9 @@ static void note_estimate(uint64_t end_ms)
     latest_end_ms = end_ms > latest_end_ms ? end_ms : latest_end_ms;
 }
 
-/* Each write waits a second at most. Returns the seconds until etcd has caught up, or the brake has given up. */
+/* Simulates the migration back, and returns the seconds until etcd has caught up, or the pace
+ * has given up. free_rate is the writers' rate without a limit. A limit delays each write by at
+ * most a second. */
 static uint64_t run(struct pace *pace, uint64_t writers, uint64_t free_rate, uint64_t etcd_rate)
 {
     int64_t position = 0, revision = 10000;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* test_relay_rights.c -- which requests of a client with a certificate may reach etcd. The user alice may read the keys that begin
- * with r, write those with w, and do both to those with b. */
+/* test_relay_rights.c -- tests which requests of a client with a certificate may reach etcd. The
+ * user alice may read keys that begin with "r", write keys that begin with "w", and read and
+ * write keys that begin with "b". */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -27,7 +28,7 @@
             .request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_##kind, __VA_ARGS__)
 
 static struct kv *users;
-static struct relay_leases leases; /* of the last request */
+static struct relay_leases leases; /* the leases that the last request has named */
 
 static ProtobufCBinaryData key(const char *text)
 {
@@ -114,7 +115,8 @@ static void test_keys(void **state)
     assert_false(allows(DELETE(.key = key("w"), .prev_kv = true)));
 }
 
-/* Tries the op in each branch of a txn, and in each branch of a txn within each branch. */
+/* Tries the op at each place in a txn: in both branches, and in both branches of a nested txn
+ * within each of them. Returns the number of places at which it is allowed. */
 static unsigned places_that_allow(Etcdserverpb__RequestOp *op)
 {
     Etcdserverpb__TxnRequest *txns[] = {TXN(.n_success = 1, .success = &op),
@@ -221,7 +223,8 @@ static void test_other_requests_need_root(void **state)
     assert_int_equal(judge_for("stranger", RANGE(.key = key("r"))), ETCD_PERMISSION_DENIED);
 }
 
-/* etcd could give a meaning to a field that decree does not know. */
+/* The relay must strip repeated and unknown fields from a request. decree has not checked the
+ * rights for them, but etcd might act on them. */
 static void test_etcd_gets_only_what_was_judged(void **state)
 {
     struct byte_buffer message = {0};

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* test_takeover_plan.c -- folders of etcd become one cluster: chosen cases, and random stops with random orders of starts. */
+/* test_takeover_plan.c -- tests the plan by which the data directories of a stopped etcd cluster
+ * become one cluster of decree. Some cases are chosen by hand. In others, etcd stops at random,
+ * and the members start in a random order. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -17,7 +19,8 @@ static struct takeover_claim claims[VOTERS_MAX];
 static struct takeover_plan plan;
 static uint32_t writes; /* bit i: entry i is a write */
 
-/* The member has entries up to last, knows those up to commit to be decided, and has those up to applied in its database. */
+/* Sets up the claim of an etcd member that has stopped. Its log has the entries up to `last`. It
+ * knows that those up to `commit` are decided. Its database has those up to `applied`. */
 static struct takeover_claim *stop(uint32_t place, uint32_t voters, uint64_t applied,
                                    uint64_t commit, uint64_t last)
 {
@@ -46,7 +49,8 @@ static struct takeover_claim *stop(uint32_t place, uint32_t voters, uint64_t app
     return claim;
 }
 
-/* As the first member, which has heard so many. */
+/* Makes the first member's decision, when it has the claims of the first `count` members,
+ * including its own. */
 static enum refusal_kind decide(uint32_t count, bool is_alone_for_long)
 {
     const struct takeover_claim *heard[] = {&claims[0], &claims[1], &claims[2]};
@@ -92,7 +96,8 @@ static void writes_of_a_crashed_member_count_only_if_no_database_has_them(void *
     stop(0, 3, 2, 5, 6);
     assert_int_equal(decide(1, false), REFUSAL_NONE);
     assert_int_equal(decide(1, true), REFUSAL_ETCD_WRITES_MISSING);
-    claims[0].ready = 1; /* before its restart, it has heard of a database with these writes */
+    /* Before its restart, it has already stored an agreed store with these writes. */
+    claims[0].ready = 1;
     assert_int_equal(decide(1, true), REFUSAL_NONE);
     stop(1, 3, 6, 6, 6);
     stop(2, 3, 6, 6, 9);
@@ -135,13 +140,13 @@ static void a_name_that_decree_cannot_use_becomes_the_id(void **state)
 
 static struct world {
     struct prng prng;
-    uint32_t voters, present; /* the folders of the last ones are lost */
+    uint32_t voters, present; /* Only the first `present` voters still have their folders. */
     bool is_quiet;            /* etcd has stopped cleanly, with no write under way */
-    uint64_t acknowledged;    /* the revision */
+    uint64_t acknowledged;    /* the highest revision that etcd has acknowledged to a client */
     struct process {
         bool has_heard[VOTERS_MAX], is_refused;
         uint64_t heard_ready[VOTERS_MAX];
-        uint64_t founded; /* the digest */
+        uint64_t founded; /* the digest of the plan by which it has founded the cluster; 0: none */
     } processes[VOTERS_MAX];
 } world;
 
@@ -150,7 +155,9 @@ static uint64_t draw(uint64_t least, uint64_t most)
     return least + prng_below(&world.prng, most - least + 1);
 }
 
-/* A member answers a client when it has applied an entry. After a crash, its database and its commit index may be older. */
+/* Draws the state in which each member of etcd stops. A member acknowledges a write when it has
+ * applied it. But after a crash, its database and its commit index on disk may be older than
+ * that. */
 static void stop_etcd(void)
 {
     uint64_t decided = draw(0, ENTRIES);
@@ -182,7 +189,8 @@ static void hear(uint32_t to, uint32_t from)
     world.processes[to].heard_ready[from] = claims[from].ready;
 }
 
-/* The claims that it has heard may be outdated. */
+/* Lets one member decide its next step from the claims that it has heard, which may be out of
+ * date. */
 static void step(uint32_t place)
 {
     struct process *process = &world.processes[place];
@@ -210,7 +218,7 @@ static void step(uint32_t place)
         assert_int_equal(claims[i].ready, plan.digest);
 }
 
-/* Returns true if they have founded a cluster. */
+/* Returns true if the members have founded a cluster. */
 static bool run_seed(uint64_t seed)
 {
     world = (struct world){.voters = seed % 2 == 0 ? 3 : 5, .is_quiet = seed % 3 == 0};

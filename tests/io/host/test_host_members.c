@@ -712,8 +712,8 @@ static void a_founder_starts_for_the_first_time_after_an_upgrade(void **state)
     UNTIL(n3->commands == 1 && is_settled(n3, 3));
 }
 
-/* Returns true if n1 sees the cluster at this level of features. `name` is the member that is
- * known to have no higher level, or NULL if no such member is known. */
+/* Returns true if n1 sees the cluster at this level of features, and names this member as the
+ * one that limits the level. `name` is NULL if n1 must name no member. */
 static bool level_is(enum feature_level level, const char *name)
 {
     const char *lowest;
@@ -735,8 +735,8 @@ static void the_level_is_that_of_the_oldest_member(void **state)
     assert_true(level_is(FEATURES_OWN, "n2"));
     peer = &host_engine(n1->host)->peers.all[0];
     peer->state = PEER_OLD_RELEASE;
-    /* The peer is an old release, and the cluster's identity locks it out until it is
-         * upgraded. */
+    /* Now n2 counts as an old release, which is locked out by the cluster's identity until it is
+     * upgraded. */
     assert_true(level_is(FEATURES_USERS, "n2"));
     peer->state = PEER_RECOGNISED;
     for (peer->greeting.level = FEATURES_0_1; peer->greeting.level < FEATURES_OWN;
@@ -766,7 +766,8 @@ static void note_reply(void *argument, int error, const struct decree_register_m
     *(int *)argument = error;
 }
 
-/* After a start, the data directory might be an old copy, which only a peer can reveal. */
+/* A member that has just started must not answer a proposer from outside the cluster at once.
+ * Its data directory might be an old copy, which only a peer can reveal. */
 static void an_outside_proposer_waits_for_the_peers_after_a_start(void **state)
 {
     struct decree_register_message prepare = {.type = DECREE_REGISTER_PREPARE,

@@ -15,8 +15,8 @@ struct silent_address {
 void silent_address_open(struct silent_address *silent, struct sockaddr_storage *ret_address);
 void silent_address_close(struct silent_address *silent);
 
-/* Listens on a free port of 127.0.0.1; backlog -1: only takes the port, so that connections are refused.
- * Returns the socket. */
+/* Listens on a free port of 127.0.0.1, and returns the socket. If backlog is -1, it only
+ * reserves the port without listening, so that connections are refused. */
 int listen_on_free_port(struct sockaddr_storage *ret_address, int backlog);
 
 #endif

@@ -191,7 +191,8 @@ static void on_check(uv_check_t *check)
     uv_close((uv_handle_t *)check, NULL);
 }
 
-/* The loop waits for the connection, and runs the check before it closes handles. */
+/* on_check() cancels the dial in the same turn in which the connection succeeds. libuv runs it
+ * after waiting for I/O, and before it closes handles. */
 static void test_cancelled_when_just_connected(void **state)
 {
     struct address_list known = {.count = 1};

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_spinner.c -- when a loop polls, in made-up time; and that a polling loop still serves its events. */
+/* test_spinner.c -- tests when a loop polls instead of sleeping, with a simulated clock. It also
+ * tests that a polling loop still serves its events. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -65,7 +66,8 @@ static void test_a_loop_that_shares_its_core_hardly_ever_polls(void **state)
     }
     assert_in_range(spins, 10, 20);
 
-    now_ns += 2000 * MS; /* the core has been free for a while: one disturbance costs little */
+    /* After the core has been free for a while, one disturbance causes only a short pause. */
+    now_ns += 2000 * MS;
     assert_true(spin_policy_spins(&policy, now_ns));
     for (int i = 0; i < 1000; i++)
         spin_policy_note_yield(&policy, 5 * US, now_ns += 5 * US);
@@ -73,7 +75,8 @@ static void test_a_loop_that_shares_its_core_hardly_ever_polls(void **state)
     assert_true(spin_policy_spins(&policy, now_ns + MS));
 }
 
-/* On a busy host, long waits keep a loop from polling for some time after each pause. */
+/* On a busy host, a loop may sleep for some time after a pause in its polling has ended. That
+ * time must not count as time in which the core was free, so the pauses must keep growing. */
 static void test_sleeping_does_not_show_that_the_core_is_free(void **state)
 {
     struct spin_policy policy = busy_policy();
@@ -139,7 +142,9 @@ static void test_a_loop_polls_for_a_client_that_calls_again_at_once(void **state
     assert_in_range(polling_percent((struct clients){3, .random_per_second = 100}), 95, 100);
 }
 
-/* Only the late vote makes the wait before each call shorter than the limit. */
+/* The client pauses for longer than the limit between its calls. But a late vote wakes the loop
+ * during each pause, so each single wait is shorter than the limit. The loop must sleep
+ * nevertheless. */
 static void test_a_loop_sleeps_for_a_client_that_pauses_between_its_calls(void **state)
 {
     (void)state;
@@ -153,7 +158,8 @@ static void test_a_loop_sleeps_for_calls_that_come_at_random_at_any_rate(void **
         assert_in_range(polling_percent((struct clients){.random_per_second = rate}), 0, 2);
 }
 
-/* A follower hears of each decision only with the next write, so one call is always open there. */
+/* A follower hears of each decision only with the next write, so it always has one call open. It
+ * must measure the time between calls from its own last write to the disk instead. */
 static void test_a_follower_counts_the_time_between_calls_from_its_own_write(void **state)
 {
     struct spin_policy policy = busy_policy();
@@ -219,7 +225,8 @@ static void on_no_wake(uv_async_t *async)
     fail();
 }
 
-/* No event ever comes, so the spin would last an hour. */
+/* No event ever comes. So only the callback of spinner_set_look() can end the spin, which would
+ * otherwise last an hour. */
 static void test_news_that_a_look_finds_end_the_spin(void **state)
 {
     struct spinner spinner;
@@ -243,7 +250,8 @@ static void test_news_that_a_look_finds_end_the_spin(void **state)
     assert_int_equal(uv_loop_close(&loop), 0);
 }
 
-/* Another program would keep an offered core for a whole time slice. */
+/* A loop that does not poll must not yield its core, because another program would keep the core
+ * for a whole time slice. */
 static void test_only_a_loop_that_polls_offers_its_core(void **state)
 {
     struct spinner spinner = {.policy = busy_policy()};

@@ -128,8 +128,8 @@ static void a_peer_that_never_answers_is_connected_anew(void **state)
     assert_int_equal(close(listener), 0);
 }
 
-/* A slow peer takes long to parse a large message. Sending it again would only cost the peer
- * that time again. */
+/* A slow peer takes long to parse a large message, so the timeout must grow with the message's
+ * size. Sending the message again would only make the peer parse it again. */
 static void a_peer_gets_time_for_a_large_message(void **state)
 {
     struct decree_message large = message_run(1, 1, 1u << 20);

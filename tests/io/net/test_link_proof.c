@@ -237,7 +237,8 @@ static void a_message_may_wait_in_a_slow_proxy_for_many_timeouts(void **state)
     assert_int_equal(proxy.count, 2);
 }
 
-/* The protocols send again what a replaced connection has lost, and so does this test. */
+/* The test sends the message again whenever a replaced connection has lost it, as the protocols
+ * do. */
 static void a_call_that_waits_in_a_slow_proxy_is_answered_in_the_end(void **state)
 {
     struct decree_message run = message_run(1, 1, 40000);
@@ -258,8 +259,8 @@ static void a_call_that_waits_in_a_slow_proxy_is_answered_in_the_end(void **stat
     expect_replacement(true, true); /* an idle connection gets no more time on a slow line */
 }
 
-/* If heartbeats passed where commands are lost, a leader that no peer can follow would stay in
- * office. */
+/* Heartbeats must not pass to a peer that commands cannot reach. Otherwise a leader whose
+ * commands are all lost would keep the lead. */
 static void heartbeats_pass_only_where_commands_do(void **state)
 {
     uint32_t before;

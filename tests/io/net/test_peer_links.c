@@ -94,8 +94,8 @@ static void only_other_members_can_be_connected(void **state)
     loop_end(&loop);
 }
 
-/* The delay between attempts to connect grows up to half a second, less a random part of up to
- * half. So seven attempts take a known least time. */
+/* The delay between attempts to connect doubles each time, up to half a second. Jitter shortens
+ * each delay by at most half. So seven attempts take a known minimum time. */
 static void attempts_become_rarer(void **state)
 {
     struct loop_node node;
@@ -159,9 +159,9 @@ static void beat_until_received(struct loop_node *from, const struct loop_node *
     }
 }
 
-/* The peer listens at the second address of its name, and the first one never answers. When the
- * peer ends, its port refuses. That must be reported, although nothing is known of the first
- * address. */
+/* The peer's name has two addresses. The first never answers, and the peer listens at the
+ * second. When the peer ends, connections to the second address are refused. The peer must then
+ * be reported as unreachable, although the first address is still silent. */
 static void a_peer_behind_a_silent_address_is_found_and_its_end_is_reported(void **state)
 {
     struct address_list addresses = {.count = 2};
@@ -216,8 +216,8 @@ static void a_peer_behind_the_address_of_another_program_is_found(void **state)
     assert_int_equal(close(other), 0);
 }
 
-/* The lookups take longer than the timeout for connecting. They have only one thread, so both
- * links wait. */
+/* The name lookups take longer than the timeout for connecting. All lookups share one thread, so
+ * both links to the peer have to wait. */
 static void a_slow_name_server_is_waited_for(void **state)
 {
     const uint32_t timeout_ms = 50;
@@ -274,7 +274,7 @@ static void a_peer_can_move_to_another_address(void **state)
     loop_end(&loop);
 }
 
-/* The removed peer's connection is still open. */
+/* The removed peer's connection is still open, but its messages must be rejected. */
 static void a_peer_that_was_removed_is_not_listened_to(void **state)
 {
     struct loop_node a, b;
@@ -385,7 +385,8 @@ static void expect_no_answer(void *context, const uint8_t *data, size_t size)
     fail();
 }
 
-/* The node's loop does not run. This test is the last one, because its lookup ends later. */
+/* One peer is silent because its loop never runs, and the lookup of the other's name hangs. This
+ * test must be the last one, because that lookup is still running when the test ends. */
 static void a_fetch_does_not_wait_for_silent_peers_or_name_servers(void **state)
 {
     struct loop_node silent;

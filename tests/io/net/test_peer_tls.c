@@ -15,7 +15,7 @@
 #include "tcp.h"
 #include "tls_fixture.h"
 
-#define NEVER_MS 600000u /* so a fall-back that waits for a timer fails the test */
+#define NEVER_MS 600000u /* so long that a fall-back which waits for a timer fails the test */
 #define ATTEMPTS 10u     /* attempts to connect, of both links together */
 
 static peer_links_open *const opens[] = {tcp_open, http_transport_open, grpc_transport_open};

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* test_tcp.c -- what only tcp does: names and families of addresses, ports in use, hellos, whole frames, votes that
- * travel back. The links are tested in test_peer_links.c. */
+/* test_tcp.c -- tests what only the transport tcp does: host names and address families, ports
+ * in use, hellos, whole frames, and votes that return on the peer's own connection. The links
+ * are tested in test_peer_links.c. */
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <setjmp.h>
@@ -84,7 +85,7 @@ static void a_port_in_use_is_an_error_with_a_text(void **state)
     assert_int_equal(loop_node_try_open(&second, tcp_open, &loop, &config, error_text), DECREE_IO);
     assert_non_null(strstr(error_text, "cannot listen on 127.0.0.1"));
     assert_non_null(strstr(error_text, "address already in use"));
-    /* With its empty label, the name is refused without a wait for a name server. */
+    /* This name has an empty label, so it is refused without waiting for a name server. */
     config = (struct peer_links_config){.self = 2, .listen_host = "no..name.invalid"};
     assert_int_equal(loop_node_try_open(&second, tcp_open, &loop, &config, error_text), DECREE_IO);
     assert_non_null(strstr(error_text, "no..name.invalid"));
@@ -100,7 +101,8 @@ static struct decree_value *no_roster(void *context)
     return NULL;
 }
 
-/* The peers of a member that has ended go on sending commands. */
+/* Large frames from an unlisted sender are normal, because the peers of a member that has ended
+ * go on sending commands to its address. They are rejected without a warning. */
 static void a_large_frame_of_a_guest_causes_no_warning(void **state)
 {
     static const uint8_t bytes[DECREE_NOTES_MAX + 8192];
@@ -137,8 +139,8 @@ static void a_peer_with_another_name_gets_no_messages(void **state)
     (void)state;
     assert_int_equal(uv_loop_init(&loop), 0);
     loop_node_open(&a, tcp_open, &loop, &(struct peer_links_config){.self = 1});
-    loop_node_open(&b, tcp_open, &loop,
-                   &(struct peer_links_config){.self = 3}); /* node a expects the id 2 here */
+    /* node a expects the id 2 here */
+    loop_node_open(&b, tcp_open, &loop, &(struct peer_links_config){.self = 3});
     loop_node_connect(&a, 2, "127.0.0.1", b.port);
     loop_node_connect(&b, 1, "127.0.0.1", a.port);
     while (loop_node_counters(&a).connects < 2 * 5) {
@@ -264,8 +266,9 @@ static void a_peer_that_takes_nothing_more_is_connected_anew(void **state)
     loop_end(&loop);
 }
 
-/* A frame of many pieces takes several system calls. If the connection ends between two of them, the rest of the
- * frame would be noise on the next connection. */
+/* A frame of many pieces takes several system calls. If the connection ends between two of them,
+ * the rest of the frame must not be sent on the next connection, where the receiver could not
+ * parse it. */
 static void a_connection_begins_with_a_whole_frame(void **state)
 {
     struct decree_message run = message_run(1, 600, 1100);
@@ -397,8 +400,9 @@ static void voting_close(struct voting *voting)
     loop_end(&voting->loop);
 }
 
-/* A vote may return on the connection that the peer has opened, if its hello asks for that.
- * Earlier releases do not ask, and would close that connection. */
+/* A node may send a vote back on a connection that the peer has opened, but only if the peer's
+ * hello asks for that. Earlier releases do not ask, and would close the connection if a vote
+ * arrived on it. */
 static void a_vote_travels_back_only_if_the_hello_has_asked(void **state)
 {
     (void)state;

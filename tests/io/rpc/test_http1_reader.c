@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* The behaviour that the parsers under http1_reader.h share. Each input is read at once, and byte by byte. */
+/* test_http1_reader.c -- tests the behaviour that all parsers behind http1_reader.h share. Each
+ * input is read twice: as a whole, and byte by byte. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

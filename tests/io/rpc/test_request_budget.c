@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_request_budget.c -- the order of grants, the shares of accounts, and the bound of the whole. */
+/* test_request_budget.c -- tests the memory budget for requests: in which order claims are
+ * granted, how much each account may take, and that the total stays within its bound. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -17,7 +18,7 @@
 static struct request_budget budget;
 static struct budget_account accounts[ACCOUNTS];
 static struct budget_claim claims[ACCOUNTS][CLAIMS];
-static char woken[ACCOUNTS * CLAIMS + 1]; /* a letter for the account of each claim */
+static char woken[ACCOUNTS * CLAIMS + 1]; /* for each granted claim, the letter of its account */
 
 static void note_ready(struct budget_claim *claim)
 {

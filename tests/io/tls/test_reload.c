@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* test_reload.c -- files change and time passes under an open context. */
+/* test_reload.c -- tests an open TLS context while its files change and time passes. */
 #include <sys/stat.h>
 #include <unistd.h>
 

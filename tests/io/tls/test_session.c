@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* test_session.c -- which handshakes succeed, and how both sides explain the others. */
+/* test_session.c -- tests which handshakes succeed, and how both sides explain the failed ones. */
 #include <openssl/x509v3.h>
 
 #include "tls_trial.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_unload.c -- dlclose() leaves the library in place, because OpenSSL calls into it whenever the
- * program frees a session of its own. */
+/* test_unload.c -- tests that dlclose() does not unload the library. The library must stay
+ * loaded, because OpenSSL calls into it whenever the program frees one of its own TLS sessions. */
 #include <dlfcn.h>
 #include <stdlib.h>
 

@@ -33,8 +33,8 @@ struct trial_side {
 struct trial {
     struct tls_fixture *files;
     const struct tls_identity *ca, *n1, *alice;
-    struct tls_settings server_settings,
-        client_settings; /* with the certificates of n1 and of alice */
+    /* with the certificates of n1 and of alice */
+    struct tls_settings server_settings, client_settings;
     struct tls_context *server, *client;
     const char *host;
     struct trial_side accepted, connected;

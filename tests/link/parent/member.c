@@ -9,7 +9,8 @@
 
 #include <decree/node.h>
 
-unsigned checksum; /* the library has an internal function of this name */
+/* named like an internal function of the library, with which it must not clash */
+unsigned checksum;
 
 static void *member_apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
 {

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* auth_model_test.c -- changes roles at random, and after each change compares all checks of rights with a naive model.
+/* auth_model_test.c -- changes roles at random, and after each change compares all checks of
+ * rights with a naive model.
  *
- * Ranges begin and end at a few keys. Each of these is followed in KEYS by the next possible key, which
- * stands for the gap behind it. So a range is permitted if each of the KEYS in it is.
+ * All ranges begin and end at a few chosen keys. KEYS lists each of these keys, and also its
+ * immediate successor. The successor represents all keys up to the next chosen key. So the model
+ * can permit a range exactly if it permits each entry of KEYS within that range.
  */
 #include "auth_help.h"
 #include "prng.h"

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* deletion_test.c -- deletions of very many keys: they have their effect at once, and write their
- * changes a bit at a time; kv_history_test has the rest.
- */
+/* deletion_test.c -- tests deletions of very many keys. Such a deletion is visible at once, but
+ * its tombstones are written a few at a time. kv_history_test.c has further tests of deletions. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -142,7 +141,8 @@ static void a_lease_may_end_before_its_deleted_keys_leave_it(void **state)
     kv_free(kv);
 }
 
-/* Keys of other leases lie between those of the one that ends, seldom or often. */
+/* Keys without the ending lease lie between the keys that have it. The test varies how many of
+ * them there are. */
 static void the_end_of_a_lease_spares_keys_of_others(void **state)
 {
     static const uint32_t every[] = {2, 3, 64, 97, 1000};

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* delta_test.c -- a store that is behind catches up by a delta, which has the changes that it
- * lacks. Its readers see the old state and then the new one, and it continues like the sender.
- * The two stores tidy at different times, so their slabs differ. */
+/* delta_test.c -- tests deltas, by which a store that is behind gets the changes that it lacks.
+ * The receiver's readers must see first the old state and then the new one. Afterwards the
+ * receiver must behave like the sender. The two stores tidy at different times, so their slabs
+ * differ. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* digest_test.c -- each kind of difference changes the digest, and each flipped bit is found. Random histories
- * (kv_history_test.c) show that equal stores raise no alarm. */
+/* digest_test.c -- tests that each kind of difference between two stores changes the digest, and
+ * that the scrub finds each flipped bit. That equal stores have equal digests is tested in
+ * kv_history_test.c. */
 #include <string.h>
 
 #include "auth_help.h"

@@ -83,7 +83,8 @@ static void for_each_damaged_sender(void (*check)(struct member *sender))
     for (uint64_t back = 1; back < 4 * 130; back += 130) {
         struct member *sender = member_with_a_file();
 
-        put_number(sender, 9, 200, 0); /* it is in memory, and shares a slab of the image */
+        /* this value stays in memory, but the image puts it into one slab with filed values */
+        put_number(sender, 9, 200, 0);
         if (restart_with_flip(sender, only_file(sender)->size - back)) {
             check(sender);
             count++;

@@ -180,7 +180,8 @@ static void nothing_but_tombstones(void **state)
     kv_free(kv);
 }
 
-/* More revisions than a leaf of the image may have, between other keys. */
+/* One key has more revisions than fit into a leaf of the image, and has other keys on both
+ * sides. */
 static void one_key_with_a_long_history(void **state)
 {
     struct kv *kv = not_null(kv_new(NULL));
@@ -434,7 +435,8 @@ static void the_copy_lives_on_like_the_original(void **state)
 
 /* ---- files ---- */
 
-/* No job runs unless the loader waits for it. */
+/* The disk is as slow as possible: a job of the slab files runs only when the loader waits for
+ * it. */
 static void memory_is_bounded_if_the_disk_is_slow(void **state)
 {
     const struct slab_limits limits = {
@@ -564,8 +566,8 @@ static void contradictions_are_found_though_the_checksums_are_right(void **state
            (uint64_t)(contents - bytes.data) - IMAGE_CHUNK_HEAD_BYTES);
     contents[9] = 3;
     contents = contents_of(bytes, IMAGE_LEAVES);
-    contents[image_get_u32(contents - IMAGE_CHUNK_HEAD_BYTES) - 8] ^=
-        1 << KEY_INDEX_SHIFT; /* another offset */
+    /* another offset */
+    contents[image_get_u32(contents - IMAGE_CHUNK_HEAD_BYTES) - 8] ^= 1 << KEY_INDEX_SHIFT;
     sum_again(bytes);
     expect(bytes, SNAPSHOT_DAMAGED, "the index does not match the records",
            bytes.size - IMAGE_CHUNK_HEAD_BYTES - IMAGE_END_BYTES);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_build_test.c -- changes that are added in bulk make the same store as single ones, and the same ones are refused.
- * The index is skipped only if it would change nothing. */
+/* kv_build_test.c -- tests that adding changes in bulk gives the same store as adding them one
+ * by one, and refuses the same changes. It also tests that building the index is skipped only if
+ * that makes no difference to the store. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -48,8 +49,9 @@ static void spoil(struct kv_change *change, struct prng *prng)
     }
 }
 
-/* Makes a random list of changes. Some keys are longer than the copies that the bulk sort keeps.
- * Some compacted keys have versions near the highest that the bulk path accepts. */
+/* Makes a random list of changes, with two kinds of edge cases for the bulk path. Some keys are
+ * longer than the prefix that its sort copies. Some compacted keys have versions near the
+ * highest that it accepts. */
 static void make_story(struct story *story, struct prng *prng)
 {
     struct kv_pair pairs[KEYS] = {0};
@@ -251,7 +253,8 @@ static bool try_skipping(struct kv *kv, const struct story *story, size_t bytes_
 
 enum outcome { SKIPPED, REFUSED, LACKS_LEASE, HAS_OBSOLETE, LACKS_MEMORY, LEFT_BULK, OUTCOMES };
 
-/* A compacted change makes the earlier ones of its key obsolete. */
+/* Returns true if a key has more than one change up to the compacted revision. All but the last
+ * of them are then obsolete. */
 static bool has_obsolete_change(const struct story *story)
 {
     const struct kv_change *changes = story->changes;
@@ -263,7 +266,8 @@ static bool has_obsolete_change(const struct story *story)
     return false;
 }
 
-/* Adds the changes singly, and returns the reason why such a store needs its index. */
+/* Adds the changes one by one. Returns the reason why the store cannot skip building its index,
+ * or SKIPPED if there is none. */
 static enum outcome outcome_with_index(struct kv *kv, const struct story *story)
 {
     if (add_singly(kv, story, 0) != 0)

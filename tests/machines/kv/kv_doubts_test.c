@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_doubts_test.c -- a store without replicas drops its damaged records, and replays its
- * journal. Each key must then have its value from before the damage, or be named in a report.
- * The store can still be saved in all its forms. */
+/* kv_doubts_test.c -- tests a store that has damaged records and no peer to repair them from.
+ * The store drops those records, and replays its journal. Each key must then either have its
+ * value from before the damage, or be named in a report. It must still be possible to save the
+ * store in all its forms. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -88,7 +89,8 @@ static struct command random_put(struct story *story, uint8_t value[static LARGE
         .u.put = {.key = key, .value = {value, key.data[0] % 2 == 0 ? LARGE_BYTES : 5}}};
 }
 
-/* Each revision changes one key. A key of a lease is deleted with it at once. */
+/* Writes a history in which each revision changes exactly one key. If a key is put with a lease,
+ * that lease is revoked right afterwards, which deletes the key. */
 static void write_history(struct story *story)
 {
     uint8_t value[LARGE_BYTES];
@@ -109,8 +111,8 @@ static void write_history(struct story *story)
     }
 }
 
-/* Adds a random command to the journal, often a txn. That compares a key's present revision, or
- * the one just before. */
+/* Adds a random command to the journal, often a txn. Most of these txns test whether a key's mod
+ * revision equals its present one, or that minus one. */
 static void write_to_journal(struct story *story)
 {
     uint8_t values[3][LARGE_BYTES];
@@ -191,8 +193,8 @@ static void harm(struct story *story, bool is_one_byte)
 
 /* ---- afterwards ---- */
 
-/* Notes the keys that a reported loss names. The damage may be in a record's revision or in its
- * key, so both count. */
+/* Notes the keys that a reported loss names. A report names keys both by their revisions and by
+ * the key's bytes. Either may be the damaged part of the record, so both ways count. */
 static void note_loss(void *context, const struct kv_loss *loss)
 {
     struct story *story = context;
@@ -295,8 +297,8 @@ static void each_key_is_as_before_or_named(void **state)
         start(&story);
         lost = give_up_and_replay(&story);
         named = assert_same_or_named(&story);
-        assert_true(!is_one_byte ||
-                    lost <= 2); /* a damaged offset affects the two records beside it */
+        /* a damaged offset affects the two records beside it */
+        assert_true(!is_one_byte || lost <= 2);
         assert_true(!is_one_byte || lost > 0 || has_copy || named == 0);
         if (lost > 0) {
             assert_copies_load(&story);

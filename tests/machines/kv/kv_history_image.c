@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /* kv_history_image.c -- tests images of the store in random histories.
  *
- * One image is written in slices while commands and compactions continue. It must load as the
- * store was when the image began, which their snapshots show. Other images are written at once.
- * The loaded copy then replaces the store or its twin, so that all later steps compare it with
- * the model. */
+ * One image is written in slices while commands and compactions continue. When it is loaded, it
+ * must equal the store at the moment when the image began. The two are compared by their
+ * snapshots.
+ *
+ * Other images are written in one go. The loaded copy then replaces the store or its twin, so
+ * that all later steps compare that copy with the model.
+ */
 #include <stdlib.h>
 #include <string.h>
 

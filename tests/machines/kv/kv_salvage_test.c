@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_salvage_test.c -- flips and cuts each byte of a checkpoint and of a slab file. Each key is then as it was, or is reported. */
+/* kv_salvage_test.c -- tests the salvage of a damaged checkpoint or slab file. Each byte in turn
+ * gets a flipped bit, or the file is cut off there. Afterwards each key must either be unchanged
+ * or be reported. */
 #include "kv_salvage.h"
 #include "slab_member.h"
 

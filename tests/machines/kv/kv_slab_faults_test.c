@@ -160,7 +160,9 @@ static void a_rewrite_checks_what_it_copies(void **state)
     member_free(member);
 }
 
-/* The image's own checksums would make the zeros look right to the peer. */
+/* A page that cannot be read turns into zeros. If that happens while an image is written, the
+ * image must fail. Otherwise its checksums would be computed over the zeros, and the peer would
+ * accept them. */
 static void an_image_fails_if_a_page_has_turned_into_zeros_meanwhile(void **state)
 {
     struct member *member = member_with_a_file();

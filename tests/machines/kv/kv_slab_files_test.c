@@ -56,7 +56,7 @@ static void step(struct member *member)
         assert_same(member);
     } else if (member->is_saved && what < 820) {
         give_name(member);
-        if (what % 4 != 0) /* else the writer has seen an error */
+        if (what % 4 != 0) /* otherwise, act as if the checkpoint's writer had seen an error */
             slab_folder_on_durable(&member->bed.folder);
     } else if (!member->is_saved && (member->writer != NULL || what < 830)) {
         save_some(member);
@@ -83,8 +83,8 @@ static void no_answer_depends_on_files_or_power_cuts(void **state)
         checkpoint(member);
         assert_same_at_rest(member);
         checkpoint(member);
-        assert_int_equal(folder_bytes(member),
-                         member->kv->store.mapped_bytes); /* no other file is left */
+        /* no other file is left */
+        assert_int_equal(folder_bytes(member), member->kv->store.mapped_bytes);
         punched += member->bed.slabs.punched_bytes;
         member_free(member);
     }
@@ -93,8 +93,9 @@ static void no_answer_depends_on_files_or_power_cuts(void **state)
 
 /* ---- the index after a start ---- */
 
-/* Changes an unusual key. Such keys are prefixes of each other, contain zeros, and differ only
- * near the end of the copy that key_merge.h keeps, or far behind it. */
+/* Changes a key that is hard to sort. Such keys are prefixes of each other, and contain zero
+ * bytes. key_merge.h copies only the beginning of each key, and these keys differ only near the
+ * end of that copy, or far beyond it. */
 static void change_odd_key(struct member *member)
 {
     static const size_t STEMS[] = {0, 3, 11, 250, 253, 600};
@@ -181,8 +182,9 @@ static void random_updates_are_written_little_more_than_once(void **state)
     member_free(member);
 }
 
-/* Overwrites half of the values in many files. Returns the most background jobs that run at a
- * time, if `puts` puts come for each job that ends. */
+/* Overwrites half of the values in many files, which causes background jobs. It then makes
+ * `puts` puts for each job that ends. Returns the highest number of jobs that were pending at
+ * one time. */
 static uint32_t most_chores(unsigned puts)
 {
     struct member *member = member_new(
@@ -540,7 +542,8 @@ static void a_damaged_value_is_compared_by_its_sum_and_forgotten_with_its_record
     start(member);
     for (unsigned i = 0; i < 4; i++) {
         memset(value, 7, sizeof(value));
-        value[sizeof(value) - 1] ^= (uint8_t)(i / 2); /* as the damage has it */
+        /* for i >= 2, the value equals the damaged one */
+        value[sizeof(value) - 1] ^= (uint8_t)(i / 2);
         compare.result = i % 2 == 0 ? COMPARE_EQUAL : COMPARE_NOT_EQUAL;
         assert_int_equal(apply(member->kv, &txn).error, KV_OK);
         assert_int_equal(apply(member->kv, &txn).succeeded, i == 0 || i == 3);
@@ -576,8 +579,8 @@ static void a_missing_file_leaves_the_store_incomplete_until_it_is_mended(void *
     member_free(peer);
 }
 
-/* Repairing a slab gives its records new positions, which the index's sorted batches would not
- * know. */
+/* Repairing a slab moves its records to new positions. The sorted batches from which the index
+ * is being built would still have the old positions. */
 static void no_slab_is_mended_while_the_index_is_built(void **state)
 {
     struct member *member = member_new(1, LIMITS);

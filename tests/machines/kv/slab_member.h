@@ -196,7 +196,8 @@ static inline void start(struct member *member)
         member->kv = kv_new(&options);
     } else {
         assert_int_equal(load(member, &member->kv), SNAPSHOT_OK);
-        assert_int_equal(load(member, &twin), SNAPSHOT_OK); /* as after a damaged journal */
+        /* load a second time, as a start does after damage in the journal */
+        assert_int_equal(load(member, &twin), SNAPSHOT_OK);
         kv_free(twin);
     }
     for (size_t i = member->durable_count; i < member->count; i++)

@@ -51,7 +51,8 @@ int tear_down(void **state);
 int start(void);
 void start_well(void);
 
-/* Leaves the folder as a first start would that has ended before it wrote the file "members". */
+/* Leaves the folder in the state of a first start that has ended before it wrote the file
+ * "members". */
 void make_unused(const char *token, decree_node_id id);
 
 void spoil(const char *name);

@@ -23,7 +23,8 @@ static struct folder_members members_of(const char *list, const char *name)
     return members;
 }
 
-/* Member b of three starts on an empty folder. The ports show where a plan has its members from. */
+/* Sets up member b of three, which starts on an empty folder. Each source of members uses
+ * different port numbers, so the ports in a plan show which source it has used. */
 static int begin(void **state)
 {
     (void)state;
@@ -71,8 +72,9 @@ static void test_a_folder_with_members_joins_them_and_needs_no_list(void **state
     assert_int_equal(owner_plan_make(&plan, &flags, &folder), OWNER_LACKS_LIST);
 }
 
-/* The flags of a member that joins are not compared with its folder. So this check is what
- * exposes a wrong folder. */
+/* A member's own settings must match its folder, as long as the cluster's members have never
+ * changed. This is the only check that exposes a wrong folder if the member joins, because its
+ * flags are not compared with the folder then. */
 static void test_own_options_must_fit_until_the_members_change(void **state)
 {
     (void)state;

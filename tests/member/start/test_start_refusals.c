@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* test_start_refusals.c PAGE -- brings about each refusal, on a simulated disk, and finds its sentence and its exit
- * status in a row of docs/reference/refusals.md. */
+/* test_start_refusals.c -- causes each refusal of a start, on a simulated disk. It checks that a
+ * row of docs/reference/refusals.md has the refusal's sentence and exit status. The program's
+ * argument is the path of that page. */
 #include "exit_status.h"
 #include "start_bed.h"
 #include "takeover_plan.h"
@@ -717,8 +718,9 @@ static void long_data_are_cut(void **state)
     assert_int_equal(strlen(sentence), SENTENCE_BYTES - 1);
 }
 
-/* A member with an unused folder on a failing disk must not be told that the folder is of
- * another cluster. After that exit status, nobody would start it again. */
+/* A member with an unused folder on a failing disk must get an I/O error. It must not be told
+ * that the folder belongs to another cluster, because after that exit status nobody would start
+ * it again. */
 static void a_failing_disk_does_not_hide_that_a_folder_is_unused(void **state)
 {
     int (*list)(struct fs *, const char *, int (*)(void *, const char *), void *) = bed.ops.list;
