@@ -4,8 +4,9 @@
  *     delay_line DEVICE DEVICE MICROSECONDS
  *
  * Creates both devices, prints "ready 1", and passes each IP packet from one to the other after the
- * delay, in order. The devices may then move to other network namespaces. It runs until it is
- * killed. While a direction is full, packets wait in the device's queue, which drops the excess.
+ * delay, in order. The devices may then move to other network namespaces. The program runs until it
+ * is killed. It holds up to PACKETS_MAX packets for each direction. Further packets wait in the
+ * device's own queue, which drops them when it is full too.
  */
 #include <errno.h>
 #include <fcntl.h>

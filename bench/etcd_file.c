@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_file.c -- writes the folder of a stopped etcd with a store of any size, much faster than etcd could fill it.
+/* etcd_file.c -- writes the data directory of a stopped etcd, with a store of any size. That is much
+ * faster than filling a real etcd.
  *
  *     etcd_file FOLDER BYTES VALUE_BYTES PEER_URL
  *
- * FOLDER/member/snap/db ends with its SHA-256, so it serves as a snapshot too. Each key has two revisions, and the keys come in
- * no order. bolt.h and etcd_wal.h have the formats.
+ * FOLDER/member/snap/db ends with its SHA-256, so it also serves as a snapshot. Each key has two
+ * revisions, and the keys are created in an unsorted order. bolt.h and etcd_wal.h describe the formats.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -45,7 +46,8 @@ static void need(bool is_fine, const char *what)
     exit(1);
 }
 
-/* Writes the pages whose elements and contents end at the writer, and returns the number of the first. */
+/* Writes the page that was built in `pages`, and returns its number. `body` points to the end of
+ * its contents. Large contents continue in overflow pages. */
 static uint64_t end_page(const struct writer *body, uint16_t kind, size_t count)
 {
     size_t used = (size_t)(body->at - pages), size = (used + PAGE_BYTES - 1) / PAGE_BYTES;
@@ -97,7 +99,8 @@ static uint64_t write_branch(const struct child *children, size_t count)
     return end_page(&writer, 1, count);
 }
 
-/* The change with this number, from 0, of twice so many keys. */
+/* Makes the database entry of one put. `number` counts the puts from 0. The first `keys` puts
+ * create the keys, and the next `keys` puts update them. */
 static struct entry make_change(struct writer *writer, uint64_t number, uint64_t keys,
                                 struct kv_bytes value)
 {

@@ -1,17 +1,20 @@
 /* SPDX-License-Identifier: MIT */
-/* floor.c -- the hops and syncs of one operation, and nothing else: floor CASE SECONDS DIR [RATE].
+/* floor.c -- measures the lowest possible latency of an operation: it makes only the network hops
+ * and the syncs that the operation needs.
+ *
+ *     floor CASE SECONDS DIR [RATE]
  *
  *     echo      client -> leader -> client
  *     get       client -> leader -> two followers; the first answer -> client
  *     put       the same, but all three write and sync a block, and the leader waits for two of them
  *     library   a put without a client: the leader begins the next one itself
  *
- * Each is a process, and the messages are bytes over loopback TCP. The members run for half of the time
- * with each way of waiting, asleep and polling, and the faster half counts. The client always sleeps,
- * as bench/kube_load does.
+ * The client and each member are processes, which send their messages over loopback TCP. For half of
+ * the time the members sleep while they wait, and for the other half they poll. The faster half is
+ * reported. The client always sleeps, as bench/kube_load does.
  *
- * With RATE, the client begins so many operations in a second, at random times, but only one at a time.
- * The members then always sleep, and only cpu_us is of interest.
+ * With RATE, the client begins RATE operations per second, at random times, but only one at a time.
+ * The members then always sleep, and only the figure cpu_us is of interest.
  */
 #include <math.h>
 #include <sched.h>
@@ -51,8 +54,8 @@ struct floor_member {
     const struct floor_run *run;
     int epoll;
     struct floor_disk disk;
-    /* The numbers of the last operation that is to be written, that is being written (0: none), and
-     * that is durable. */
+    /* These are numbers of operations. `wanted` is the latest one that must be written,
+     * `writing` is being written now (0: none), and `durable` is the latest one on disk. */
     uint64_t wanted, writing, durable;
 };
 
@@ -189,7 +192,7 @@ static void floor_lead(const struct floor_run *run)
     for (;;) {
         int from = run->has_client ? floor_wait(&leader) : run->client[0];
 
-        if (from != run->client[0]) { /* a late third vote of an operation */
+        if (from != run->client[0]) { /* a late vote for an operation that has ended */
             if (from >= 0)
                 (void)floor_receive(from);
             continue;

@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: MIT */
-/* floor_bandwidth.c -- measures how many values the disk takes from three otherwise idle members:
- * floor_bandwidth VALUE_BYTES SECONDS DIR [PARTS [work]].
+/* floor_bandwidth.c -- measures how fast the disk can store values for three members that do nothing else.
  *
- * Each member is a thread. It appends the values of 100 clients at a time, durably and past the page
- * cache, into space that is reserved. Nothing is overwritten or deleted meanwhile, because many disks are
- * fast only until their cache is full. The run ends early when it has filled half of the free space. Its
- * time is divided into parts, and each complete one has a rate of its own.
+ *     floor_bandwidth VALUE_BYTES SECONDS DIR [PARTS [work]]
  *
- * With "work", further threads move the bytes as a store must: each member receives the values over
- * loopback, and writes them a second time, through the page cache, from which it would read them.
- * No thread waits for another, unless it is far ahead of the slowest.
+ * Each member is a thread. It appends the values of 100 clients at a time to preallocated space,
+ * durably and bypassing the page cache. Nothing is overwritten or deleted meanwhile, because many disks
+ * are fast only until their cache is full. The run ends early when it has filled half of the free
+ * space. SECONDS is divided into PARTS intervals, and a rate is reported for each complete interval.
+ *
+ * With "work", further threads also copy the bytes as a real store must. Each member receives the
+ * values over loopback. It also writes them a second time, through the page cache, where a store would
+ * read them. A thread waits only if it is far ahead of the slowest thread.
  */
 #include <errno.h>
 #include <fcntl.h>

@@ -16,7 +16,8 @@
 
 #define BLOCK_BYTES 4096u
 #define FILE_BYTES (4u << 20)
-/* Each block is written this many times, because as many records of a put fit into it. */
+/* Each block is written this many times before the next, because one block of a real journal
+ * holds the records of this many puts. */
 #define WRITES_PER_BLOCK 12u
 
 void floor_check(bool has_worked, const char *step)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* floor_disk.h -- the cheapest durable write: one block of a file that was written before, past the page
- * cache, and without a thread. Where the file system cannot do that, the write blocks. */
+/* floor_disk.h -- makes the cheapest possible durable write. It overwrites one block of an
+ * existing file, bypasses the page cache, and is asynchronous without a thread. If the file
+ * system does not support that, the write blocks. */
 #ifndef DECREE_BENCH_FLOOR_DISK_H
 #define DECREE_BENCH_FLOOR_DISK_H
 

@@ -3,9 +3,12 @@
  *
  *     floor_rate THOUSANDS_PER_SECOND SECONDS DIR [WORK_NS]
  *
- * Each of three threads appends the 64 bytes of all commands that are due, durably and past the page cache, into space
- * that is reserved. A command is done when two threads have written it. There are no messages. Each thread keeps its
- * core busy for WORK_NS a command, by default for none: a virtual machine may pay for its disk with the time of its cores.
+ * Commands of 64 bytes become due at the given rate. Each of three threads appends all due commands to
+ * preallocated space, durably and bypassing the page cache. A command is done when two threads have
+ * written it. There are no messages.
+ *
+ * Each thread also spins for WORK_NS per command; the default is 0. This matters in a virtual machine,
+ * where the disk's work may compete with the threads for the same cores.
  */
 #include <errno.h>
 #include <fcntl.h>

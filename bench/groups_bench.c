@@ -40,7 +40,7 @@ struct board {
     atomic_uint working; /* the number of groups that have applied a command */
     atomic_uint awake[PROCESSES];
     atomic_ulong done[PROCESSES];
-    atomic_ulong journal_bytes; /* the most that the first process's shared journal has had */
+    atomic_ulong journal_bytes; /* the peak size of the first process's shared journal */
     atomic_bool has_killed, is_led_again;
     atomic_bool is_loaded[GROUPS_MAX];
 };
@@ -102,8 +102,8 @@ static int load(void *context, const void *data, size_t size)
 
 DECREE_MACHINE(empty_machine, apply, save, load)
 
-/* Counts a completed command, and proposes the next. A command that has failed is repeated: a
- * member that loads a checkpoint loses the results of its commands. */
+/* Counts a completed command, and proposes the next. A failed command is proposed again.
+ * Commands fail when their member loads a checkpoint, because it then loses their results. */
 static void done(void *argument, int error, decree_slot slot, void *result)
 {
     struct shard *shard = argument;
@@ -178,8 +178,8 @@ static struct decree_groups *open_all(struct shard *shards, const char *name, co
     return openers.groups;
 }
 
-/* Begins the load of each group that this process leads. Returns true when all groups have a
- * load. */
+/* Proposes the first commands in each group that this process leads, once per group. Returns
+ * true when every group has been started in this way, by any process. */
 static bool begin_loads(struct shard *shards, unsigned count)
 {
     bool all = true;
@@ -198,7 +198,9 @@ static bool begin_loads(struct shard *shards, unsigned count)
     return all;
 }
 
-/* Returns when each group has a leader that lives, or has decided a command. */
+/* Waits, after the first process was killed, until each group has a leader in another process.
+ * With kill-and-ask, it proposes a command in each group instead, and waits until all are
+ * decided. */
 static void outlive_first(struct shard *shards)
 {
     bool asks = strcmp(trial, "kill-and-ask") == 0;
@@ -330,8 +332,8 @@ static bool await(enum phase phase)
     return true;
 }
 
-/* Measures the running processes, and prints the figures. Memory and the share of a core are those
- * of the process that takes most. */
+/* Measures the running processes, and prints the figures. For memory and for the CPU percentage,
+ * it prints the maximum over the processes. */
 static bool measure(const pid_t children[PROCESSES], double seconds)
 {
     double began = clock_seconds(CLOCK_MONOTONIC), opening, settling, cpu[PROCESSES];

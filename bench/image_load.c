@@ -8,10 +8,14 @@
  * Keys are 16 random hexadecimal digits. The bytes stay in memory between writing and loading. With
  * FOLDER, the loaded store moves its older slabs to files there, as a member does.
  *
- * The first time is the thread's CPU time; `wall` also includes waiting for the disk and for other
- * programs. `again` is for memory that the process has used before: the difference is what the kernel
- * needs to provide new memory. The sum and the longest step are of the shortest times of each step
- * in three runs, because other programs make steps longer at random.
+ * Other programs lengthen steps at random. So the work is run three times, and the shortest time of
+ * each step is kept. The output has these columns:
+ *
+ *     (first)        the thread's CPU time in the first run
+ *     wall           the real time of that run, which includes waiting for the disk and for other programs
+ *     again          the sum of the kept times. Later runs reuse memory, so this leaves out the time
+ *                    that the kernel needs to provide new memory
+ *     longest step   the largest of the kept times
  */
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /* kube_load.c -- puts the load of Kubernetes' API servers on any store with etcd's API. USAGE
- * below has the options and the steps, kube_objects.h the keys and values, and kube_traffic.h the
- * checks.
+ * below lists the options and the steps. kube_objects.h describes the keys and values, and
+ * kube_traffic.h describes how the answers are checked.
  *
- * At a fixed rate, the writes of each millisecond are due together, whether or not earlier ones are
- * answered. With -r each write has a random time of its own instead, as those of independent clients
- * have. The latency of a write, and the lag of its event at each watch, count from that time.
+ * At a fixed rate, all writes of one millisecond become due together, even if earlier ones are still
+ * unanswered. With -r, each write becomes due at a random time instead, as with independent clients.
+ * The latency of a write counts from the time when it was due. So does the delay of its watch events.
  */
 #include <inttypes.h>
 #include <math.h>
@@ -69,7 +69,7 @@ struct tally {
 };
 
 static struct pace pace = {.clients = 1};
-/* The sums of the present step and of all steps. The running step's figures are in
+/* The totals for one step, and for all steps. While a step runs, its figures are collected in
  * traffic.figures. */
 static struct tally step_tally, total_tally;
 
@@ -106,7 +106,7 @@ static uint64_t begin_due(uint64_t now_ns)
             return due_ns_of(kind);
         if (traffic.open >= PACED_OPEN_MAX ||
             !kube_begin(KUBE_UPDATE, kind, pace.next_server, due_ns_of(kind)))
-            return UINT64_MAX; /* an answer ends the wait */
+            return UINT64_MAX; /* try again after the next answer */
         note_paced(kind);
         pace.next_server = (pace.next_server + 1) % traffic.server_count;
     }

@@ -148,7 +148,8 @@ static size_t key_field_bytes(const struct kube_kind *kind)
     return raw_field_bytes(kube_key_bytes(kind));
 }
 
-/* The head of an operation in a branch of a txn, for a request of this size. */
+/* Writes the protobuf tags and lengths that precede one request in a txn. `branch` and `request`
+ * are field numbers, and `size` is the size of the request. */
 static uint8_t *put_branch(uint8_t *at, uint32_t branch, uint32_t request, size_t size)
 {
     return raw_put_head(raw_put_head(at, branch, raw_field_bytes(size)), request, size);

@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: MIT */
 /* kube_objects.h -- the objects of bench/kube_load, and the requests that read and write them.
  *
- * A kind has a fixed number of places. The object in a place has the key
+ * Each kind of object has a fixed number of places, which hold one object each. An object has the key
  *
  *     /registry/KIND/ns-NNN/PLACE-GENERATION
  *
- * A new object in the place of a deleted one has the next generation, so names do not return. The
- * size of a value depends only on its place. Between the least and the most, the density of sizes
- * falls with their square: 10 to 100 KB have a median of 18 KB and a mean of 26 KB, and one in
- * twenty has more than 70 KB. A value begins with the time when its write was due; the rest is random.
+ * When a new object takes the place of a deleted one, GENERATION rises, so no key is used twice.
+ *
+ * The size of a value depends only on its place. Within the kind's range of sizes, the probability of
+ * a size is proportional to 1 / size^2. For example, the range from 10 to 100 KB has a median of 18 KB
+ * and a mean of 26 KB, and one value in twenty has more than 70 KB. A value begins with the time when
+ * its write was due; the rest is random.
  */
 #ifndef DECREE_BENCH_KUBE_OBJECTS_H
 #define DECREE_BENCH_KUBE_OBJECTS_H
@@ -34,7 +36,7 @@ struct kube_kind {
     struct kube_object *objects;
     uint32_t *vacant, vacant_count; /* places of deleted objects */
     uint64_t writes;                /* the number of guarded writes that were begun */
-    uint64_t paced;                 /* how many of them since the rate was set */
+    uint64_t paced;                 /* the writes that were begun since the rate was set */
     uint64_t changes;               /* the changes confirmed since the watches began */
     uint64_t last_change;           /* the highest revision of these changes */
 };

@@ -23,16 +23,18 @@ struct kube_call {
     struct kube_kind *kind;
     uint64_t due_ns, failed_ns;
     struct kube_call *next_failed;
-    /* The revision of a list or a compaction, or that of a watch's last event. */
+    /* For a list or a compaction, this is the revision that it asks for. For a watch, it is the
+     * revision of the last event. */
     uint64_t revision;
-    /* The number of keys that a list still lacks, or that of a watch's events. */
+    /* For a list, this counts the keys that are still to come. For a watch, it counts the events
+     * received. */
     uint64_t count;
     /* The stream of a watch; NULL while it has none. */
     struct raw_stream *stream;
     bool is_created, is_lost;  /* only for a watch */
     bool has_values, has_more; /* only for a list */
-    /* The places that the call writes. For a list, this room holds the next key instead, and
-     * place_count is its size. */
+    /* The places of the objects that the call reads or writes. A list uses `places` as a buffer
+     * for the first key of its next page instead, and place_count is the size of that key. */
     uint32_t place_count, places[];
 };
 
@@ -109,7 +111,8 @@ static void send_call(struct kube_call *call)
     case KUBE_PAGE:
         path = RANGE, end = put_page(end, call);
         break;
-    case KUBE_COMPACT: /* physical, so the answer comes when the work is done */
+    /* with physical = true, so the answer comes when the compaction has finished */
+    case KUBE_COMPACT:
         path = COMPACT, end = raw_put_number(raw_put_number(end, 1, call->revision), 2, 1);
         break;
     case KUBE_BACKUP:
@@ -267,7 +270,7 @@ void kube_close_watches(void)
 
         if (can_count && !watch->is_lost && watch->count != watch->kind->changes)
             raw_die("a watch did not get each change once");
-        if (watch->stream != NULL) { /* else kube_turn() frees it */
+        if (watch->stream != NULL) { /* kube_turn() frees a watch without a stream */
             raw_stream_cancel(watch->stream);
             free(watch);
         }
@@ -300,7 +303,7 @@ static void on_watch(struct kube_call *watch, struct raw_field answer)
     while (raw_next_field(&at, answer.bytes + answer.value, &field)) {
         if (field.number == 3)
             watch->is_created = true;
-        else if (field.number == 4) /* a compaction has overtaken it */
+        else if (field.number == 4) /* canceled, because its revision was compacted */
             watch->is_lost = true, traffic.figures.watches_lost++;
         else if (field.number == 11)
             on_event(watch, field);

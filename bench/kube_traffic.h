@@ -1,12 +1,16 @@
 /* SPDX-License-Identifier: MIT */
-/* kube_traffic.h -- the API servers of bench/kube_load: their calls and watches, and the checks of
- * what comes back.
+/* kube_traffic.h -- the API servers that bench/kube_load imitates: their calls and watches, and the
+ * checks of the answers.
  *
- * Each server has one connection, and moves to the next endpoint if it breaks. A read or write that
- * fails is sent again after 50 ms, and has waited since it was first due. A watch that fails resumes
- * behind its last event. The program ends with 1 after a wrong answer: a guard that fails although
- * no write was repeated, a get without its value, events out of order, or a list that disagrees with
- * its count.
+ * Each server has one connection. If that breaks, the server moves to the next endpoint. A read or
+ * write that fails is sent again after 50 ms, and its latency counts from when it was first due. A
+ * watch that fails resumes after its last event.
+ *
+ * The program exits with status 1 after any of these wrong answers:
+ *   - the compare of a txn fails, although no write was sent twice;
+ *   - a get does not return its value;
+ *   - events come out of order;
+ *   - the number of keys in a list differs from the count that the store reports.
  */
 #ifndef DECREE_BENCH_KUBE_TRAFFIC_H
 #define DECREE_BENCH_KUBE_TRAFFIC_H
@@ -22,8 +26,8 @@
 enum kube_purpose {
     KUBE_GET = 1,
     KUBE_PUT,
-    /* This and KUBE_DELETE are txns that compare the key's revision. An update creates an object
-     * that does not exist. */
+    /* KUBE_UPDATE and KUBE_DELETE are the guarded writes: txns that first compare the key's
+     * revision. KUBE_UPDATE creates the object if it does not exist. */
     KUBE_UPDATE,
     KUBE_DELETE,
     KUBE_BULK, /* a txn of many puts */
@@ -49,8 +53,8 @@ struct kube_traffic {
     bool is_compacting;
     uint64_t revision; /* the highest revision that an answer had */
     uint64_t heard_ns; /* when the last message came */
-    /* Unless this is 0, each call that ends is followed by a new one of this purpose, at the same
-     * server. */
+    /* Unless this is 0, whenever a get or write ends, its server at once begins a new call with
+     * this purpose. */
     enum kube_purpose follower;
     struct raw_client client;
 };
@@ -71,12 +75,13 @@ struct kube_kind *kube_any_kind(void);
 bool kube_begin(enum kube_purpose purpose, struct kube_kind *kind, uint32_t server,
                 uint64_t due_ns);
 
-/* Begins a txn of many puts. With a cursor, it creates the missing objects from that place on;
- * without, it updates random ones. Returns the bytes of its keys and values, or 0 if it has found
- * no object. */
+/* Begins a txn of many puts. If `cursor` is set, the txn creates missing objects, beginning at
+ * the place *cursor. Otherwise it updates random objects. Returns the total size of the keys and
+ * values, or 0 if there is no object to write. */
 size_t kube_begin_bulk(struct kube_kind *kind, uint32_t *cursor);
 
-/* Lists all kinds at once, in pages at one revision. Without values, it learns their revisions. */
+/* Begins to list the objects of all kinds. Each list is read in pages, all at one revision. If
+ * has_values is false, the lists fetch only keys, and record the revision of each object. */
 void kube_begin_lists(bool has_values);
 void kube_begin_backup(void);
 

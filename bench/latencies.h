@@ -37,8 +37,8 @@ static inline void latencies_merge(struct latencies *sum, const struct latencies
     sum->max_ns = part->max_ns > sum->max_ns ? part->max_ns : sum->max_ns;
 }
 
-/* Returns a percentile: the upper end of the bucket in which this share of the times is reached.
- * Returns 0 if there are no times. */
+/* Returns a percentile: a time that the fraction `share` of all times does not exceed, rounded
+ * up to the end of a bucket. Returns 0 if there are no times. */
 static inline uint64_t latencies_below_us(const struct latencies *latencies, double share)
 {
     uint64_t seen = 0;
