@@ -20,7 +20,8 @@
 #endif
 
 #define ACCOUNTS 4
-#ifndef EUROS_MAX /* A release with another limit would be a faulty upgrade. */
+/* All releases must have the same limit, or they would apply commands differently. */
+#ifndef EUROS_MAX
 #define EUROS_MAX 1000000
 #endif
 #define FEE_CENTS 50
@@ -71,8 +72,9 @@ static void *bank_apply(void *context, decree_slot slot, const uint8_t *data, ui
     if (from >= ACCOUNTS || to >= ACCOUNTS)
         return "no such account";
 #if RELEASE >= 2
-    if (bank->version >=
-        2) { /* the old rule stays, for old commands and for the time before the switch */
+    /* Version 1's rule must stay: it applies until the switch, and when old commands are
+     * replayed. */
+    if (bank->version >= 2) {
         amount *= 100;
         fee = FEE_CENTS;
     }

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* own_storage.c -- implements decree/storage.h, and tests the result. It scrambles the bytes on their way to another
- * storage, as an encrypting layer would. The test supplies that other storage, and cuts its power.
+/* own_storage.c -- implements decree/storage.h, and tests the result. This storage scrambles the bytes
+ * and passes them to an underlying storage, as an encrypting layer would. The test supplies the
+ * underlying storage, and cuts its power.
  *
  *     ./own_storage           passes
- *     ./own_storage lazy      leaves the sync of names out, and the test says what is lost
+ *     ./own_storage lazy      does not sync the names of files, and the test says what is lost
  *
- * Zeros stay zeros here. A torn write may leave them at the end of a file, and rule 4 of storage.h demands that
- * they are read as zeros.
+ * The scrambling maps zeros to zeros. That is needed because a torn write may leave zeros at the end
+ * of a file, and storage.h demands that they are read as zeros.
  */
 #include <errno.h>
 #include <stdio.h>

@@ -12,8 +12,8 @@
 /* This limits one value, and the rows of one answer. */
 #define VALUE_BYTES_MAX (64 << 20)
 #ifndef MILLION_STEPS_MAX
-/* This limits the steps of a transaction, in millions. An endless statement would stop all members
- * for ever. */
+/* This limits the steps of SQLite's virtual machine in one transaction, in millions. Without a
+ * limit, an endless statement would stop all members for ever. */
 #define MILLION_STEPS_MAX 1000
 #endif
 #define UNIX_EPOCH_MS 210866760000000 /* 1970 as SQLite's Julian time */
@@ -43,8 +43,8 @@ static void read_head(struct connection *connection, const uint8_t *head)
     memcpy(connection->random, words + 1, sizeof(connection->random));
 }
 
-/* Gives SQLite the time in the command's head. All forms of 'now' ask the VFS, also in defaults and
- * triggers. */
+/* Tells SQLite the time from the command's head, instead of the clock's. This covers every form
+ * of 'now', also in column defaults and triggers, because they all ask the VFS. */
 static int current_time(sqlite3_vfs *vfs, sqlite3_int64 *ret_ms)
 {
     *ret_ms = UNIX_EPOCH_MS + (sqlite3_int64)((struct connection *)vfs)->now_ms;
@@ -128,8 +128,9 @@ static int watched_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, 
 
 /* ---- what cannot be replicated ---- */
 
-/* last_insert_rowid() and changes() may only report on the present command. Older values belong to
- * the connection, so a restart or another client's command would change them. */
+/* Replaces SQLite's last_insert_rowid(), and fails unless the present command has inserted a
+ * row. A value from before the command could differ between members, because a restart or
+ * another client's command changes it. sql_changes() does the same for changes(). */
 static void sql_last_insert_rowid(sqlite3_context *call, int count, sqlite3_value **values)
 {
     sqlite3_int64 rowid = sqlite3_last_insert_rowid(sqlite3_context_db_handle(call));
@@ -163,7 +164,8 @@ static bool is_named(const char *name, const char *wanted)
     return name != NULL && sqlite3_stricmp(name, wanted) == 0;
 }
 
-/* These pragmas only look at the contents, or their effect is stored in the file or ends with the transaction. */
+/* Returns true if the pragma is safe to replicate. Such a pragma only reads the database, or its
+ * effect is stored in the database file, or its effect ends with the transaction. */
 static bool is_harmless_pragma(const char *name)
 {
     return is_named(name, "foreign_key_check") || is_named(name, "quick_check") ||
@@ -225,8 +227,8 @@ static int on_million_steps(void *context)
 
 int connection_open(struct connection *connection, const char *path, int flags)
 {
-    static const char *modules[] = {"json_each", "json_tree",
-                                    NULL}; /* The others show a member's internals. */
+    /* Other modules would expose data that differ between members. */
+    static const char *modules[] = {"json_each", "json_tree", NULL};
     static const struct {
         const char *name;
         int arguments;
@@ -287,8 +289,9 @@ int connection_ask(struct connection *connection, const char *sql, sqlite3_int64
     return code != SQLITE_OK ? code : sqlite3_finalize(row);
 }
 
-/* Refuses a new table with a column name such as x:123. CREATE TABLE AS calls equal columns x, x:1,
- * x:2 and so on, but draws the numbers after 4 at random. */
+/* Refuses a new table with a column name such as x:123, because that name may be random. CREATE
+ * TABLE AS renames duplicate columns to x:1, x:2 and so on, but after x:4 it picks random
+ * numbers. */
 static int check_new_table(struct connection *connection)
 {
     char *sql = sqlite3_mprintf(
@@ -304,8 +307,9 @@ static int check_new_table(struct connection *connection)
     return code;
 }
 
-/* Refuses the transaction because PRAGMA foreign_key_check has found this row. Schema changes end
- * with that check, but the user would see its rows only after the COMMIT, when it is too late. */
+/* Refuses the transaction because PRAGMA foreign_key_check has reported `row`. Users run that
+ * check at the end of a schema change, to decide whether to commit. But here they would see its
+ * result only after the COMMIT, which is too late. */
 static void refuse_violation(struct connection *connection, sqlite3_stmt *row, sqlite3_str *reason)
 {
     sqlite3_str_appendf(reason,
@@ -371,7 +375,8 @@ int connection_run(struct connection *connection, const uint8_t *head, const cha
             code = SQLITE_AUTH;
     }
     connection->is_guarded = false;
-    /* Commit. The DELETE before it fails if a user's foreign key now refers to decree_position. */
+    /* Commit. The DELETE removes nothing, but it makes the command fail if the user has created
+     * a foreign key that refers to the table decree_position. */
     if (code == SQLITE_OK && !sqlite3_get_autocommit(connection->db))
         code = sqlite3_exec(connection->db, "DELETE FROM decree_position WHERE 0; COMMIT", NULL,
                             NULL, NULL);

@@ -21,7 +21,7 @@ struct connection {
     /* is_guarded: a user's SQL is running. has_written: an earlier statement of this command has
      * written. */
     bool is_guarded, has_written;
-    bool is_marked;      /* The command has a mark; see sqlite_machine.h. */
+    bool is_marked;      /* The command begins with SQL_MARK_KEYS_ON or SQL_MARK_KEYS_OFF. */
     bool changes_schema; /* The command has touched the schema or the statistics. */
     bool checks_keys;    /* The present statement is PRAGMA foreign_key_check. */
     bool is_disk_full;

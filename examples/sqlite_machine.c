@@ -14,7 +14,7 @@
 #include "sqlite_connection.h"
 
 #define PATH_BYTES 1024
-/* After a digest, the member pauses for this many times its duration before the next. */
+/* The pause between two digests is this many times as long as computing the first one took. */
 #define DIGEST_REST_FACTOR 20
 
 struct database {
@@ -26,7 +26,7 @@ struct database {
     sqlite3_int64 saved, save_size;
     FILE *incoming;
     uint64_t slot;                   /* the slot of the last command */
-    uint64_t digest, next_digest_ns; /* The digest is 0 after each change. */
+    uint64_t digest, next_digest_ns; /* digest is a cache; each change resets it to 0 */
 };
 
 static const char *path_of(const struct database *database, const char *name, char *path)
@@ -84,8 +84,9 @@ static int execute(struct database *database, const char *sql)
     return check(database, sqlite3_exec(database->writer.db, sql, NULL, NULL, NULL));
 }
 
-/* Runs the SQL in `before`, and stores the position in the table decree_position. Foreign keys are
- * off, so that no user's foreign key can stop this. The empty DELETE resets changes() to 0. */
+/* Runs the SQL in `before`, and stores the position in the table decree_position. It turns
+ * foreign keys off, so that a user's foreign key cannot make the update fail. The final DELETE
+ * removes nothing; it only resets changes() to 0. */
 static int store_position(struct database *database, const char *before,
                           const struct decree_position *position)
 {
@@ -193,7 +194,8 @@ static int apply_one(struct database *database, const struct decree_entry *entry
     if (error == 0 && code != SQLITE_OK)
         error = store_position(database, sqlite3_get_autocommit(writer->db) ? "" : "ROLLBACK;",
                                &entry->position);
-    /* SQLite reads the schema and the statistics anew, so it plans and fires triggers as it would after a restart. */
+    /* After a change of the schema, make SQLite reload the schema and the statistics. It then
+     * plans queries and fires triggers exactly like a member that has restarted. */
     if (error == 0 && writer->changes_schema)
         error = execute(database, "PRAGMA writable_schema = RESET");
     return error;
@@ -243,8 +245,8 @@ static int empty_log(struct database *database)
                                                      SQLITE_CHECKPOINT_TRUNCATE, NULL, NULL));
 }
 
-/* Begins a copy for a peer. Later commits stay in the write-ahead log until save_end, so main.db
- * itself is the copy. */
+/* Begins to copy the database for a peer. Until save_end, new commits stay in the write-ahead
+ * log. So main.db does not change, and can be sent as it is. */
 static int machine_save_begin(void *context, uint64_t *ret_bytes)
 {
     struct database *database = context;
@@ -311,8 +313,9 @@ static int machine_load_next(void *context, const uint8_t *data, size_t size)
                       "cannot write new.db");
 }
 
-/* Replaces main.db with the peer's copy, new.db. The rename is the atomic step. Before it, new.db
- * has its position and is durable, and the old write-ahead log is gone for good. */
+/* Replaces main.db with the peer's copy, new.db, by an atomic rename. Before the rename, it
+ * stores the position in new.db, syncs new.db, and durably deletes the write-ahead log of
+ * main.db. */
 static int swap_files(struct database *database, const struct decree_position *position)
 {
     char from[PATH_BYTES], to[PATH_BYTES];
@@ -395,8 +398,8 @@ static int add_rows(sqlite3 *db, const char *sql, uint64_t salt, uint64_t *sum)
     return code != SQLITE_OK ? code : sqlite3_finalize(row);
 }
 
-/* Returns a checksum of the database, or 0 after an error. The outer query writes one query for
- * each table, with its stored columns and its rowid. */
+/* Returns a checksum of the database, or 0 after an error. The SQL in `queries` generates one
+ * SELECT for each table, which reads the table's stored columns and rowids. */
 static uint64_t sum_contents(sqlite3 *db)
 {
     static const char queries[] =
@@ -423,9 +426,10 @@ static uint64_t now_ns(void)
     return (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
 }
 
-/* To save time, a member pauses after each digest. Members that pause at different times might
- * never sum up the same state. So none of them skips a slot that is a multiple of a large power of
- * two. That power grows with the file, which keeps the work for each command small. */
+/* A digest is expensive, so after each one the member returns 0 for a while. But members that
+ * pause at different times might never compute a digest of the same state. So even during a
+ * pause, a member computes one if the slot is a multiple of a certain power of two. That power
+ * grows with the database, which keeps the average work per command small. */
 uint64_t database_digest(void *context)
 {
     struct database *database = context;

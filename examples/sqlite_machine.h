@@ -3,12 +3,14 @@
  *
  *     command    the proposer's time in ms (8 bytes, little-endian) | 32 random bytes | mark | SQL
  *
- * Each command is one transaction, which also stores its position. The time and the random bytes replace SQLite's own,
- * so all members compute the same values. All members need the same release of SQLite, and the same time zone.
- * No list of rules can foresee all that SQLite does, so the members also compare their contents all the time.
+ * Each command runs as one transaction, which also stores the command's position. SQLite gets its time
+ * and its random numbers from the command, so all members compute the same values. All members need the
+ * same release of SQLite, and the same time zone. SQLite might still be nondeterministic in a way that
+ * nobody has foreseen, so the members also compare their databases all the time.
  *
- * The mark says whether foreign keys are enforced. A command without a mark runs under the rules of release 0.3.0,
- * so its replay gives the result that was acknowledged. Commit f5470fa7 is the first that writes marks.
+ * The mark is an SQL comment that says whether foreign keys are enforced. Commands of release 0.3.0
+ * have no mark. They still run under the rules of that release, so that a replay gives the result that
+ * the client got. Commit f5470fa7 is the first that writes marks.
  */
 #ifndef SQLITE_MACHINE_H
 #define SQLITE_MACHINE_H
@@ -28,9 +30,10 @@ void database_free(struct database *database);
 /* The result of a command is a string with its rows, or with a line that begins with "Error: ". */
 struct decree_disk_machine database_machine(struct database *database);
 
-/* The versions of this machine. When version 2 is in force, all members understand a command's
- * mark. Before that, a marked command must also work without its mark: it must enforce foreign
- * keys, and use no pragma. */
+/* The versions of this machine. When version 2 is in force, all members understand
+ * SQL_MARK_KEYS_ON and SQL_MARK_KEYS_OFF. Under version 1, some members may ignore these marks.
+ * So a command may then have a mark only if the mark makes no difference: foreign keys must be
+ * on, and the SQL must use no pragma. */
 extern const struct decree_machine_versions database_versions;
 
 /* For decree_node_compare_states(): a checksum of the schema and of all rows. A large database returns 0 for some of its

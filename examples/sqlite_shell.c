@@ -112,10 +112,15 @@ static void propose_marked(struct shell *shell, const char *mark, const char *sq
     free(command);
 }
 
-/* Proposes SQL with a mark (sqlite_machine.h), and first switches to version 2 if the SQL depends
- * on that mark. A member of release 0.3.0 ignores marks. So it would enforce foreign keys, and
- * refuse the pragmas that a mark allows, which ALTER TABLE uses too. If the switch fails, the
- * command gets no mark, so that all members refuse those pragmas alike. */
+/* Proposes SQL with a mark, which says whether foreign keys are on (sqlite_machine.h).
+ *
+ * A member of release 0.3.0 ignores marks: it always enforces foreign keys, and refuses all
+ * pragmas, even those within ALTER TABLE. If that could change the outcome, this function first
+ * switches the cluster to version 2, in which all members understand marks.
+ *
+ * If the switch fails, the SQL is proposed without a mark, so that all members refuse its
+ * pragmas alike. With foreign keys off, it is not proposed at all.
+ */
 static void propose(struct shell *shell, const char *sql)
 {
     bool has_keys = has_foreign_keys(shell);
@@ -160,7 +165,7 @@ static int note_verb(void *context, int action, const char *verb, const char *se
     if (action == SQLITE_PRAGMA && sqlite3_stricmp(verb, "foreign_keys") == 0 &&
         shell->transaction == NULL) {
         snprintf(shell->verb, sizeof(shell->verb), "KEYS");
-        return SQLITE_OK; /* The parser keeps the setting for this shell. */
+        return SQLITE_OK; /* Let the pragma run, so that shell->parser remembers the setting. */
     }
     if (action == SQLITE_TRANSACTION || action == SQLITE_SAVEPOINT)
         snprintf(shell->verb, sizeof(shell->verb), "%s",

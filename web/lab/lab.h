@@ -51,10 +51,13 @@ int lab_open(struct lab **ret_lab, const char *setup, uint64_t report_from_ns, l
  * Errors: INVALID for a line that is malformed, late or one too many, after an event "refused". */
 int lab_act(struct lab *lab, const char *action);
 
-/* Reports all events up to and including until_ns. Returns false if the run has ended: by a
- * violation, with its seed, or at a limit of work or messages, or without an event at LAB_TIME_NS_MAX.
- * A run of "sim" cannot pause, so each call silently repeats it from its start: ask for long
- * stretches. */
+/* Runs until until_ns, and reports all events up to and including that time. Returns false if
+ * the run has ended. A run ends at a violation, when the simulation of its seed is complete, or
+ * at a limit of work or messages. It also ends at LAB_TIME_NS_MAX, and no event reports that.
+ *
+ * A run of "sim" cannot pause, so each call silently repeats it from its start. Therefore ask
+ * for long stretches of time.
+ */
 bool lab_run(struct lab *lab, uint64_t until_ns);
 
 /* Returns the time that the run has reached, or at which it has ended. A handler of failed asserts

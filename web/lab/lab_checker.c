@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* lab_checker.c -- finds the chosen values from outside, and notices a second one in an instance.
+/* lab_checker.c -- watches the votes to find out which values are chosen, and reports a
+ * violation if one Paxos instance chooses two.
  *
  * A value is chosen when a vote quorum has stored votes for it in one ballot. As in the proof of
  * Paxos, a vote counts for ever: a later vote or a wiped disk does not take it back, because the
@@ -37,7 +38,8 @@ static struct lab_tally *checker_tally(struct lab_checker *checker, const struct
     return tally;
 }
 
-/* Returns the tally that has chosen a value in this instance, else one that is decided, else NULL. */
+/* Returns the tally whose value is chosen in the vote's instance. If there is none, it returns a
+ * tally whose value some node takes as decided, or else NULL. */
 static const struct lab_tally *checker_outcome(struct lab_checker *checker,
                                                const struct lab_vote *vote)
 {

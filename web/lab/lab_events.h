@@ -22,7 +22,7 @@ struct lab_ballot {
     struct decree_ballot exact; /* the ballot as the Paxos core has it */
     /* The node that runs the ballot's member; 0 if node and member have the same number. */
     unsigned home;
-    /* The ballot is of a register, so its round ends with an incarnation. */
+    /* The ballot belongs to a register, so the low bits of its round hold an incarnation. */
     bool is_of_register;
 };
 

@@ -87,8 +87,9 @@ static void flight_on_sent(void *context, struct packet_flight *flight, bool is_
                             packet->size, &message);
     assert(message.kind != NULL);
     flight->topic = message.topic;
+    /* A lost message needs a due time too. Without one, it would be shown as held. */
     if (is_lost)
-        flight->due_ns = lab->pass.now_ns + LAB_DELAY_NS; /* a due time of null would mean "held" */
+        flight->due_ns = lab->pass.now_ns + LAB_DELAY_NS;
     else if (lab->setup.protocol != LAB_SIM)
         flight->due_ns = flight_calm_due_ns(lab, flight, &message);
     if (!lab_event_begin(lab, "sent"))

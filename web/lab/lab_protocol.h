@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* lab_protocol.h -- the interface between the lab and a simulated cluster.
  *
- * The cluster owns a world, a network and nodes. The lab drives that world, performs the actions on
- * links and messages, and reports them. It adds no event to the world and draws no random number
- * until the player acts, so a seed of `decree sim` keeps its digest.
+ * The cluster owns a world, a network and nodes. The lab drives that world, performs the actions
+ * on links and messages, and reports them. Until the player acts, the lab adds no event to the
+ * world and draws no random number. So a seed gives the same run here as in `decree sim`.
  */
 #ifndef DECREE_LAB_LAB_PROTOCOL_H
 #define DECREE_LAB_LAB_PROTOCOL_H
@@ -23,15 +23,23 @@ struct lab_protocol {
     /* Returns the cluster, or NULL after lab_report_refused(). setup outlives the cluster. */
     void *(*open)(struct lab *lab, const struct lab_setup *setup);
 
-    /* Runs the whole simulation. It is set only for a cluster that calls world_run_until() itself,
-     * and so cannot pause. The lab acts from inside those calls. At the time that lab_run() was
-     * asked for, it stops the world, and ignores all later reports. It closes the cluster after
-     * each play, and opens a new one for the next lab_run(). */
+    /* Runs the whole simulation. It is set only for a cluster that calls world_run_until()
+     * itself, and so cannot pause.
+     *
+     * The lab performs its actions from inside those calls. When the time that was passed to
+     * lab_run() is reached, the lab stops the world, and ignores all later reports. The lab
+     * closes the cluster after each play(), and opens a new one for the next lab_run().
+     */
     void (*play)(void *cluster);
 
-    /* Performs an action on a node. Returns NULL, or the reason for a refusal. The lab has checked
-     * that the node exists, and its last reported state: it is up for propose, read, timeout and
-     * freeze, not down for crash, down for restart, and frozen for thaw. */
+    /* Performs an action on a node. Returns NULL, or the reason for a refusal. The lab has already
+     * checked that the node exists, and that its last reported state fits the action:
+     *
+     *     propose, read, timeout, freeze   the node is up
+     *     crash                            the node is not down
+     *     restart                          the node is down
+     *     thaw                             the node is frozen
+     */
     const char *(*act)(void *cluster, const struct lab_action *action);
 
     /* Reports the members and the nodes that may have changed. The lab calls it before the world's
@@ -49,10 +57,13 @@ extern const struct lab_protocol lab_synod_protocol;
 extern const struct lab_protocol lab_cluster_protocol; /* "log" and "register" */
 extern const struct lab_protocol lab_sim_protocol;
 
-/* Gives the network and its world to the lab. A cluster calls it once, in open or else in play.
- * Earlier packets are not shown; later ones wait until open has returned. Except for "sim", it
- * gives the network the delays of a calm cluster. The world may be released as soon as it runs no
- * more. */
+/* Gives the network and its world to the lab. A cluster calls this once, either in open() or in
+ * play(). Packets that were sent before the call are not shown. Later packets wait until open()
+ * has returned.
+ *
+ * Unless the protocol is "sim", this also gives the network the delays of a calm cluster. The
+ * cluster may release the world as soon as the world no longer runs.
+ */
 void lab_attach(struct lab *lab, struct network *network);
 
 /* Returns true if a message with this topic is held. */

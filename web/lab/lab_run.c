@@ -2,8 +2,9 @@
 /* lab_run.c -- drives the world of a cluster one event at a time, and performs the actions in between. */
 #include "lab_state.h"
 
-/* A run ends after STEPS_MAX events of the simulated world, or earlier if it exceeds an allowance
- * that grows with its time. Options such as "--crash 1ns" would flood it with events. */
+/* A run ends after STEPS_MAX events of the simulated world. It ends earlier if its events exceed
+ * an allowance that grows with the simulated time. That stops options such as "--crash 1ns",
+ * which would flood the run with events. */
 #define STEPS_MAX UINT64_C(4000000)
 #define STEPS_AT_START_MAX UINT64_C(50000)
 #define STEPS_PER_MICROSECOND_MAX 4u
@@ -123,8 +124,9 @@ static bool pass_reach_horizon(struct lab *lab)
     return pass_reach(lab, lab->horizon_ns);
 }
 
-/* Replaces world_run_until() while lab_protocol.play runs. Its caller may do more at until_ns, so
- * actions at exactly that time, and a stop there, wait for the next call. */
+/* Replaces world_run_until() while lab_protocol.play runs. The simulation that calls it may
+ * still do more at until_ns, after this function has returned. So an action at exactly that time
+ * is left to the next call, and so is stopping at that time. */
 static void pass_drive(void *context, uint64_t until_ns)
 {
     struct lab *lab = context;

@@ -6,7 +6,7 @@
 #include "lab.h"
 
 #define LAB_NODES_MIN 3u
-/* The most nodes in a setup by hand. A run of "sim" may have SIM_NODES_MAX. */
+/* The most nodes that a line of setup may ask for. A run of "sim" may have up to SIM_NODES_MAX. */
 #define LAB_NODES_MAX 7u
 #define LAB_VALUE_BYTES_MAX 32u
 #define LAB_WORDS_MAX 160u

@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* cluster_chosen.c -- counts the votes on the disks, and passes each quorum to the lab's checker.
+/* cluster_chosen.c -- counts the votes on the disks, and passes each quorum to the lab's
+ * checker.
  *
- * Votes belong to members, not to nodes, and only the voters of their instance count. The voters of a
- * slot follow from the slots below it, so a slot waits for those if the voters may change.
+ * A vote belongs to a member, not to a node, and counts only if that member is a voter for the
+ * vote's slot or version. The voters for a slot depend on the commands in the slots below it. So
+ * if the voters may change, a slot is counted only after all lower slots are chosen.
  *
- * Before the player's first change, a slot above a gap need not wait. That change may fill the gap, but it
- * adds or removes one voter at most. So the next phase 1 finds the value, and keeps it in its slot.
+ * Until the player first asks for a change of members, a slot is counted at once, even above a
+ * gap. That first change may later fill the gap, but it adds or removes at most one voter. So
+ * the next phase 1 still finds the value above the gap, and keeps it in its slot.
  */
 #include <assert.h>
 #include <stdlib.h>
@@ -86,7 +89,8 @@ static size_t chosen_tally(struct cluster_chosen *chosen, const struct lab_vote 
     return chosen->tally_count;
 }
 
-/* Returns the nodes of the voters that have the vote on their disks, or 0 if they are no quorum. */
+/* Returns the set of nodes whose members are voters and have synced this vote. Returns 0 if they
+ * are fewer than a vote quorum. */
 static unsigned tally_quorum(const struct cluster_tally *tally, const struct membership *members)
 {
     unsigned nodes = 0;

@@ -16,8 +16,8 @@ static uint64_t *names_home(struct lab_cluster *cluster, decree_node_id member)
     return message_table_at(&cluster->homes, 0, &(struct message_name){.origin = member});
 }
 
-/* This uses only the decided list of members, because two competing changes may give one id to
- * different nodes. */
+/* This looks only at the decided roster. Proposed rosters would mislead, because two competing
+ * changes may give the same id to different nodes. */
 unsigned cluster_home(struct lab_cluster *cluster, decree_node_id member)
 {
     const struct roster_member *listed;

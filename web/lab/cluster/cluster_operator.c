@@ -28,8 +28,9 @@ static const struct roster_member *operator_member_at(const struct sim_node *nod
     return NULL;
 }
 
-/* Returns the node to ask, or NULL: the leader, or else a running member. The target comes last,
- * because it may stop before it answers. */
+/* Returns the node that the operator asks for a change, or NULL if none runs. It prefers the
+ * leader, and then any other running member. The node that the change concerns (`target`) is the
+ * last choice, because it may stop before it answers. */
 static struct sim_node *operator_contact(struct sim_cluster *simulated, unsigned target)
 {
     unsigned leader = sim_cluster_top_leader(simulated), best_rank = 0;
@@ -104,8 +105,9 @@ const char *cluster_change(struct lab_cluster *cluster, struct sim_node *node,
     return NULL;
 }
 
-/* Empties a node's disk, or returns the reason for a refusal. Paxos is unsafe if an acceptor
- * forgets unnoticed, so the lab allows only the wipes that the simulator allows. */
+/* Empties a node's disk. Returns NULL, or the reason for a refusal. The lab allows only the
+ * wipes that the simulator allows, because Paxos is unsafe if an acceptor loses its state and
+ * nobody notices. */
 const char *cluster_wipe(struct lab_cluster *cluster, struct sim_node *node)
 {
     if (!operator_is_welcome(cluster))

@@ -71,8 +71,9 @@ static void records_keep(struct cluster_node *shown, const struct cluster_record
 
 /* ---- records ---- */
 
-/* Returns the lab's data about a node, and resets them after a crash or a start. A crash drops the
- * unsynced records, and a start restores all others. */
+/* Returns the lab's data about a node. If the node has crashed or started since the last call,
+ * it resets these data first. That is right because a crash drops the unsynced records, and a
+ * start reports all other records again. */
 static struct cluster_node *records_of(struct lab_cluster *cluster, const struct sim_node *node)
 {
     struct cluster_node *shown = &cluster->nodes[node->id];

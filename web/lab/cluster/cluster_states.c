@@ -129,8 +129,9 @@ static void states_down(const struct lab_cluster *cluster, const struct sim_node
     }
 }
 
-/* Updates the node's stamp, and returns false if it is unchanged, so that the node need not be
- * reported again. The core's number `turn` changes with each input. */
+/* Updates the node's stamp, a few numbers that change whenever its state may have changed. One
+ * of them is the core's `turn`, which grows with each input. Returns false if the stamp is the
+ * same as before, so that the node need not be reported again. */
 static bool states_renew_stamp(struct lab_cluster *cluster, const struct sim_node *node)
 {
     uint64_t *stamp = cluster->nodes[node->id].stamp;

@@ -2,8 +2,8 @@
 /* cluster_timers.c -- holds back the timers of the Paxos cores, and lets them expire at the
  * player's action "timeout".
  *
- * The lab changes times only, and the safety of Paxos depends on no time. Heartbeats and
- * announcements of decisions keep their timers.
+ * That is safe, because it changes only when things happen, and the safety of Paxos does not
+ * depend on timing. The timers for heartbeats and for announcing decisions are not held.
  */
 #include "ballot.h"
 #include "core.h"
@@ -58,8 +58,8 @@ static void timers_move(struct decree_paxos *paxos, enum timer timer, uint64_t a
         outbox_timer(&paxos->outbox, timer, at_ns);
 }
 
-/* Sets the timers that repeat messages to at_ns. That of catching up counts only after the first
- * request, which is no repetition. */
+/* Makes all timers that repeat messages expire at at_ns. The timer for catching up is moved only
+ * after the first request was sent, because that first request is no repetition. */
 static void timers_move_repetitions(struct decree_paxos *paxos, uint64_t at_ns)
 {
     timers_move(paxos, TIMER_PREPARE, at_ns);
@@ -132,9 +132,9 @@ static void timers_wait_for_player(const struct sim_node *node, struct decree_pa
     }
 }
 
-/* Returns true if this node must elect itself as the log's leader while the lab shows a register.
- * Wipes and changes of members need the log, and a player cannot wait for an election that is not
- * shown. */
+/* Returns true if this node must campaign for the log by itself, in a lab that shows only a
+ * register. Wipes and changes of members need a leader of the log, and the player cannot start
+ * an election that is not shown. */
 static bool timers_starts_unseen_log(const struct lab_cluster *cluster, const struct sim_node *node)
 {
     return cluster->setup->protocol == LAB_REGISTER && node->member.id == 1 && node->boot_ns == 0 &&

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 /* cluster_traffic.c -- filters out the packets that the player should not see.
  *
- * A calm cluster shows either the log or the registers, but a change of members needs both. Packets
- * of the protocol that is not shown arrive at once and unseen, unless their link is cut. Also, a
- * request is not repeated while the player holds it or its answer, just as a transport drops
- * repetitions on a slow link.
+ * A calm cluster (lab_cluster.h) shows either the log or the registers, but a change of members
+ * needs both. Packets of the protocol that is not shown arrive at once and unseen, unless their
+ * link is cut.
+ *
+ * While the player holds a request or its answer, repetitions of that request are dropped. A
+ * real transport does the same on a slow link.
  */
 #include <assert.h>
 #include <stdlib.h>
@@ -94,8 +96,9 @@ static void traffic_send_unseen(struct sim_cluster *simulated, unsigned from, un
              sim_cluster_node(simulated, to), bytes->size, packet);
 }
 
-/* Returns true if the player has asked for this repeated message: held timers expire only at the
- * action "timeout". The timers for catching up and for pulling registers are not held. */
+/* Returns true if the player has asked for this repeated message. With held timers that is so,
+ * because they expire only at the player's action "timeout". The exceptions are the messages for
+ * catching up and for pulling registers, whose timers are not held. */
 static bool traffic_is_wanted(const struct lab_cluster *cluster, const struct peer_message *message)
 {
     return cluster->setup->hold_timers &&

@@ -115,8 +115,8 @@ static void cluster_report_verdict(struct lab_cluster *cluster)
         lab_report_violation(cluster->lab, verdict->checker, verdict->text, verdict->at_ns);
 }
 
-/* Reports all changes in the cluster. The lab's checker reports before the simulator's checkers,
- * because it names both values of a conflict. */
+/* Reports all changes in the cluster. The lab's own checker reports before the simulator's
+ * checkers, because its report is better: it names both values of a conflict. */
 static void cluster_observe(void *context)
 {
     struct lab_cluster *cluster = context;
@@ -193,8 +193,8 @@ static void seeded_on_event(void *context, unsigned node, const char *text)
     lab_report_note(context, &(struct lab_note){.node = node, .step = "simulator", .text = text});
 }
 
-/* Returns true if the options need too much memory. They come from links, which must not exhaust a
- * browser. */
+/* Returns true if the options need too much memory. The options may come from a web link, and a
+ * link must not be able to exhaust the browser's memory. */
 static bool seeded_is_too_heavy(const struct sim_options *options)
 {
     return options->log_slots_max > SEEDED_ENTRIES_MAX || options->reads_max > SEEDED_ENTRIES_MAX ||

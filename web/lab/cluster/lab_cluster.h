@@ -13,10 +13,12 @@
  *     cluster_chosen.c     counts the votes on the disks, in the configuration of their instance
  *     cluster_names.c      members, ballots and values as the player sees them
  *
- * A calm cluster has only the player's requests and faults.
+ * A "calm" cluster has no simulated clients and no random faults. All its requests and faults come
+ * from the player.
  *
- * A value in the protocol is the number of the player's request, and the lab keeps its text. So it
- * fits into every run of the simulator, whose checkers judge it like any other value.
+ * The text that the player proposes stays in the lab. The protocol carries only the number of the
+ * player's request. Such a value fits into every run of the simulator, and the simulator's checkers
+ * judge it like any other value.
  */
 #ifndef DECREE_LAB_CLUSTER_H
 #define DECREE_LAB_CLUSTER_H
@@ -60,8 +62,8 @@ struct cluster_node {
     unsigned noted_phase;
     /* The latest version of the register that was seen as decided; UINT64_MAX: not checked yet. */
     uint64_t noted_version;
-    /* After the action "timeout", the node waits until this time for a quorum to begin its
-     * ballot. */
+    /* The action "timeout" has asked the node to begin a ballot. The node waits until this time
+     * for contact with a quorum, which it needs for that. */
     uint64_t campaign_until_ns;
     /* The number of the player's requests that are not submitted yet. */
     unsigned waiting;
@@ -75,8 +77,8 @@ struct cluster_chosen {
     decree_slot slot;          /* all slots up to this one are chosen */
     struct membership members; /* the members of the next slot */
     uint64_t epoch;
-    /* The ballot and the slot of the latest change of members. Lower ballots belong to earlier
-     * members, and so do the slots up to this one. */
+    /* The ballot and the slot of the latest change of members. Lower ballots, and the slots up
+     * to this one, belong to earlier configurations. */
     struct decree_ballot configured;
     decree_slot configured_slot;
     /* Counting has stopped, because a recovery gives up chosen values on purpose. */
@@ -90,8 +92,8 @@ struct lab_cluster {
     struct sim_run run;
     struct sim_trace trace;
     struct sim_wire wire; /* decodes packets for their description */
-    /* This takes the failures of the checkers that would stop a mutant before it does harm. They
-     * are ignored. */
+    /* Some of the simulator's checkers report to this verdict, which is ignored. They would
+     * otherwise stop a mutant before the player can see the harm that it does. */
     struct verdict unheard;
     bool is_seeded; /* this is a run of `decree sim` */
     bool shows_registers;

@@ -4,8 +4,9 @@
  *     actions, timers --> synod --> codec --> network.h --> codec --> synod of another node
  *                           \--> records --> disk ... sync --> the checker, and PERSISTED
  *
- * The disk is the one that decree/synod.h asks for: it stores the latest record. The shipped journal
- * would refuse the records of a mutant that breaks its promises, and would hide the damage.
+ * The disk just stores the latest record, which is all that decree/synod.h asks for. The shipped
+ * journal is not used. It would refuse the records of a mutant that breaks its promises, so the
+ * player would never see the harm that this mutant does.
  */
 #ifndef DECREE_LAB_SYNOD_CLUSTER_H
 #define DECREE_LAB_SYNOD_CLUSTER_H

@@ -5,8 +5,9 @@
 
 static void disk_begin_sync(struct synod_node *node);
 
-/* Completes a sync. The checker gets each synced record, not only the last one, because a synod
- * confirms a vote even if a later record has replaced it. */
+/* Completes a sync. The checker gets each synced record, not only the last one. A synod confirms
+ * its vote to the proposer even if a later record has replaced that vote, so the vote must be
+ * counted. */
 static void disk_on_synced(void *context, uint64_t sync_number, void *memory)
 {
     struct synod_node *node = context;

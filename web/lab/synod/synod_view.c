@@ -85,7 +85,8 @@ static void view_acceptor(const struct synod_node *node, struct lab_node_state *
     *vote = (struct lab_vote){
         .slot = SYNOD_SLOT, .ballot.exact = record.voted, .decided = record.decided};
     synod_value_text(record.value, vote->value);
-    /* A decision replaces the value of the record, but not the ballot of a vote that has lost. */
+    /* When the node learns the decision, its record gets the decided value, but keeps the ballot
+     * of its last vote. If that vote was for another value, do not show the ballot. */
     if (record.decided && strcmp(vote->value, node->disk.latest.vote.value) != 0)
         vote->ballot.exact = (struct decree_ballot){0};
     if (node->synod == NULL)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* lab_no_files.c -- takes the place of src/journal/fs.c. A browser has no files, and each node of the lab names a simulated
- * disk, so the journal never asks for its default. */
+/* lab_no_files.c -- takes the place of src/journal/fs.c, because a browser has no files. The
+ * journal never asks for its default file system here, since each node of the lab is given a
+ * simulated disk. */
 #include <stdlib.h>
 
 #include "fs.h"
