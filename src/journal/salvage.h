@@ -26,8 +26,8 @@
 int salvage_set_aside(struct disk_journal *journal, struct store_error *ret_error);
 
 /* Works like salvage_set_aside(), but sets all checkpoints aside too. It is for a directory
- * whose files are intact but hold a wrong state. First record in the file "members" that this
- * step is needed. Then call it right after disk_journal_open(), and repeat the call until it has
+ * whose files are intact but hold a wrong state. Before the call, note in the file "members"
+ * that this step is needed. Call it right after disk_journal_open(), and repeat the call until it has
  * succeeded. */
 int salvage_set_all_aside(struct disk_journal *journal, struct store_error *ret_error);
 

@@ -55,8 +55,8 @@
  * OVERTAKEN. A set of a given version may jump ahead after this node got its held ballot, but before
  * an append is requested. The held ballot can then no longer choose the append's value. But a later
  * ballot could complete that value, and the append would seem to succeed below the latest version.
- * A member's set that jumps mostly prevents this (set_version.c). A proposer outside the cluster
- * does not.
+ * If a member runs that set, it mostly prevents this (JUMPS in set_version.c). A proposer outside
+ * the cluster does not.
  *
  * So if an append's value is chosen in another ballot than the held one, the append waits for the
  * next promise. That promise reports the highest version that a client has given explicitly. If

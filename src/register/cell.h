@@ -55,8 +55,8 @@ struct cell {
     /* The versions below this one are compacted once `chosen` has reached it. 0 means none. */
     uint64_t first_wanted;
     uint64_t latest; /* the highest version with a vote, not counting blanks (mark.h), or 0 */
-    /* An upper bound for the versions whose vote came from a set with an explicit version
-     * (MARK_NAMED in mark.h). */
+    /* No version above this one has ever had a vote from a set with an explicit version; see
+     * mark_is_named() in mark.h. */
     uint64_t named;
     uint64_t chosen; /* the highest version known to be chosen; 0: none */
     /* an array of `room` entries, of which [start, start + count) are in use */

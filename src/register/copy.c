@@ -18,21 +18,21 @@
  * both facts for both sets.
  *
  * A round from the era before the move has only a quorum of the old voters. Each copy reads from
- * max(q1, q2) old voters, where q1 and q2 are the sizes of the two quorums. So one of its sources is
- * in that round's quorum. Before a source begins its stream, it durably raises its fence: it stops
- * answering requests from earlier eras. So the source has answered the round before the stream
- * began, and the stream has that promise or vote, even if the round ends much later.
+ * enough old voters to form both a prepare quorum and a vote quorum. So one of its sources is in
+ * that round's quorum. Before a source begins its stream, it durably raises its fence: it stops
+ * answering members' requests from earlier eras. So the source has answered the round before the
+ * stream began, and the stream has that promise or vote, even if the round ends much later.
  *
- * The move settles when max(q1, q2) new voters have a durable copy, so each new quorum contains one
- * of them. That voter has adopted or resolved each value that was chosen before, which gives (V).
+ * The move settles when the new voters with a durable copy form both a prepare quorum and a vote
+ * quorum. So each new quorum contains one of them. That voter has adopted or resolved each value that was chosen before, which gives (V).
  * It has adopted each promise, and then resolved its own votes, which may be in lower ballots. That
  * gives (P). So a ballot that a proposer holds stays valid. But a voter may have answered a round
  * before it had its copy, so all rounds begin again when the move settles.
  *
  * A decision of this node's own proposer has no record. (V) needs none, because the node's durable
  * vote is in the ballot that chose the value, or in a higher one. A compaction due to keep_versions
- * does get a record. The copy skips the dropped versions, so they must not come back empty after a
- * restart.
+ * normally has no record either, but the copy appends one. It skips the dropped versions, so they
+ * must not come back empty after a restart.
  *
  * REPAIR. A node in doubt may have forgotten answers that it gave, so it answers only the requests
  * of a repair. First every other member begins its rounds again, and confirms that by sending page 0.

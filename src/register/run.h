@@ -24,10 +24,12 @@
  *
  *     (R) If a value that follows is chosen at v in b, then v - 1 is chosen in b or a lower ballot.
  *
- * Proof: either a member of the vote quorum knows that v - 1 is chosen, or all of them have voted at
- * v - 1 in b. And if a version is chosen in b or a lower ballot, any proposal for it in b has the
- * chosen value. So when the last version of a run is chosen by votes in the run's ballot, all the
- * run's values are chosen.
+ * Proof: either a member of the vote quorum knows that v - 1 is chosen in b or a lower ballot, or
+ * all of them have voted at v - 1 in b.
+ *
+ * If a version is chosen in b or a lower ballot, any proposal for it in b has the chosen value. So
+ * when the last version of a run is chosen by votes in the run's ballot, all the run's values are
+ * chosen.
  *
  * COMPLETION. A prepare in ballot c may find a vote that follows, without knowing whether it is
  * chosen. The proposer then asks for promises for each version from the base to that vote, and keeps

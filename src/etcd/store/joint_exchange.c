@@ -15,7 +15,7 @@
 enum joint_hint { JOINT_STATE = 0, JOINT_PART = 1 };
 
 struct joint_stream {
-    /* The handles that the store and the other machine have for this stream. `other` is NULL if
+    /* The handles that the store and the other state machine have for this stream. `other` is NULL if
      * only a part of the store is sent. It also becomes NULL once the other machine is saved. */
     void *store, *other;
     /* The sender's buffer. It holds a portion of the other machine's state with its size, and

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* sharing.c -- moves data between the groups and the shared journal and transport. sharing.h calls this work the centre. */
+/* sharing.c -- moves data between the groups and the shared journal and transport. */
 #include "sharing.h"
 
 #include "group.h"

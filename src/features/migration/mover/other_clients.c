@@ -40,7 +40,7 @@ static struct watched_member *watched(struct other_clients *clients, uint64_t id
 }
 
 /* Reads the metrics of a member of etcd. If they show new calls by other clients, it reads them
- * again to rule out a false alarm. That count is the difference of two counters, which do not
+ * again to rule out a false alarm. The number of such calls is the difference of two counters, which do not
  * rise at the same instant. So one of decree's own calls can appear in it for a moment, whereas
  * a real call stays. */
 static bool read_page(struct mover *mover, size_t url, struct metrics_page *ret_page)

@@ -266,7 +266,7 @@ struct op {
 struct revision_txn {
     const struct kv_change *changes;
     size_t count;
-    /* This is a change of the previous revision, or NULL if none is needed or known. */
+    /* This is one of the changes that the previous revision made, or NULL if none is needed or known. */
     const struct kv_change *before;
     uint64_t skipped;
     Etcdserverpb__TxnRequest txn;

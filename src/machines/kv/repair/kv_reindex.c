@@ -60,8 +60,8 @@ void kv_reindex_release(struct kv *kv)
 
 /* ---- sorting ---- */
 
-/* Adds a slab's records to the merge. Returns false if the table has become damaged since the start
- * checked it. */
+/* Adds a slab's records to the merge. Returns false if the slab's table, which was sound when the store
+ * was loaded, has become damaged. */
 static bool add_slab(struct kv *kv, uint32_t number)
 {
     const struct slab *slab = &kv->store.slabs[number];
