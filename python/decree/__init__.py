@@ -48,6 +48,6 @@ __all__ = [
     "VersionError",
 ]
 
-# Tracebacks then show decree.Error and the like, which are the names by which programs catch the exceptions.
+# Give the exceptions the package as their module. Tracebacks then show the names that programs catch, such as decree.Error.
 for _kind in (Error, EndedError, *Error.__subclasses__()):
     _kind.__module__ = __name__

@@ -30,7 +30,8 @@ class Callbacks:
         self._threads: set[int] = set()
 
     def mark_thread(self) -> None:
-        """Forbids blocking on this thread until release(): finalizers can run there just before or after a callback."""
+        """Marks this thread as one that runs callbacks, which forbids blocking calls on it. The mark stays until release(),
+        because finalizers can run on the thread just before or after a callback."""
         thread = threading.get_native_id()
         self._threads.add(thread)
         callback_threads.add(thread)
@@ -50,7 +51,9 @@ class Callbacks:
                 self.fail(error)
                 return on_error
             finally:
-                if self._pid != os.getpid():  # The callback has forked. Its child must not run the node a second time.
+                # The callback has forked, and this is the child. It exits, because returning to C would run the node a second
+                # time.
+                if self._pid != os.getpid():
                     os._exit(1)
 
         pointer = prototype(guarded)

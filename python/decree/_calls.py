@@ -101,7 +101,8 @@ class Wire:
 
     def _write(self) -> None:
         while (frame := self._outbox.get()) is not None:
-            with contextlib.suppress(OSError):  # The reading thread also notices that the connection has ended.
+            # A failed write needs no handling here, because the reading thread also notices the end of the connection.
+            with contextlib.suppress(OSError):
                 self.end.sendall(frame, NO_SIGNAL)
         close_private(self.end)
 
@@ -146,7 +147,8 @@ class Parent:
 
     def request(self, is_read: bool, call: bytes, convert: Callable[[bytes], T],
                 deadline: Deadline = Deadline(None)) -> Request[T]:
-        """Makes the request for a call. It encodes the call's result at once, before the next command can change that."""
+        """Makes the request for a call. The request encodes the call's result at once, before the next command can change the
+        result."""
         def conclude(result: Any, error: Exception | None) -> T:
             if error is not None:
                 raise RuntimeError("the method raised StopIteration") if isinstance(error, StopIteration) else error
@@ -251,7 +253,7 @@ class Caller:
         self.node, self.codec = node, node.machine.codec
         self._parent = Parent(node)
         self.upgrader = self._parent.upgrader
-        self._children: dict[int, Child] = {}  # The key is the process id, here and in _locks.
+        self._children: dict[int, Child] = {}  # The keys of this dict and of _locks are process ids.
         self._locks: dict[int, Any] = {}
 
     def _child(self) -> Child | None:

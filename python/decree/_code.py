@@ -91,7 +91,7 @@ def settings_of(context: decimal.Context) -> tuple[Any, ...]:
 
 
 class Survey:
-    """Turns all that a class can reach into nested lists of plain values."""
+    """Describes a class, and all code and constants that it can reach, as nested lists of plain values."""
 
     def __init__(self, classes: Iterable[type]) -> None:
         self._packages = {kind.__module__.partition(".")[0] for kind in classes} - {"decree", *sys.stdlib_module_names}
@@ -105,7 +105,8 @@ class Survey:
     def run(self, classes: Iterable[type]) -> list[Any]:
         """Returns a description of these classes and of all that they reach.
 
-        A class that an earlier one reaches adds nothing. So it makes no difference whether the option `types` lists it.
+        A class that was already reached from an earlier one adds nothing, so listing it in the option `types` does not change
+        the fingerprint.
         """
         found = []
         for kind in classes:
@@ -156,8 +157,8 @@ class Survey:
                   and step.opname != "LOAD_CONST" and (after.opname not in ATTRIBUTE_LOADS or after.argval == "__dict__")}
         self._needs_subclasses = self._needs_subclasses or "__subclasses__" in attributes
         if {"globals", "eval"} & set(names):
-            # This function can reach any global, so all constants, classes and functions of its module count. Other variables,
-            # such as the member's name, may differ at each start.
+            # This function can reach any global, so all constants, classes and functions of its module count. Other global
+            # variables do not count, because they may differ at each start, as the member's name does.
             names = sorted({*names, *(name for name, value in function.__globals__.items()
                                       if name.isupper() or isinstance(value, (type, FunctionType)))})
         reached = {name: function.__globals__[name] for name in names if name in function.__globals__ and not is_special(name)}
@@ -212,7 +213,7 @@ class Survey:
         return kind.__name__, self._value(kind.__bases__, 0), [(name, self._value(entries[name], 0)) for name in sorted(entries)]
 
     def _wrapped(self, value: Any, depth: int) -> Any:
-        """Returns what a decorator, property or partial function passes its calls to."""
+        """Describes the functions that a decorator, a property or a partial function wraps."""
         if isinstance(value, functools.singledispatchmethod):
             value = value.dispatcher
         if type(value) is FunctionType:
@@ -298,7 +299,7 @@ def constants_in(named: Iterable[tuple[str, Any]], kinds: set[type]) -> dict[str
         for path, each in [(name, value), *((f"{name}[{sort_key(key)}]", item) for key, item in items if type(item) in kinds)]:
             if type(each) in kinds:
                 found.setdefault(path, {})[id(each)] = each
-    # Names without [...] come last. So if an object has several names, the saved state uses such a plain one.
+    # Sort plain names after those with [...]. The last name of an object wins, so the saved state prefers a plain one.
     return {path: each for path in sorted(found, key=lambda path: ("[" not in path, path)) if len(found[path]) == 1
             for each in found[path].values()}
 

@@ -86,7 +86,7 @@ def to_text(name: str, value: str) -> bytes:
 
 
 def to_path(name: str, value: Path) -> bytes:
-    """Returns an absolute path, because the node opens files long after the program may have changed its directory."""
+    """Returns an absolute path. The node opens files later too, when the program may have changed its working directory."""
     if not isinstance(value, (str, bytes, os.PathLike)):
         raise wrong_type(name, "a path", value)
     path = without_nul(name, os.fsencode(value))
@@ -109,7 +109,8 @@ def to_list(name: str, value: str | Iterable[str]) -> bytes:
 
 
 def to_cluster(name: str, value: Cluster) -> bytes:
-    if isinstance(value, (set, frozenset)):  # A set's order differs between processes, and the order gives the members their ids.
+    # Refuse a set: its order differs between processes, and the members get their ids from the order.
+    if isinstance(value, (set, frozenset)):
         raise wrong_type(name, "ordered, as a list or dict is", value)
     if isinstance(value, Mapping):
         for address in value.values():

@@ -3,9 +3,10 @@
 
 Such a member would stop at a value in a form of _exact.py, or at an announcement of _upgrades.py.
 
-The node of a Replicated tells its peers that it can run version 2 of the machine, while a node of 0.3.0 has only version 1. The
-cluster never switches to version 2, so a member can go back to 0.3.0 as long as no such form was used. If the cluster has had a
-member of 0.3.0, a silent member is assumed to be one, until this member hears all others with version 2 at the same time.
+The node of a Replicated tells its peers that it can run version 2 of the machine, while a node of 0.3.0 has only version 1.
+The cluster never switches to version 2, so a member can go back to 0.3.0 as long as no such form was used. If the cluster has
+had a member of 0.3.0, any silent member is assumed to run 0.3.0. That assumption ends once all peers report version 2 at the
+same time.
 """
 import contextlib
 import datetime
@@ -21,7 +22,8 @@ from ._values import TEXTS, Codec, dump
 
 VERSIONS = range(1, 3)
 EXACT_NAME = b"class:decree."
-# This matches only a form of _exact.py, and no text of the user: inside a JSON string, the quote would have a backslash.
+# These bytes occur only where a form of _exact.py begins. A user's string cannot contain them, because JSON escapes its
+# quotes.
 EXACT_FORM = b'["' + EXACT_NAME
 
 

@@ -39,10 +39,11 @@ class Hub:
         self._is_closed = False
         self._cluster: object = None
         self._is_durable: dict[object, bool] = {}  # for each member that has run: whether it had a data directory
-        # The sessions that are open, and those that have failed, because close() may have to raise their exception.
+        # The open sessions. Failed ones stay here too, because close() may have to raise their exception.
         self._sessions: set[Session] = set()
         check(library().decree_hub_new(ctypes.byref(self._handle)))
-        # Each node's cleanups refer to this object, so the C hub is freed only after all its nodes have closed.
+        # This frees the C hub when the Hub is collected. Each open node refers to the Hub, so that happens only after all
+        # have closed.
         weakref.finalize(self, free_hub, self._handle, self._pid).atexit = False
 
     def _attach(self, session: Session, options: _abi.decree_node_options) -> None:

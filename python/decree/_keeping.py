@@ -13,7 +13,8 @@ from ._upgrades import Upgrades
 from ._waiting import Deadline
 from ._witness import DIGEST_VERSION, REST_FACTOR
 
-# This limits the digests that are computed even during a pause: on average, they hash this many bytes for each command.
+# Between digests a member pauses, but at some slots it computes one anyway (see compare_contents). On average, these forced
+# digests hash this many bytes for each command.
 BYTES_PER_SLOT = 64
 DRAIN_SECONDS = 1.0
 SAVE_MS = 10_000
@@ -23,7 +24,8 @@ def compare_contents(node: Node[Upgrades]) -> None:
     """Makes the node compare a digest of its state with those of its peers.
 
     To save time, a member pauses after each digest. Members that pause at different times might never hash the same state. So
-    none of them skips a slot that is a multiple of a large power of two, which grows with the state.
+    at each slot that is a multiple of a large power of two, all members compute a digest, even during a pause. The larger the
+    state is, the larger is that power.
     """
     adapter, changes, size, rests_until = node._adapter, -1, 0, 0.0
     known: bytes | None = None
@@ -46,7 +48,7 @@ def compare_contents(node: Node[Upgrades]) -> None:
 
 
 def save_before_close(node: Node[Upgrades]) -> None:
-    """Makes the node save its state before it closes. The next start then replays no call, so it may have another class."""
+    """Makes the node save its state before it closes. The next start then replays no call, so the class may change in between."""
     def save() -> None:
         deadline = Deadline(DRAIN_SECONDS)
         while session.has_requests and deadline.left() > 0:
@@ -58,7 +60,8 @@ def save_before_close(node: Node[Upgrades]) -> None:
                 session.logger.warning("the state was not saved, so the next start may need the same class: %s", error)
 
     def note_end(error: EndedError) -> None:
-        """Records that the state has diverged. A replay might give the same wrong state, so the next start must ask a peer."""
+        """If the node has ended because its state diverged, notes that on disk. The next start must then get the state from a
+        peer, because a replay might give the same wrong state."""
         if error.fate == Fate.DIVERGED:
             machine.witness.note_wrong()
 

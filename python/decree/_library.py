@@ -31,8 +31,8 @@ WORDING = {
 
 def library_folders() -> list[str]:
     """Returns the folders in which to look for the library before asking the dynamic linker."""
-    folders = [PACKAGE]  # pip puts the library there when it installs the whole repository.
-    record = os.path.join(PACKAGE, "libdir.txt")  # Meson writes the relative path of the library's folder there.
+    folders = [PACKAGE]  # pip puts the library into the package's folder when it installs the whole repository.
+    record = os.path.join(PACKAGE, "libdir.txt")  # Meson writes the relative path of the library's folder into this file.
     if os.path.exists(record):
         with open(record, "rb") as file:
             folders.append(os.path.normpath(os.path.join(PACKAGE, os.fsdecode(file.read().rstrip(b"\n")))))
@@ -64,7 +64,8 @@ def decode(text: bytes) -> str:
     """Returns a sentence of the library with the names that Python programs use."""
     decoded = text.decode(errors="backslashreplace")
     for in_c, in_python in WORDING.items():
-        decoded = re.sub(rf"(?<![\w/.-]){re.escape(in_c)}(?![\w/-])", in_python, decoded)  # A name inside a path stays.
+        # Replace the name, except where it is a part of a path.
+        decoded = re.sub(rf"(?<![\w/.-]){re.escape(in_c)}(?![\w/-])", in_python, decoded)
     return decoded
 
 
@@ -83,4 +84,5 @@ def call_explained(function: Any, *arguments: object) -> None:
     try:
         check(function(*arguments, ctypes.byref(text)), text.value)
     finally:
-        ctypes.CDLL(None).free(text)  # This uses the global symbol free, because a preloaded allocator replaces that one.
+        # Look up free() among the process's global symbols, not in libc, so that a preloaded allocator's free() is used.
+        ctypes.CDLL(None).free(text)

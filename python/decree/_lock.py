@@ -40,7 +40,8 @@ class Held:
         while True:
             with contextlib.suppress(TimedOutError):
                 self._released.wait(Deadline(self._lock.ttl / RENEWALS_PER_TTL))
-            if self._released.is_set or self._pid != os.getpid():  # A green thread survives a fork.
+            # Check the pid too: a green thread continues in a forked child, which must not renew the lock.
+            if self._released.is_set or self._pid != os.getpid():
                 return
             sent_at = time.monotonic()
             try:
@@ -49,7 +50,7 @@ class Held:
                 self._valid_until = sent_at + self._lock.ttl
             except (ClosedError, MachineError):
                 return
-            except Error:  # The lock stays this holder's unless another one takes it over.
+            except Error:  # Try again later. A failed renewal loses the lock only if another holder takes it over.
                 continue
 
     @property
@@ -139,7 +140,7 @@ class Lock:
 
     async def acquire_async(self) -> Held:
         """Waits for the lock in asyncio. Limit the wait with asyncio.timeout()."""
-        import asyncio  # Its import takes longer than that of this whole package.
+        import asyncio  # asyncio is imported only here, because its import takes longer than that of this whole package.
 
         owner = os.urandom(16).hex()
         while True:

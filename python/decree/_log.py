@@ -55,7 +55,7 @@ def finish_with_index(code: int, index: int) -> int:
 class Followers:
     """Wakes the threads and tasks in follow() when their next item exists, or when the log closes.
 
-    The session's keeper thread (_session.py) waits in C for all of them.
+    Only the session's keeper thread (_session.py) waits in the C library, on behalf of all of them.
     """
 
     def __init__(self, session: Session) -> None:

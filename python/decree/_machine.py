@@ -21,13 +21,17 @@ T = TypeVar("T")
 
 FAILED = InvalidError.code  # A failed callback returns this. It is not CORRUPT, because the data directory needs no repair.
 
-# The machines that no further node may use, by id(). The value is the Adapter while a node uses the machine. If that node has
-# changed it, the value then becomes a weak reference, which removes the entry when the machine is freed.
+# The machines that are or were in use, by id(), so that no second node takes them. While a node uses a machine, the value is
+# its Adapter. If the node has changed the machine, the entry stays after the close. Its value is then a weak reference, which
+# removes the entry when the machine is freed.
 claims: dict[int, object] = {}
 
 
 class NotSaved(Exception):
-    """Raised by the save or digest of the package's own machines: the state is sound, and the node tries again later."""
+    """The state cannot be saved or hashed now, but is sound, so the node continues and tries again later.
+
+    Only the code behind Replicated raises this. Any other exception from a machine's save() stops the node.
+    """
 
 
 class Machine(Protocol[R_co]):
@@ -89,8 +93,9 @@ class Adapter:
 
     @contextlib.contextmanager
     def claim(self) -> Iterator[None]:
-        """Reserves the machine for this node. It refuses one that another node has used, which would apply commands twice."""
-        # A Replicated wraps the user's object in a new machine each time, so it is that object which must be reserved.
+        """Reserves the machine for this node. A machine that another node has used is refused: it would apply commands twice."""
+        # For a Replicated, reserve the user's object instead of the machine, because each Replicated makes a new machine
+        # around it.
         owner = getattr(self.machine, "decree_target", self.machine)
         if claims.setdefault(id(owner), self) is not self:
             raise MisuseError("another node has used this machine; a node needs a new one, to which it applies all commands")
@@ -98,7 +103,7 @@ class Adapter:
         key, forget = id(owner), claims.pop
         del claims[key]
         if self._is_changed:
-            with contextlib.suppress(TypeError):  # A class with __slots__ may have no weak references.
+            with contextlib.suppress(TypeError):  # An object with __slots__ may not allow weak references.
                 claims[key] = weakref.ref(owner, lambda _: forget(key, None))
 
     # ---- commands ----
@@ -134,7 +139,8 @@ class Adapter:
                 self._after_apply(slot, ctypes.string_at(command, size))
 
     def finish_proposal(self, code: int, _slot: int, _result: int) -> Any:
-        """Returns the result of the last apply, or raises its Rejected. C completes a proposal directly after its apply."""
+        """Returns the result of the last apply, or raises its Rejected. That is the proposal's own result, because the C
+        library completes a proposal directly after it has applied it."""
         check(code)
         try:
             if self._rejection is not None:
@@ -148,7 +154,8 @@ class Adapter:
             check(code)
             try:
                 return query(self.machine)
-            except StopIteration as error:  # A future of asyncio refuses it, and would never complete.
+            # A future of asyncio refuses StopIteration as its exception, and would never complete.
+            except StopIteration as error:
                 raise RuntimeError("the query raised StopIteration") from error
 
         if not callable(query) or inspect.iscoroutinefunction(query):

@@ -228,7 +228,8 @@ class Objects:
 
     def _run(self, target: str, name: str, arguments: tuple[Any, ...], keywords: dict[str, Any]) -> Any:
         result = self.methods[target][name](*arguments, **keywords)
-        return list(result) if name == "__iter__" else result  # An iterator would see later commands.
+        # Copy an iterator into a list, because it would otherwise show the effects of later commands.
+        return list(result) if name == "__iter__" else result
 
     def apply(self, call: bytes) -> tuple[Any, Exception | None]:
         """Runs a call, and returns its result and its exception.
@@ -246,8 +247,8 @@ class Objects:
         except (MemoryError, Unknown):
             raise
         except Exception as error:
-            # The caller has checked the arguments against its own version of the method. If they do not fit this one, bind()
-            # raises.
+            # A TypeError may mean that the caller has another version of the method, with other parameters. In that case
+            # bind() raises, and the error does not become the call's result.
             if isinstance(error, TypeError):
                 inspect.signature(self.methods[target][name]).bind(*arguments, **keywords)
             return None, error
@@ -263,7 +264,9 @@ class Objects:
                                 "call it from a plain method")
             return value
         finally:
-            for each in absent:  # A read must not fill a cached_property at this member alone.
+            # Remove the values of cached_property that the read has stored. Otherwise this member's state would differ from
+            # the others.
+            for each in absent:
                 vars(self.target).pop(each, None)
 
     def _tables(self) -> bytes:

@@ -71,7 +71,8 @@ class Options:
 def tls_struct(tls: TLS) -> _abi.decree_tls_options:
     if not isinstance(tls, TLS):
         raise wrong_type("tls", "a decree.TLS", tls)
-    if tls.certs_dir is None and tls.cert_file is None:  # The C library would then run without TLS.
+    # Refuse a TLS without certificates, because the C library would take it to mean no TLS.
+    if tls.certs_dir is None and tls.cert_file is None:
         raise InvalidError("tls needs certs_dir, or cert_file, key_file and ca_file")
     struct = _abi.decree_tls_options(allow_plaintext=to_flag("allow_plaintext", tls.allow_plaintext))
     for name in ("certs_dir", "cert_file", "key_file", "ca_file", "crl_file"):
@@ -111,7 +112,7 @@ def fill_extras(options: Options, session: Session) -> None:
         if on_leader is not None:
             on_leader(leader or None, leader == library().decree_node_self(node))
 
-    on_leader = options.on_leader  # The callback must not keep the node alive.
+    on_leader = options.on_leader  # The callback refers only to on_leader, so that it does not keep the node alive.
     if on_leader is not None:
         check_function("on_leader", on_leader, 2)
         session.callbacks.attach(session.extras, "leader_changed", on_leader_changed)

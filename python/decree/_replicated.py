@@ -21,19 +21,21 @@ from ._values import Codec
 from ._waiting import Deadline, Future
 from ._witness import Witness
 
-# The timeout of the read with which a lone member checks its state at the start. That read takes long only if the disk is full.
+# A member that is alone in its cluster checks its state at the start, with a read that has this timeout. That read takes long
+# only if the disk is full.
 CHECK_SECONDS = 10
 UNCHECKED = ("this start has run %d old call(s) again, and could not check that they gave the same state as before. The class is "
              "the same, so this matters only if a method is not deterministic, or if a package or setting has changed")
 
 
 class Nothing:
-    """The object of a cluster that has only dicts and locks."""
+    """The empty object that a Replicated uses when it is given none. Its cluster has only dicts and locks."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Route:
-    """Encodes calls and sends them to the node, with the timeout and the guarding lock of one view of a Replicated."""
+    """Encodes calls and sends them to the node. A Route holds the timeout of these calls, and the lock that guards them if
+    any."""
 
     caller: Caller
     timeout: float | None
@@ -77,7 +79,8 @@ def forward(name: str) -> Callable[..., Any]:
 
 @functools.cache
 def container_class(base: type, names: tuple[str, ...]) -> type:
-    """Returns a subclass of `base` that forwards methods such as __len__. Python looks for those only in the class."""
+    """Returns a subclass of `base` that forwards methods such as __len__. A subclass is needed because Python looks such
+    methods up in the class, not in the object."""
     body: dict[str, Any] = {name: forward(name) for name in names}
     return type(base.__name__, (base,), body | {"__module__": base.__module__})
 

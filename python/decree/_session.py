@@ -36,7 +36,9 @@ from ._waiting import Deadline, Future, Latch, Outcome, check_may_block, check_p
 
 T = TypeVar("T")
 
-RETRY_SECONDS = 0.002  # The interval of polling while the node has no room for a request, or while a call delays its close.
+# The interval at which a thread tries again: while the node has no room for a request, or while running calls delay the
+# close.
+RETRY_SECONDS = 0.002
 UNANSWERED = "no quorum has answered, and the request may still take effect; check that most members run"
 COMPLETIONS = (_abi.decree_done, _abi.decree_register_done, _abi.decree_change_done, _abi.decree_log_done, _abi.decree_delivered,
                _abi.decree_machine_done)
@@ -55,7 +57,8 @@ class Request(Generic[T]):
 
 
 class Diverted(Exception):
-    """Request.finish raises this if the request continues elsewhere. Its argument is a function that takes over the waiter."""
+    """Request.finish raises this to hand the request to other code. The argument is a function that takes over the request's
+    waiter."""
 
 
 class Session:
@@ -127,7 +130,8 @@ class Session:
         error.errno = number.value or None
 
     def end(self, error: EndedError) -> None:
-        """Records that the node has ended by itself, and stops it. If the open is still running, that adds the errno later."""
+        """Records that the node has ended by itself, and stops it. If the node is still opening, the errno is added to the
+        error later."""
         with self._ending:
             if self.node.value:
                 self._add_errno(error)
@@ -182,17 +186,22 @@ class Session:
             check_may_block()
             self.stop()
             if real.get_ident() in self._calls.copy().values():
-                return  # This is a signal handler or finalizer, and the keeper waits for the call that it has interrupted.
+                # Do not wait: this is a signal handler or finalizer that has interrupted a call on this thread. The keeper
+                # thread waits for that call, so waiting here would deadlock.
+                return
             self.closed.wait()
         if self.failure is not None and not self._is_failure_raised:
             raise self.refusal()
 
     def _on_failure(self, error: BaseException) -> None:
         if self.is_stopping and isinstance(error, ClosedError):
-            return  # The close has cut a callback short. That is no fault, though the machine is not used or saved again.
+            # The callback failed only because the node is closing, so no failure is recorded. The machine is still not used
+            # or saved again.
+            return
         self.failure = error
         self.stop()
-        # The failure may have come from a logging handler, which would fail again here. Later calls raise the failure anyway.
+        # Ignore an error in logging: the failure may have come from a logging handler, which would now fail again. Later
+        # calls raise the failure anyway.
         with contextlib.suppress(BaseException):
             self.logger.error("the node stops, because its machine or a callback has raised an exception", exc_info=error)
 
@@ -290,7 +299,8 @@ class Session:
 
 
 def check_expiry(code: int, deadline: Deadline) -> None:
-    """Raises TimedOutError if the library returned LOST after the deadline. It reports its own timeouts with that code."""
+    """Raises TimedOutError if the library returned LOST after the deadline. The library has no separate code for its own
+    timeouts."""
     if code == LostError.code:
         deadline.check(UNANSWERED)
 
@@ -299,20 +309,22 @@ def close_all() -> None:
     """Closes all nodes when the program exits, because a callback into an interpreter that has ended would crash."""
     try:
         exiting.set()
-        # A fork by C code runs no hook of Python, so `sessions` may still have those of the parent.
+        # Close only this process's sessions. After a fork by C code, which runs no hook of Python, `sessions` still has the
+        # parent's.
         remaining = [session for session in sessions.copy() if session.pid == os.getpid()]
         for session in remaining:
             session.stop()
         for session in remaining:
             session.closed.wait()
-    except BaseException:  # A signal has ended the wait for a callback. The journal is made to survive a sudden end.
+    # A signal has interrupted the wait for a callback. Exiting at once is safe, because the journal survives a crash.
+    except BaseException:
         os._exit(128 + signal.SIGINT)
 
 
 class LastHandler:
-    """Closes all nodes after every other atexit handler has run, whenever that was registered.
+    """Closes all nodes after every other atexit handler has run, whatever the order of their registration.
 
-    atexit frees its handlers only when it has run all of them, so __del__ does the work.
+    The work is done in __del__, because atexit frees its handlers only when it has run all of them.
     """
 
     has_run = False

@@ -84,7 +84,8 @@ class Simulation:
 class SizedAdapter(Adapter):
     """Writes the size before a saved state, and refuses to load a state of another size.
 
-    The simulator also offers truncated states. In a real node, checksums keep those from the user's load.
+    This is needed because the simulator also tries to load truncated states. In a real node, checksums stop such a state
+    before it reaches the user's load().
     """
 
     def save(self) -> bytes:
@@ -200,7 +201,8 @@ class Simulator:
 
 class SimulatedObjects(Objects):
     context: decimal.Context
-    # All machines share this. It has the key True if a call has returned, and under False the last exception of a call.
+    # All machines share this dict. The key True exists once any call has returned. The key False has the last exception of a
+    # call.
     outcomes: dict[bool, Exception | None]
 
     def apply(self, call: bytes) -> tuple[Any, Exception | None]:
@@ -210,7 +212,8 @@ class SimulatedObjects(Objects):
         return self.codec.decode(self.codec.encode(result)), error
 
     def save(self) -> bytes:
-        """Fails the test if the state cannot be saved. A real member would continue, with a growing journal."""
+        """Saves the state, and fails the test if that is impossible. A real member would continue instead, with a growing
+        journal."""
         try:
             return super().save()
         except NotSaved as error:
@@ -220,7 +223,7 @@ class SimulatedObjects(Objects):
 def is_for_replicated(make: Callable[[], object]) -> bool:
     try:
         return not hasattr(make if hasattr(make, "apply") else make(), "apply")
-    except Exception:  # The simulation calls it again, and reports the exception.
+    except Exception:  # Ignore the exception here. The simulation makes the same call again, and reports it then.
         return False
 
 

@@ -28,7 +28,8 @@ JOBS_MAX = 4096
 STEP_HEAD_BYTES = 256  # The most bytes that a step's command has before its data.
 LOOK_SECONDS = 1.0  # During an upgrade, each member checks at this interval whether another one was removed or upgraded.
 RESUME_SECONDS = 10.0  # If the peers could not save their state for this member, it asks them again after this time.
-# When another member's step has lost a race, this member waits for its retry: for two of its own rounds, plus this time.
+# If another member's step has lost a race, this member waits so that the other can retry. The wait is at most twice the
+# duration of this member's round, plus this time.
 COURTESY_SECONDS = 0.1
 REMEDY = ("Start the earlier program once more, and stop it cleanly when this member has the state; nothing is lost. "
           "If it logs that the state cannot be saved, first add the class that it names to its types, and change nothing else. "
@@ -73,7 +74,8 @@ class Upgrader:
         self._piece_bytes = max(1, min(command_bytes_max, 1 << 20) - STEP_HEAD_BYTES)
         self._bell: Any = _queue.SimpleQueue()
         self._arrived: collections.deque[Job] = collections.deque()
-        self._jobs: list[Job] = []  # Only the upgrader's thread uses this list, and the reads for which that thread waits.
+        # This list needs no lock. It is used only by the upgrader's thread, and by reads during which that thread waits.
+        self._jobs: list[Job] = []
         self._is_closed = self._has_warned = self._runs_singly = False
         self._warnings: set[str] = set()  # the warnings about members of release 0.3.0 that were logged already
         self._resumes, self._announces_at = self._machine.resumes, 0.0
@@ -139,7 +141,7 @@ class Upgrader:
                                                   f'cluster. If both do the same, you can pass code="{code}" to Replicated')
 
     def obstacle(self) -> str | None:
-        """Returns the reason why calls wait, if that is this member's version of the class; otherwise None."""
+        """Returns a text if calls have to wait because of this member's version of the class. Otherwise returns None."""
         if (awaited := self._awaited_upgrade()) is not None:
             return awaited
         if not self._machine.lacks_state:
@@ -254,7 +256,7 @@ class Upgrader:
             waiter.set_result(result) if error is None else waiter.set_exception(error)
 
     def _give_way(self, lost_steps: int, round_seconds: float) -> None:
-        """Waits for another member to retry, if its step has lost a race. Otherwise the leader's steps would always win."""
+        """If another member's step has just lost a race, waits until it has retried. Otherwise the leader would always win."""
         revision, deadline = self._machine.progress.revision, Deadline(2 * round_seconds + COURTESY_SECONDS)
         while self._machine.lost_steps != lost_steps and self._machine.progress.revision == revision and deadline.left() > 0:
             self._sleep(deadline.left())
@@ -290,7 +292,7 @@ class Upgrader:
             return Plan(dataclasses.replace(step, verb="resume"))
 
     def check_alone(self, machine: Upgrades) -> None:
-        """Raises VersionError if the only member of a cluster cannot go on."""
+        """For a cluster of one member: raises VersionError if the member lacks its state, or cannot load it."""
         if machine.lacks_state:
             raise VersionError(self.obstacle())
         machine.open_image()
@@ -329,7 +331,8 @@ class Upgrader:
         try:
             before, after = self._machine.image or b"", self._machine.draft([job.call for job in jobs], finish)
         except Exception as error:
-            self._runs_singly = len(jobs) > 1  # Running the calls one at a time finds the one that fails.
+            # If several calls ran together, run them again one at a time, to find the one that fails.
+            self._runs_singly = len(jobs) > 1
             reason = "its state cannot be saved" if isinstance(error, NotSaved) else str(error)
             refusal = VersionError(f"the call has changed nothing, because the members have different code and {reason}")
             if not jobs:

@@ -9,8 +9,9 @@ The replicated state names the code in force, by the fingerprint of _code.py, an
     SHARED   The log has changes to the bytes of the state, which members with any code can follow. A call runs only at the
              member that takes it. When all members have announced the same code, one of them puts that in force.
 
-A member also lacks the state if its replay has not reached what _witness.py has noted. And since release 0.3.0 ignores the
-program's decimal context, a member that has one of its own announces its code once, as soon as no such member is left.
+A member also lacks the state if its replay does not reach the digest that _witness.py has noted. A member with a decimal
+context of its own announces its code once, even if that is unchanged, because release 0.3.0 ignores the context. It does so
+as soon as no member of that release is left.
 
 Each step raises the revision, and a change counts only if it was made from the present revision. So of two members that run
 calls at the same time, one has to run its calls again. _upgrader.py proposes the steps.
@@ -112,23 +113,24 @@ class Upgrades:
         self.objects, self.code, self.witness, self._logger = objects, program.code, witness, logger
         self._program = program
         self._has_own_context = settings_of(program.context) != settings_of(decimal.Context())
-        self.has_strayed = False  # This member lacks the state because its replay gave another state than its last run had.
+        # True if this member lacks the state because its replay did not reproduce the state of its last run.
+        self.has_strayed = False
         self.target = self.decree_target = objects.target  # Adapter.claim() reserves this object for one node.
         self.codec, self.methods = objects.codec, objects.methods
         self.progress = Progress()
         self.earlier = EarlierMembers()
         self.image: bytes | None = None  # the state as bytes; None: only the objects have it, or this member lacks it
         self.lacks_state = False
-        self.is_new = True  # There was no call, and no state was loaded.
+        self.is_new = True  # true until a call has run or a state was loaded
         self.calls = 0  # the number of calls that this member has run since self.image was last set
         self.unchecked_calls = 0  # the number of applied calls that were not checked against the last run's note (_witness.py)
         self._has_run_call = False  # The last command was a call, and this member has run it.
-        # These count, since this start, the steps of other members that came too late to take effect, and all resume steps.
+        # Two counters since this start: the steps of other members that came too late to take effect, and the resume steps.
         self.lost_steps = self.resumes = 0
         self.changes = 0  # counts all commands and loads
         self.member = 0
         self.on_step: Callable[[], None] = lambda: None
-        self._loaded: bytes | None = objects.save()  # the saved state that self.objects equals now; None if unknown
+        self._loaded: bytes | None = objects.save()  # the saved state that is known to equal self.objects now, or None
 
     @property
     def takes_calls(self) -> bool:
@@ -136,11 +138,12 @@ class Upgrades:
                 and (self.progress.revision > 0 or not self._has_own_context or self.earlier_member() is not None))
 
     def earlier_member(self) -> str | None:
-        """Works as EarlierMembers.find(). No member of release 0.3.0 gets past the first announcement."""
+        """Works as EarlierMembers.find(). After the first announcement there is no such member, because that command stops it."""
         return self.earlier.find() if self.progress.revision == 0 else None
 
     def _in_context(self) -> contextlib.AbstractContextManager[Any]:
-        if self.progress.code is None:  # Release 0.3.0 has run these calls in the decimal context of its thread.
+        # Before any code is in force, keep the thread's decimal context, because release 0.3.0 ran these calls in it.
+        if self.progress.code is None:
             return contextlib.nullcontext()
         return decimal.localcontext(self._program.context if self.progress.revision > 0 else decimal.Context())
 
@@ -220,14 +223,18 @@ class Upgrades:
         self.image = self._loaded = None
         self.calls += 1
         self._has_run_call = True
-        if self.progress.revision > 0:  # No member of release 0.3.0 is left, so all that run this call have this code.
+        # No member of release 0.3.0 is left, so every member that runs this call has the same code. If the call does not fit
+        # that code, all of them can refuse it alike.
+        if self.progress.revision > 0:
             try:
                 return self.objects.apply(call)
             except (Unknown, TypeError) as error:
-                if isinstance(error.__cause__, MissingZone):  # That concerns only this member.
+                # Only this computer lacks the time zone, so the others have run the call.
+                if isinstance(error.__cause__, MissingZone):
                     raise
                 if isinstance(error, Unknown) and error.unlisted in self._program.class_names:
-                    raise  # A member with the same code may have listed this class, and has run the call.
+                    # Another member may have the same code and list this class in `types`. That member has run the call.
+                    raise
                 return None, VersionError(f"the call does not fit the code in force: {error}")
         return self.objects.apply(call)
 
@@ -274,7 +281,9 @@ class Upgrades:
                 self._logger.warning("the object was made with other first values than those with which its cluster began; "
                                      "this member uses those of the cluster")
             self._set_image(first_state)
-        elif code != self.code and self.calls > 0:  # Release 0.3.0 has logged these calls, and they ran under that code.
+        # This member has replayed calls from release 0.3.0, but they first ran under other code. So its state cannot be
+        # trusted.
+        elif code != self.code and self.calls > 0:
             self.lacks_state = True
 
     def draft(self, calls: list[bytes], finish: Callable[[int, Any, Exception | None], None]) -> bytes:
@@ -321,13 +330,15 @@ class Upgrades:
         progress = self.progress
         if progress.code is None and self.is_new:
             raise NotSaved
-        if self.calls > 0 and self.witness.awaited is not None:  # The replay may yet turn out to be wrong.
+        # Do not save until the replay is checked against the last run's digest, because the state may be wrong.
+        if self.calls > 0 and self.witness.awaited is not None:
             raise NotSaved
         state = self.state()
         if progress.revision > 0:
             return LATER_STATE + json.dumps(vars(progress)).encode() + b"\n" + state
         earlier = self.earlier_member()
-        # A member that is behind would receive this state, and release 0.3.0 cannot read the forms of _exact.py.
+        # Do not save while a step is incomplete. Nor save a form of _exact.py while a member may run release 0.3.0: if that
+        # member is behind, it would receive this state and could not read it.
         if progress.pieces or (earlier is not None and EXACT_FORM in state):
             raise NotSaved
         if progress.code is None:

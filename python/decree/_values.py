@@ -106,7 +106,7 @@ def member_of(kind: Any, value: object, name: str | None = None, unnamed_bits: i
 
 
 def add_new_fields(value: Any) -> None:
-    """Gives their defaults to the fields that the dataclass has gained since the value was encoded."""
+    """Sets the fields that the dataclass has gained since the value was encoded to their defaults."""
     for field in dataclasses.fields(value):
         if field.default_factory is not dataclasses.MISSING and not hasattr(value, field.name):
             object.__setattr__(value, field.name, field.default_factory())
@@ -159,9 +159,10 @@ class Codec:
         return name if name is not None and self._plain_bytes(value) == self._constants[name][1] else None
 
     def _constant_for(self, name: str, copy: object) -> object:
-        """Returns the constant with this name in the place of a decoded copy, or the copy if the constant does not fit.
+        """Returns the program's constant with this name, to replace a decoded copy of it. Returns the copy if the constant
+        does not fit.
 
-        An object that is compared by its contents keeps the saved contents, even if the constant has others now.
+        If objects of the class are compared by their contents, the saved contents win over those that the constant has now.
         """
         constant, first = self._constants.get(name, (None, b""))
         if type(constant) is not type(copy) or self._plain_bytes(constant) != first:
@@ -176,7 +177,8 @@ class Codec:
         writer = Writer(self.names, known, takes_views=not is_state)
         writer.name_of = self._name_of if is_state and self._constants else None
         data = dump(writer.write(value, 0))
-        # Decode it on trial. The program's classes may fail to read it, and such bytes would stop all members for ever.
+        # Check that the bytes can be decoded. The program's classes may fail to read them, which would stop all members for
+        # ever.
         if b'["class:' in data:
             try:
                 self.decode(data, *known, checks_keys=True)
@@ -187,8 +189,8 @@ class Codec:
     def canonical(self, value: object, *known: object) -> bytes | None:
         """Returns bytes that are equal for equal states in all processes, or None if this state has no such bytes.
 
-        Two harmless differences do not count. A constant of a frozen dataclass is the same object as an earlier use of it only
-        until a load. And a read adds empty values to a defaultdict at one member.
+        Two harmless differences between members are ignored. One is whether two uses of a frozen dataclass's constant are the
+        same object, which a load can change. The other is the empty values that a read adds to a defaultdict at one member.
         """
         writer = Writer(self.names, known, takes_views=False, compares=True)
         data = dump(writer.write(value, 0))
@@ -212,16 +214,17 @@ class Writer:
     def __init__(self, names: dict[type, str], known: Iterable[object], takes_views: bool, compares: bool = False) -> None:
         self.names, self.takes_views, self.compares = names, takes_views, compares
         self.name_of: Callable[[object], str | None] | None = None  # gives the name of a constant
-        self.has_twins = False  # A set has items that only their identity tells apart.
+        self.has_twins = False  # True if a set has two items that differ only in their identity.
         # The number of each mutable object written so far, by id(). The entry keeps the object alive, so no id is used twice.
         self.seen = {id(each): (number, each) for number, each in enumerate(known)}
         self.owned: set[int] = set()  # the id() of the __dict__ of each object written so far
-        self.sorting: list[int] = []  # the ids of the objects whose key for sorting is being made
+        self.sorting: list[int] = []  # the id() of each object whose sort key is being computed now
         for each in known:
             self.own_attributes(each)
 
     def own_attributes(self, value: object) -> None:
-        """Records an object's __dict__, and refuses it if something else refers to it. A decoded copy could not share it."""
+        """Records an object's __dict__. Refuses it if something else also refers to it, because decoding would lose that
+        sharing."""
         if hasattr(value, "__dict__") and not hasattr(value, "__setstate__"):
             if id(vars(value)) in self.owned or id(vars(value)) in self.seen:
                 raise ValueError(f"the __dict__ of a {type(value).__name__} is shared, so it cannot be replicated")
@@ -309,8 +312,8 @@ class Writer:
 def build(kind: type, function: Callable[..., Any], *arguments: object) -> Any:
     """Calls a function that rebuilds a value of the class `kind`, and turns its exception into Unknown.
 
-    The writer has checked that it can decode its own bytes. So a failure means that it has another version of the class, and it
-    would be wrong to skip its call as malformed.
+    The member that wrote the bytes has checked that it can decode them. So a failure here means that it has another version
+    of the class. Skipping its call as malformed would be wrong.
     """
     try:
         return function(*arguments)

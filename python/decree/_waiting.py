@@ -21,7 +21,8 @@ T = TypeVar("T")
 # wake the main thread.
 SIGNAL_CHECK_SECONDS = 0.2
 
-# The kernel's ids of the threads that run callbacks. threading.local would forget a thread of C after each callback.
+# The kernel's ids of the threads that run callbacks. threading.local would not do, because Python discards its data for a
+# thread of C after each callback.
 callback_threads: set[int] = set()
 os.register_at_fork(after_in_child=callback_threads.clear)
 
@@ -116,7 +117,8 @@ class Outcome(Generic[T]):
     def wait(self, deadline: Deadline = Deadline(None), state: str = "") -> T:
         self._done.wait(deadline, state)
         if self._errors:
-            raise self._errors.pop()  # Keeping it would make a cycle with its traceback.
+            # Remove the exception from the list, because keeping it would make a reference cycle through its traceback.
+            raise self._errors.pop()
         return self._result
 
 
@@ -155,7 +157,7 @@ class Future(concurrent.futures.Future[T]):
         return super().exception(timeout)
 
     def __await__(self) -> Generator[Any, None, T]:
-        import asyncio  # Its import takes longer than that of this whole package.
+        import asyncio  # asyncio is imported only here, because its import takes longer than that of this whole package.
 
         check_process(self._pid)
         return asyncio.wrap_future(self).__await__()

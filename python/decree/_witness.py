@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: MIT
 """Keeps a digest of a member's latest state in a file, the note. The next start checks its replay against that note.
 
-No fingerprint sees every change of a program, and a method may read a clock. Then a replay reaches another state than the one
-that callers were told of. The note finds that out, whatever the cause. It is written before the caller gets its result, unless
-the digests would take more than a twentieth of the time; then it follows after a pause. It is not synced, so a power cut may
+A replay can reach another state than the one that callers saw: the fingerprint may have missed a change of the program, or a
+method may read a clock. The note detects that, whatever the cause. It is written before the caller gets its result. If
+digests would take more than a twentieth of the time, it is written later, after a pause. It is not synced, so a power cut may
 leave an older note, or none. A start warns if it has run calls that its note does not cover.
 
 The file has the version of the digest (4 bytes), a slot (8), the CRC-32 of its command (4), the digest of the state after it
@@ -19,9 +19,11 @@ import zlib
 from collections.abc import Callable
 
 FILE_NAME = "python.witness"
-DIGEST_VERSION = 0x70790001  # Only digests of equal versions are compared. A program with a digest of its own has another one.
+# The version of this package's digest. Only digests of equal versions are compared, and a program's own digest has another
+# version.
+DIGEST_VERSION = 0x70790001
 REST_FACTOR = 20  # After a digest, the member pauses for this many times its duration before it computes the next.
-CREDIT_SECONDS = 1.0  # In a burst of calls, digests continue without a pause until the pauses that are owed add up to this.
+CREDIT_SECONDS = 1.0  # A burst of calls gets digests without any pause, until the skipped pauses add up to this time.
 NOTE = struct.Struct("<IQI16s")
 WRONG = bytes(16)
 
@@ -40,7 +42,7 @@ class Witness:
         if isinstance(data_dir, (str, bytes, os.PathLike)):
             self.path = os.path.abspath(os.path.join(os.fsdecode(data_dir), FILE_NAME))
         self.awaited: tuple[int, int, bytes] | None = None  # the last run's note (slot, CRC, digest), until the replay reaches it
-        self.is_behind = False  # A note was left out, and no later one was written.
+        self.is_behind = False  # True if the file does not have the latest state, because a note was skipped.
         self._last = 0, 0  # the slot and the CRC of the last command
         self._rests_until = 0.0
         with contextlib.suppress(OSError, ValueError, struct.error), open(self.path, "rb") as file:
@@ -58,7 +60,7 @@ class Witness:
         return awaited[2] if awaited[:2] == self._last else None
 
     def _write(self, slot: int, crc: int, digest: bytes) -> None:
-        with contextlib.suppress(OSError):  # The earlier note stays true.
+        with contextlib.suppress(OSError):  # A failed write is harmless, because the earlier note is still true.
             descriptor = os.open(self.path, os.O_WRONLY | os.O_CREAT, 0o600)
             try:
                 os.write(descriptor, sealed(NOTE.pack(DIGEST_VERSION, slot, crc, digest)))
