@@ -68,15 +68,16 @@ class Bench:
         return path
 
     def record(self, title: str, system: str, figures: list[Figure], curve: str = "", x: int | None = None) -> None:
-        """Records the figures of one turn. With a curve and x, the first figure is also a point of a plot."""
+        """Records the figures of one turn. If `curve` and `x` are given, the first figure also becomes a point of a plot."""
         self.listener.results([Result(f"{title}: {measure}", system, float(value), unit, self.group,
                                       f"{curve}: {measure}" if curve and i == 0 else "", x)
                                for i, (measure, value, unit) in enumerate(figures)])
 
     def compare(self, title: str, turns: Mapping[str, Turn], rounds: int = 0, curve: str = "", x: int | None = None) -> None:
-        """Measures each system in each round. They alternate, so that a drift of the machine affects all.
+        """Measures each system in each round.
 
-        A system that fails is left out from then on, and the others continue.
+        The systems alternate, so a change in the machine's speed affects all of them. A system that fails is left out from
+        then on, and the others continue.
         """
         left = dict(turns)
         for _ in range(rounds or self.options.rounds):

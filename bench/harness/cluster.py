@@ -28,7 +28,8 @@ drawn_ports: set[int] = set()
 
 
 def free_port() -> int:
-    """Returns a free port below the range of outgoing connections, which could take it while its member is down."""
+    """Returns a free port for a member. The port is below the range that the kernel uses for outgoing connections, so no such
+    connection takes it while the member is down."""
     while True:
         port = random.randrange(10000, 12000)
         if port not in drawn_ports:
@@ -38,7 +39,7 @@ def free_port() -> int:
 
 
 def open_channel(endpoint: str, ca: str | None = None) -> Any:
-    import grpc  # It is imported late, so that --help and --list work without it.
+    import grpc  # grpc is imported only here, so that --help and --list work without it.
     options = [("grpc.use_local_subchannel_pool", 1), ("grpc.enable_http_proxy", 0)]
     if ca is None:
         return grpc.insecure_channel(endpoint, options)
@@ -48,7 +49,7 @@ def open_channel(endpoint: str, ca: str | None = None) -> Any:
 
 @dataclass(frozen=True)
 class Place:
-    """The address of a member, and the words before its command: taskset or nsenter."""
+    """Where a member runs: its address, and a prefix for its command line, such as taskset or nsenter."""
     host: str = LOOPBACK
     prefix: tuple[str, ...] = ()
 
@@ -187,7 +188,7 @@ class Cluster:
             self.read(i)
 
     def cpu_seconds(self) -> float:
-        """Returns the CPU time of all members. The clock's number is computed as clock_getcpuclockid() does."""
+        """Returns the CPU time of all members. The id of each process's CPU clock is computed as in clock_getcpuclockid()."""
         self.check_alive()
         return sum(time.clock_gettime(~process.pid << 3 | 2) for process in self.processes.values())
 
@@ -221,7 +222,8 @@ class Decree(Cluster):
     name = "decree"
 
     def calm_s(self) -> float:
-        """A checkpoint that has waited for the end of a burst begins within 0.6 s. With a small journal, none is due."""
+        """Returns how long to wait for a checkpoint. One that was put off during a burst of writes begins within 0.6 s after
+        the burst. While the journal is small, no checkpoint is due."""
         journal_bytes = 0
         for path in Path(self.data_folder(0)).glob("*.journal"):
             with contextlib.suppress(FileNotFoundError):
@@ -260,7 +262,8 @@ def systems(bench: Bench) -> list[type[Cluster]]:
 @contextlib.contextmanager
 def running(bench: Bench, kinds: Sequence[type[Cluster]] = (), places: Sequence[Place] = THREE,
             tls: bool = False) -> Iterator[list[Cluster]]:
-    """Starts new clusters at the same time, and closes them afterwards. After an exception the workspace removes them."""
+    """Starts new clusters at the same time, and closes them afterwards. After an exception, the Workspace ends their
+    processes instead."""
     clusters = [kind(bench, places, tls) for kind in kinds or systems(bench)]
     for cluster in clusters:
         cluster.wait_ready()

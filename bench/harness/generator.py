@@ -49,7 +49,7 @@ class Generator:
         return values_of(line)
 
     def beside(self, step: str) -> Values:
-        """Runs a list or a backup in a process of its own, so that its large answers do not delay the measured calls."""
+        """Runs a list call or a backup in a separate process, so that its large answers do not delay the measured calls."""
         return values_of(self.cluster.bench.workspace.output(*self.command, step).removeprefix(f"{step}: "))
 
     def close(self) -> None:

@@ -16,7 +16,8 @@ from harness.messages import RANGE, TXN, VALUE_BYTES, field, numbered_key
 from harness.workspace import Failure
 
 LATENCY, RATE, CPU = "mean latency", "rate", "CPU time per call"
-OVERLOAD_CLIENTS = 5000  # With this many clients or more, etcd refuses calls by design. Only the successful ones count.
+# With this many clients or more, etcd refuses some calls by design. The figures then count only the successful calls.
+OVERLOAD_CLIENTS = 5000
 FILL_STEP_KEYS = 1000000
 CONNECTIONS = 10
 RESTS_MAX, RESTED_PART = 6, 0.7
@@ -111,7 +112,7 @@ def call_turn(cluster: Cluster, call: Call, clients: int, with_cpu: bool = True,
 
 
 def lasting(cluster: Cluster, title: str, call: Call, clients: int, compacts: bool = False) -> None:
-    """Runs one load for --lasting-seconds without a pause. Each of its --rounds parts is recorded as a turn."""
+    """Runs one load for --lasting-seconds without a pause. That time is split into --rounds parts, each recorded as a turn."""
     options, generator = cluster.bench.options, generator_for(cluster, call)
     generator.step(f"clients={clients}", f"every={options.lasting_seconds / 4 * compacts}")
     for _ in range(options.rounds):
@@ -130,7 +131,7 @@ def disk_speed(bench: Bench) -> float:
 
 
 def rest_disk(bench: Bench, rested_speed: float) -> None:
-    """Waits until the disk is fast again. With a full cache, it would make the next load pay for the one before."""
+    """Waits until the disk is fast again. Otherwise its cache would still be full from the last load, and slow down the next."""
     for _ in range(RESTS_MAX):
         time.sleep(bench.options.lasting_seconds / 2)
         if disk_speed(bench) >= RESTED_PART * rested_speed:
@@ -138,9 +139,9 @@ def rest_disk(bench: Bench, rested_speed: float) -> None:
 
 
 def lasting_floor(bench: Bench, title: str, name: str, value_bytes: int, more: Sequence[str]) -> None:
-    """Records the rate of the disk alone, for as long as lasting() runs and in the same parts.
+    """Records the write rate of the bare disk, for comparison with lasting().
 
-    A disk that is too small for one part has one shorter turn.
+    It runs equally long, in as many parts. If the disk fills up before the first part ends, one shorter turn is recorded.
     """
     options = bench.options
     values = values_of(bench.workspace.output(bench.built("bench/floor_bandwidth"), value_bytes, options.lasting_seconds,
@@ -156,7 +157,7 @@ def at_leader(cluster: Cluster, program: str, *flags: object) -> list[object]:
 
 
 def keyed_turn(cluster: Cluster, method: str, clients: int, keys: int, value_bytes: int = VALUE_BYTES) -> Turn:
-    """Returns a turn of calls for many keys, in a scattered order. bench/load checks each status, and that gets find values."""
+    """Returns a turn that calls many keys in a scattered order. bench/load checks that all succeed, and that gets find values."""
     position = 0
 
     def load(count: int) -> Speed:
@@ -189,7 +190,8 @@ def fill(cluster: Cluster, keys: int, value_bytes: int) -> None:
 
 
 def program_turn(bench: Bench, program: str, argument: object, clients: int, with_cpu: bool = True, times: int = 1) -> Turn:
-    """Returns a turn that runs PROGRAM ARGUMENT SECONDS DIR, which starts its own three members, for `times` times --seconds."""
+    """Returns a turn that runs `PROGRAM ARGUMENT SECONDS DIR`. The program starts three members of its own. SECONDS is the
+    option --seconds, multiplied by `times`."""
     def turn() -> list[Figure]:
         values = values_of(bench.workspace.output(bench.built(f"bench/{program}"), argument, times * bench.options.seconds,
                                                   bench.workspace.new_folder()))
@@ -199,10 +201,10 @@ def program_turn(bench: Bench, program: str, argument: object, clients: int, wit
 
 
 def close_rounds(bench: Bench) -> int:
-    """Returns a higher number of rounds, for comparisons whose sides differ by less than the machine's drift."""
+    """Returns a raised number of rounds, for systems so close that changes in the machine's speed could hide the difference."""
     return 4 * bench.options.rounds - 3
 
 
 def floor_turn(bench: Bench, case: str) -> Turn:
-    """Returns a turn of bench/floor, which makes the same hops and syncs as one call does, and nothing else."""
+    """Returns a turn of bench/floor. That program makes only the network hops and disk syncs of a call, as a lower bound."""
     return program_turn(bench, "floor", case, 1, with_cpu=case == "library")

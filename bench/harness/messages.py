@@ -17,7 +17,7 @@ def field(number: int, value: int | bytes) -> bytes:
 
 
 def read_varint(data: bytes, at: int) -> tuple[int, int]:
-    """Returns the number and the position behind it."""
+    """Decodes a varint of protobuf. Returns its value and the position after it."""
     if data[at] < 128:
         return data[at], at + 1
     high, end = read_varint(data, at + 1)
@@ -25,7 +25,7 @@ def read_varint(data: bytes, at: int) -> tuple[int, int]:
 
 
 class Message:
-    """The numbers and the strings of a message, by their field numbers. Of a repeated field the last one is kept."""
+    """A decoded protobuf message: its numbers and strings, by field number. Of a repeated field, only the last value is kept."""
 
     def __init__(self, data: bytes) -> None:
         self.size = len(data)

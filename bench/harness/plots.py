@@ -51,7 +51,7 @@ def y_label(value: float, unit: str) -> str:
 
 
 def y_tics(low: float, high: float) -> list[float]:
-    """Round values that enclose the range."""
+    """Returns round values for the tics of the y axis, which enclose the range."""
     steps = (1,) if high / low > 300 else (1, 3) if high / low > 30 else (1, 2, 5)
     decades = range(math.floor(math.log10(low)) - 1, math.floor(math.log10(high)) + 2)
     tics = [step * 10.0 ** decade for decade in decades for step in steps]
@@ -59,7 +59,8 @@ def y_tics(low: float, high: float) -> list[float]:
 
 
 def end_labels(curves: dict[str, dict[int, float]], span: float) -> list[str]:
-    """Names each curve at its last point. span is the ratio of the ends of the y axis; labels keep a tenth of it apart."""
+    """Returns the gnuplot commands that label each curve at its last point. Labels stay a tenth of the y axis apart. That
+    axis is logarithmic, and `span` is its top value divided by its bottom value."""
     lines = ["unset label"]
     above: dict[int, float] = {}
     for y, x, system in sorted(((points[max(points)], max(points), system) for system, points in curves.items()), reverse=True):

@@ -17,8 +17,8 @@ class Progress:
         self.has_failures = False
 
     def left_s(self) -> float:
-        """Returns the estimated time of the remaining cases, corrected by the pace of the finished ones."""
-        steady_s = 60  # keeps one short case from deciding the pace
+        """Returns the estimated time of the remaining cases, scaled by how the finished cases compared with their estimates."""
+        steady_s = 60  # added to both sides of the ratio, so that one short case cannot distort it
         pace = (self.case_began - self.began + steady_s) / (sum(self.estimates_s[:self.index]) + steady_s)
         current_s = max(self.estimates_s[self.index] * pace - (time.monotonic() - self.case_began), 1)
         return current_s + sum(self.estimates_s[self.index + 1:]) * pace

@@ -23,11 +23,11 @@ class Mark(NamedTuple):
 class Recorder:
     """Runs writers, each with one write at a time, and records how long each write waits.
 
-    They share a token, and log in again when it is refused. That counts as waiting.
+    They share a token, and log in again when it is refused. The time for that login counts as waiting.
     """
 
     def __init__(self, endpoint: str, login: bytes, writers: int, per_second: float) -> None:
-        self.channels = [open_channel(endpoint)]  # The last one is in use.
+        self.channels = [open_channel(endpoint)]  # The writers use the last channel of this list.
         self.login, self.token, self.lock, self.is_over = login, "", threading.Lock(), threading.Event()
         self.interval_s, self.lease_count = writers / per_second, 0
         self.waits: list[float] = []
@@ -83,7 +83,7 @@ class Recorder:
             delay_s = max(0.0, began + self.interval_s - time.monotonic())
 
     def renew(self, round_s: float) -> None:
-        """Renews each lease once in a round, a batch at a time. A batch whose stream ends is sent again."""
+        """Renews all leases in rounds, one batch at a time. If the stream of a batch ends early, the batch is sent again."""
         import grpc
         first = 1
         while not self.is_over.is_set():

@@ -12,7 +12,7 @@ from dataclasses import astuple, dataclass, fields
 from typing import TextIO
 
 OURS = "decree"
-# A row compares decree with a peer, or with one of these bounds, or with both.
+# A row of a table compares decree with another system, with one of these measured bounds, or with both.
 BOUNDS = ("floor", "floor asleep", "floor with work", "data", "cold read", "without TLS", "quiet")
 MACHINE, PROBLEM = "machine", "problem"
 
@@ -67,7 +67,7 @@ SCALES = {"us": ((1e6, " s"), (1e3, " ms"), (1, " µs")), "/s": ((1e6, " million
 
 
 def scale_of(value: float, unit: str) -> tuple[float, str]:
-    """The divisor and the suffix with which a value reads best."""
+    """Returns the divisor and the suffix with which a value is easiest to read."""
     scales = SCALES.get(unit, ((1, f" {unit}".rstrip()),))
     return next((scale for scale in scales if value >= scale[0]), scales[-1])
 

@@ -26,9 +26,9 @@ def rounded(value: float) -> str:
 
 
 def ratio(ours: list[float], theirs: list[float], system: str, unit: str) -> str:
-    """Returns the ratio of two systems as text.
+    """Returns the ratio of two systems' medians as text, with the range of the ratios of single turns.
 
-    Their turns are compared in their order. If their numbers differ, each turn is compared with each.
+    For that range, the turns are paired in order. If one system has more turns, every possible pair counts.
     """
     if not ours or not theirs or min(ours + theirs) <= 0:
         return ""

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""What a member takes of the machine, as Linux counts it."""
+"""Measures a member's use of memory and disk, as Linux counts it."""
 import contextlib
 import os
 import threading
@@ -13,7 +13,8 @@ SAMPLE_S = 0.25
 
 
 def written_bytes(cluster: Cluster, member: int) -> int:
-    """Returns the bytes that a member has written since its start, without those deleted before the kernel wrote them."""
+    """Returns the bytes that a member has written to disk since its start. Data that it deleted while they were still in the
+    page cache do not count."""
     lines = Path(f"/proc/{cluster.processes[member].pid}/io").read_text(encoding="ascii").splitlines()
     counts = {name: int(count) for name, count in (line.split(": ") for line in lines)}
     return counts["write_bytes"] - counts["cancelled_write_bytes"]
@@ -56,7 +57,7 @@ def read_speed(files: list[Path], most_bytes: float = float("inf")) -> float:
 
 
 def cache(files: list[Path]) -> None:
-    """Brings the files into the page cache, unless their member has removed them meanwhile."""
+    """Reads the files into the page cache. It skips those that the member has removed meanwhile."""
     for path in files:
         with contextlib.suppress(FileNotFoundError):
             read_speed([path])

@@ -9,7 +9,8 @@ import subprocess
 import tempfile
 from typing import Any
 
-# A killed process may finish the creation of a file, so the removal has several attempts.
+# This script kills the process group and deletes the folder. It tries the deletion several times, because a process that was
+# just killed may still create a file.
 KEEPER = """trap '' HUP INT TERM; read -r _; kill -KILL "-$1"
 for _ in 1 2 3 4 5; do rm -rf -- "$2" && exit; sleep 1; done; exit 1"""
 TIMEOUT_S = 300
@@ -26,12 +27,13 @@ class Unsupported(Exception):
 class Workspace:
     def __init__(self, parent: str) -> None:
         self.folder = tempfile.mkdtemp(prefix="decree-bench-", dir=parent)
-        # This idle process keeps the process group, and so its number, alive until the keeper has killed it.
+        # This idle process keeps the process group alive until the keeper script kills it, so the group's id is not reused.
         self.anchor = subprocess.Popen(["sleep", "86400"], process_group=0, text=True)
         self.keeper = subprocess.Popen(["sh", "-c", KEEPER, "keeper", str(self.anchor.pid), self.folder],
                                        stdin=subprocess.PIPE, start_new_session=True)
         self.processes: list[subprocess.Popen[str]] = []
-        # Both servers read variables as flags, and etcd would send its peers' traffic to a proxy.
+        # The servers get a cleaned environment. Both would read some variables as flags, and etcd would send the traffic
+        # between its members to a proxy.
         self.environment = {name: value for name, value in os.environ.items()
                             if not name.startswith("ETCD_") and not name.lower().endswith("_proxy")}
 
