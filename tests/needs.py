@@ -47,7 +47,7 @@ def need_sandbox():
 def unshare_or_skip(flags, user_flag):
     """Returns the command that makes these namespaces, or else ends the whole test as skipped.
 
-    A process that lacks the right to make them tries it within a user namespace, which user_flag describes.
+    Without the right to make them, it tries again inside a new user namespace, which `user_flag` asks for.
     """
     for command in (["unshare", *flags], ["unshare", user_flag, *flags]):
         trial = subprocess.run([*command, "true"], capture_output=True, text=True, check=False)

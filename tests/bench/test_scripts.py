@@ -108,7 +108,7 @@ class Scripts(unittest.TestCase):
 
     def stop_with(self, number, status):
         """Checks that this signal to bench/run ends the measured program and its child, although they ignore INT, TERM and
-        HUP. Both hold a pipe open, so its end shows that they have ended."""
+        HUP. Both hold a pipe open, so the pipe closes only when both have ended."""
         os.mkfifo(self.folder / "alive")
         alive = os.open(self.folder / "alive", os.O_RDONLY | os.O_NONBLOCK)
         self.addCleanup(os.close, alive)

@@ -24,7 +24,7 @@ RESTART_SECONDS = 1
 
 
 def fetch(address, port, path, message=None, seconds=1):
-    """The body, or None unless the status is 200."""
+    """Makes an HTTP GET. Returns the body if the status is 200, and otherwise None."""
     connection = http.client.HTTPConnection(address, port, timeout=seconds)
     try:
         connection.request("GET" if message is None else "POST", path, message and json.dumps(message))
@@ -37,7 +37,7 @@ def fetch(address, port, path, message=None, seconds=1):
 
 
 class ApiServer:
-    """It listens on the loopback interface of the sandbox, and keeps its objects in a decree of its own."""
+    """A real API server of Kubernetes. It listens on the sandbox's loopback, and keeps its objects in a decree of its own."""
 
     def __init__(self, folder):
         self.folder, self.processes, self.connection = folder, [], None
@@ -59,7 +59,8 @@ class ApiServer:
                    "--service-account-key-file=accounts.pem", "--service-account-signing-key-file=accounts.pem",
                    "--token-auth-file=tokens", "--watch-cache=false",
                    "--service-account-issuer=town", "--enable-priority-and-fairness=false",
-                   "--disable-admission-plugins=StorageObjectInUseProtection")  # no controller would remove its finalizers
+                   # this plugin adds finalizers, which no controller here would remove
+                   "--disable-admission-plugins=StorageObjectInUseProtection")
 
     def start(self, *command):
         with open(self.folder / "log", "ab") as log:
@@ -77,7 +78,7 @@ class ApiServer:
         self.call("POST", "/api/v1/namespaces", {"metadata": {"name": SPACE}})
 
     def call(self, method, path, message=None, allowed=(404,)):
-        """Returns None after one of the allowed errors."""
+        """Makes a request to the API server. Returns None if it fails with one of the allowed errors."""
         self.connection = self.connection or http.client.HTTPSConnection("127.0.0.1", 6443, timeout=SECONDS, context=self.tls)
         kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
         self.connection.request(method, path, message and json.dumps(message),
@@ -126,7 +127,7 @@ class Pod:
             self.started, self.starts = time.monotonic(), self.starts + 1
 
     def probe(self):
-        """Without a leader, /readyz would take seconds to fail."""
+        """Runs the readiness probe. It first checks for a leader, because without one /readyz takes seconds to fail."""
         self.is_ready = bool(self.container and self.status() is None and self.metric("etcd_server_has_leader") == 1
                              and fetch(self.address, 2381, self.spec["containers"][0]["readinessProbe"]["httpGet"]["path"]))
 
@@ -146,7 +147,7 @@ class Pod:
 class Town:
     def __init__(self, api, network):
         self.api, self.network, self.members, self.jobs, self.set = api, network, {}, {}, None
-        self.images = {}  # the programs of images that are not today's
+        self.images = {}  # the programs of other images than the one under test
         self.on_job = self.on_sync = lambda *_: None
 
     def volume(self, claim):
@@ -157,12 +158,14 @@ class Town:
         return [pod for pod in self.members.values() if pod.is_ready]
 
     def publish(self):
-        """A Service without ready pods refuses connections, as the gateway does."""
+        """Updates the DNS names of the Service and the pods. Without a ready pod, the Service's name leads to the network's
+        gateway address, which refuses connections as such a Service would."""
         self.network.publish({f"db.{SPACE}.svc.cluster.local": next((pod.address for pod in self.ready()), GATEWAY), **{
             f"{pod.name}.db-peers.{SPACE}.svc.cluster.local": pod.address for pod in self.members.values()}})
 
     def roll(self, template):
-        """Replaces the highest outdated pod when all above it are ready."""
+        """Does one step of a rolling update: deletes the outdated pod with the highest number, once all pods above it are
+        ready."""
         for number in sorted(self.members, reverse=True):
             if self.members[number].template != template:
                 return self.members.pop(number).delete()
@@ -197,7 +200,8 @@ class Town:
         self.api.call("PATCH", f"{JOBS}/{pod.name}/status", {"status": status})
 
     def sync_jobs(self):
-        """A job that does not restart its container has two tries, because the first may meet a member that still runs."""
+        """Runs the pods of the jobs. Even a job with restartPolicy Never gets two tries, because the first may find a member
+        that still runs."""
         jobs = {it["metadata"]["uid"]: it for it in self.api.call("GET", JOBS)["items"] if not it["status"].get("conditions")}
         for uid in self.jobs.keys() - jobs.keys():
             self.jobs.pop(uid).delete()
@@ -217,7 +221,7 @@ class Town:
         return wait_until(lambda: self.sync() or question(), SECONDS, what, pause=0.15)
 
     def run(self, program, *words):
-        """Runs helm or kubectl beside the controllers. Returns whether it has succeeded, and its output."""
+        """Runs helm or kubectl while the controllers keep working. Returns whether it has succeeded, and its output."""
         with open(self.network.folder / "output", "w+") as output:
             process = subprocess.Popen([kubernetes_program(program), *map(str, words)], stdout=output, stderr=output,
                                        env={"HOME": self.api.folder, "KUBECONFIG": self.api.folder / "config"})
@@ -227,7 +231,7 @@ class Town:
             return process.returncode == 0, output.read()
 
     def delete_claims(self, *claims):
-        """Also deletes the pods that use them, as an operator must."""
+        """Deletes volume claims, and also the pods that use them, as an operator must."""
         for pods in (self.members, self.jobs):
             for key in [key for key, pod in pods.items() if set(claims) & set(pod.claims.values())]:
                 pods.pop(key).delete()

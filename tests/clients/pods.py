@@ -36,7 +36,7 @@ def ip(line):
 
 
 class Network:
-    numbers = itertools.count(2)  # the links of an earlier test may still exist
+    numbers = itertools.count(2)  # numbers are never reused, because the network links of an earlier test may still exist
 
     def __init__(self, folder):
         assert "DECREE_TEST_SANDBOX" in os.environ, "run this test under tests/e2e/sandbox.py"
@@ -51,13 +51,14 @@ class Network:
         ip("link set pods up")
 
     def publish(self, addresses):
-        """These are the names that resolve from now on."""
+        """Rewrites the containers' /etc/hosts, so that only these names resolve from now on."""
         lines = [f"{address} {name}\n" for name, address in {"localhost": "127.0.0.1", **addresses}.items()]
         (self.etc / "hosts.new").write_text("".join(lines))
         (self.etc / "hosts.new").rename(self.etc / "hosts")
 
     def make_place(self, path, is_file):
-        """Containers share a read-only /etc, which needs the places of their mounts."""
+        """Creates a mount point if it is below /etc. The containers share a read-only /etc, so they cannot create it
+        themselves."""
         place = self.folder / path[1:]
         if path.startswith("/etc/"):
             (place.parent if is_file else place).mkdir(parents=True, exist_ok=True)
@@ -86,7 +87,7 @@ class Network:
 
 class Container:
     def __init__(self, network, address, name, spec, image, volumes, variables=(), user=0):
-        """spec: of the container. image: the paths of its programs, by name. volumes: folders, by name."""
+        """Prepares a container from its `spec`. `image` maps program names to paths, and `volumes` maps names to folders."""
         self.address, self.spec, self.variables = address, spec, dict(variables)
         self.log = network.folder / f"{len(network.containers)}-{name}.log"
         self.prefix = [*WITH_PARENT, "ip", "netns", "exec", address, needed("bwrap", "bubblewrap"), "--die-with-parent",
@@ -121,7 +122,7 @@ class Container:
         return done.stdout if done.returncode == 0 else print(*command, done.stdout, done.stderr)
 
     def signal(self, number):
-        """Returns the exit status."""
+        """Sends a signal to the container's program, and returns its exit status."""
         if self.process.poll() is None:
             for child in Path(f"/proc/{self.process.pid}/task/{self.process.pid}/children").read_text().split():
                 os.kill(int(child), number)
@@ -138,7 +139,7 @@ class Container:
         return self.text_of_log()
 
     def get(self, port, path, host=None, scheme="http"):
-        """The body, or None unless the status is 200. port: a name or a number."""
+        """Makes an HTTP GET at a port, given by name or number. Returns the body if the status is 200, and otherwise None."""
         port = {entry["name"]: entry["containerPort"] for entry in self.spec.get("ports", [])}.get(port, port)
         done = subprocess.run(["ip", "netns", "exec", self.address, "curl", "-sfk", "--noproxy", "*", "--max-time", "10",
                                f"{scheme.lower()}://{host or self.address}:{port}{path}"], capture_output=True, text=True)

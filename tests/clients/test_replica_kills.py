@@ -13,7 +13,8 @@ from wait import pass_time, wait_until
 
 
 def start_and_die(replicas, number, call, count):
-    """Returns False if the replica has become ready before its main thread made the call so often."""
+    """Starts a replica, and kills it when its main thread makes the system call `call` for the count-th time. Returns False
+    if the replica has become ready before that."""
     node = replicas.nodes[number]
     node.prefix = [needed("strace", "strace"), "-DD", "-o", "/dev/null", "-e", f"trace={call}",
                    "-e", f"inject={call}:signal=KILL:when={count}"]

@@ -42,7 +42,8 @@ class Server:
         if self.lease != "0":
             answer = answer.replace(str(int(self.lease, 16)), "LEASE")
         answer = answer.replace(str(self.clients), "CLIENTS").replace(str(self.peers), "PEERS")
-        answer = re.sub(r'"key":"ZS[89][\w+/]+=*', '"key":"_', answer)  # under e/, where the election has its keys
+        # hides the keys under e/ (in base64), which the election has made
+        answer = re.sub(r'"key":"ZS[89][\w+/]+=*', '"key":"_', answer)
         return re.sub(rf'"({"|".join(CHANGING)})":("?)[\w.-]+', r'"\1":\2_', answer)
 
     def run(self, line, data):

@@ -13,8 +13,11 @@ SCENES = {**scenes.SCENES, **store_scenes.SCENES, **library_scenes.SCENES}
 
 
 def pack(folder, archive):
-    """Takes the data alone: no log lines, sockets, or pid files. Git keeps no holes, but GNU tar does. Zeros become holes too,
-    so that the tests need not unpack and write them."""
+    """Packs the data of a folder into an archive, without logs, sockets and pid files.
+
+    The archive is a GNU tar, because that keeps the holes of files and git does not. Runs of zeros become holes too, so that
+    the tests need not unpack and write them.
+    """
     for path in sorted(pathlib.Path(folder).rglob("*")):
         is_log = path.suffix in (".log", ".json") and path.name != "base.log"
         if path.is_dir():

@@ -5,17 +5,17 @@ import pathlib
 import subprocess
 import sys
 
-from scenes import HERE, TIMEOUT  # first, because it finds the modules of tests/e2e
+from scenes import HERE, TIMEOUT  # must come first: it puts the modules of tests/e2e on the path
 
 from nodes import WITH_PARENT
 from wait import wait_until
 
 BUILD = os.environ.get("DECREE_BUILD", "")
-FILLING = 200000  # bytes of a command
+FILLING = 200000  # the size in bytes of a command that only fills the journal
 
 
 class Talk:
-    """A program that answers each line with a line. Its data are left as by a crash."""
+    """The base of scenes whose program answers each line of input with one line. The data are left as a crash leaves them."""
 
     def open(self, *words, **variables):
         self.process = subprocess.Popen([*WITH_PARENT, *words], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
@@ -48,8 +48,8 @@ class Notebook(Talk):
 
 
 class Groups(Notebook):
-    """The groups of one process: one has a checkpoint, one has its second life, one is removed, and one has a name that is no
-    file's. Their last commands are only in the shared journal."""
+    """Four groups in one process. One has a checkpoint, one was removed and created again, one is removed, and one has a name
+    that is no valid file name. Their last commands are only in the shared journal."""
 
     kind = "groups"
 
@@ -82,7 +82,8 @@ class Groups(Notebook):
 
 
 class Disk(Notebook):
-    """A machine on disk whose file has replaced the beginning of the journal, and lacks the last commands."""
+    """A machine that keeps its state in a file. The file has replaced the beginning of the journal, but lacks the last
+    commands."""
 
     kind = "disk"
 
@@ -107,7 +108,8 @@ class Disk(Notebook):
 
 
 class Replicated(Talk):
-    """A class of Python with values of all types, a dict and a held lock: once in a saved state, and once in later calls."""
+    """A replicated Python class with values of all types, a dict and a held lock. Each of these occurs both in a saved state
+    and in later calls."""
 
     def start(self, folder):
         self.open(sys.executable, "-X", "utf8", os.path.join(HERE, "shelf.py"), os.path.join(folder, "n1"),

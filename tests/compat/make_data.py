@@ -22,7 +22,7 @@ from scenes import HERE
 
 
 def build_notebook(release, folder):
-    """The release's build may lack today's notebook.c."""
+    """Builds today's notebook.c against the release, whose own sources may lack that program."""
     build, program = os.path.abspath(os.environ["DECREE_BUILD"]), os.path.join(folder, "notebook")
     subprocess.run(["cc", "-o", program, os.path.join(HERE, "notebook.c"), "-I", os.path.join(HERE, release, "include"),
                     "-L", build, "-ldecree", f"-Wl,-rpath,{build}"], check=True)

@@ -40,12 +40,12 @@ pmmc = importlib.util.module_from_spec(spec)
 spec.loader.exec_module(pmmc)
 
 TIMEOUT = 60
-FRAMES_AT = 8192  # of a segment: before it are its header and its seal
+FRAMES_AT = 8192  # the offset of the first frame in a journal segment, after the segment's header and seal
 OWN_TRANSPORT = os.path.join(os.environ.get("DECREE_BUILD", ""), "examples", "own_transport")
 
 
 def written_end(path):
-    """Where the records end in a file that was filled with zeros in advance."""
+    """Returns the offset at which the records end, in a file that was filled with zeros in advance."""
     with open(path, "rb") as file:
         return len(file.read().rstrip(b"\0"))
 
@@ -122,7 +122,7 @@ class Serve:
         lines.close()
 
     def find(self, node, old_revision):
-        """Everything that this member has."""
+        """Reads everything that this member has, for comparison with the expected values."""
         registers, lines = Registers(node), self.lines(node)
         found = {
             "keys": dump(node), "old_keys": dump(node, old_revision), "old_revision": old_revision,
@@ -149,13 +149,13 @@ class Serve:
         Registers(first).set(b"color", b"a late shade")
         values = self.find(first, old)
         assert self.find(second, old) == values
-        for node in self.cluster.nodes:  # as by a loss of power
+        for node in self.cluster.nodes:  # kill the members, as a loss of power would
             node.kill()
             node.client.close()
         return values
 
     def save_snapshot(self, node, folder):
-        """A file beside the folders of the members, and what is said about it."""
+        """Saves a snapshot beside the members' folders, and returns the output of `snapshot status` for it."""
         run("snapshot", "save", os.path.join(folder, "snapshot"), "--endpoints", node.endpoint)
         return run("snapshot", "status", os.path.join(folder, "snapshot"), "--json")
 
@@ -237,7 +237,7 @@ class Changed:
                               timeout=TIMEOUT).returncode == 0
 
     def write_runs(self, node, first):
-        """Sets that wait for each other at one member are proposed as a run."""
+        """Sets one register from many threads. Sets that wait at the same member are proposed together, as a run."""
         registers = Registers(node)
         registers.set(b"crowded", b"alone %d" % first)
         with ThreadPoolExecutor(24) as pool:
@@ -260,7 +260,7 @@ class Changed:
         self.change_members(first, second, fourth, fifth)
         self.write_runs(second, 0)
         self.write_checkpoints(third, [second, third, fourth, fifth])
-        self.write_runs(fourth, 100)  # the rest is in the journals only
+        self.write_runs(fourth, 100)  # these later writes are only in the journals, not in a checkpoint
         for line in ("user add bob:late", "user grant-role bob reader", "put late value", "auth enable"):
             self.ask(second, *line.split())
         values = self.find(second)
@@ -368,7 +368,8 @@ class Segments:
         values = {"keys": dump(self.node)}
         marks = {path: path.read_bytes() for path in pathlib.Path(self.node.data).glob("synced")}
         self.kill_while_it_writes()
-        for path, mark in marks.items():  # a write that a loss of power tears is not marked as synced
+        # Put the earlier marks back, because a write that a loss of power tears is never marked as synced.
+        for path, mark in marks.items():
             path.write_bytes(mark)
         used = [path for path in sorted(glob.glob(os.path.join(self.node.data, "*.journal"))) if written_end(path) > FRAMES_AT]
         assert len(used) >= 3, used
@@ -379,7 +380,8 @@ class Segments:
         return values
 
     def kill_while_it_writes(self):
-        """An idle journal is sealed, and then a torn frame would be damage."""
+        """Kills the member in the middle of writes. An idle member seals its journal, and a torn frame in a sealed journal
+        would count as damage."""
         written = threading.Semaphore(0)
 
         def write():
@@ -483,7 +485,7 @@ class Log:
     def add(self, values):
         client = self.nodes[1].connect()
         first = next(item[0] for item in values["items"] if item[1:3] == [1, "n2"])
-        assert client.prop(1, b"item 1\0 of n2")[0] == first  # its id is remembered
+        assert client.prop(1, b"item 1\0 of n2")[0] == first  # a repeated request id gives the same item
         client.prop(1000 + len(values["items"]), "of today")
         client.close()
         values["items"] = self.items(self.nodes[1], len(values["items"]) + 1)
@@ -508,7 +510,8 @@ class Process:
         return values
 
     def check(self, values):
-        """Processes elect a leader only for a new message, and learn then that the last one before it was decided."""
+        """Adds a message first, and then checks the log. The processes elect a leader only for a new message, and only then
+        learn that the last old message was decided."""
         self.add(values)
         for process in self.processes:
             wait_until(lambda one=process: one.ask("get chatLog") == values["log"], TIMEOUT, "the process has the log")
@@ -550,7 +553,7 @@ class Synod:
             assert run("synod", "get", address, "--wait") == values["value"]
 
     def add(self, values):
-        """A synod has one value for ever."""
+        """Adds nothing, because a synod keeps its one value for ever."""
 
 
 class Broadcast:

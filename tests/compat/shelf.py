@@ -43,7 +43,7 @@ SAMPLES = [None, True, -7, 1 << 100, 0.1, float("inf"), "Zürich\0", b"\0\xff", 
 class Shelf:
     def __init__(self):
         self.names = []
-        self.same_names = self.names  # a load must keep them one list
+        self.same_names = self.names  # two names for one list, which must still be one list after a load
         self.boxes = {}
 
     def put(self, name, *, samples):
@@ -64,7 +64,7 @@ def check(shelf, _):
     names = shelf.names
     assert shelf.same_names == names
     for boxes in shelf.boxes, decree.Dict(shelf, "boxes").copy():
-        assert repr(boxes) == repr(dict.fromkeys(names, SAMPLES)), boxes  # the text shows the types too
+        assert repr(boxes) == repr(dict.fromkeys(names, SAMPLES)), boxes  # repr() compares the types too
     assert all(decree.Lock(shelf, name).locked() for name in names)
     return " ".join(names)
 

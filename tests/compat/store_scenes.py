@@ -7,7 +7,7 @@ import pathlib
 import shutil
 import subprocess
 
-from scenes import TIMEOUT, Serve, call, dump, run, text  # first, because it finds the modules of tests/e2e
+from scenes import TIMEOUT, Serve, call, dump, run, text  # must come first: it puts the modules of tests/e2e on the path
 
 from etcd_members import Member
 from nodes import DECREE, WITH_PARENT, Cluster
@@ -24,7 +24,7 @@ def files(folder, pattern):
 
 
 def head(path):
-    """The magic and the version, with which most formats begin."""
+    """Returns the magic and the version with which most of decree's files begin."""
     with open(path, "rb") as file:
         return file.read(8), int.from_bytes(file.read(4), "little")
 
@@ -34,7 +34,7 @@ def ask(node, *words):
 
 
 def write_store(node):
-    """Keys with a history, a lease and a user, as etcd can have them too."""
+    """Writes keys with a history, a lease and a user. It uses only calls that etcd has too."""
     Serve().write_keys(node)
     for line in ("user add ann:secret", "role add reader", "user grant-role ann reader",
                  "role grant-permission reader read key/ --prefix"):
@@ -52,7 +52,7 @@ def assert_found(found, values):
 
 
 class Alone:
-    """What the scenes with a single member share."""
+    """The base of the scenes with a single member."""
 
     arguments = []
 
@@ -64,7 +64,7 @@ class Alone:
     stop = Serve.stop
 
     def fill_journal(self):
-        """A txn whose compare fails takes room in the journal, and none in the store."""
+        """Fills the journal without changing the store, by a large txn whose compare fails."""
         put = messages.PutRequest(key=b"never", value=(b"filling" + bytes(16 * BLOCK - 7)) * 8)
         assert not call(self.node, "KV", "Txn", compare=[messages.Compare(key=b"never", result=0, target=0, version=1)],
                         success=[messages.RequestOp(request_put=put)]).succeeded
@@ -93,7 +93,8 @@ def keeps_holes(folder):
 class Slabs(Alone):
     """A checkpoint that lists slab files, in which a compaction has left holes. The journal has later changes of their keys."""
 
-    arguments = ["--journal-bytes", str(5 * MIB)]  # the first checkpoint is too large to have the values in itself
+    # with this journal size, the first checkpoint has too many values to hold them itself, and so lists slab files
+    arguments = ["--journal-bytes", str(5 * MIB)]
 
     def hole_counts(self, folder):
         return {path.name: len(holes(path)) for path in files(folder, "*.slabs")}
@@ -126,7 +127,7 @@ class Slabs(Alone):
         assert self.node.client.hash_kv(values["old_revision"] + 1).hash == values["hash"]
 
     def add(self, values):
-        """The first call writes so much that today's checkpoint lists the release's file."""
+        """Adds data. The first time, it writes enough for a new checkpoint, which then lists the release's slab file."""
         if text(b"large/04") in (key[0] for key in values["keys"]):
             self.node.client.delete(b"large/04")
             before = files(self.folder, "*.checkpoint")[-1]
@@ -274,7 +275,8 @@ class Migration(Alone):
         assert_found(find_store(self.node, values["old_revision"]), values)
 
     def add(self, values):
-        """Before the cut-over, etcd answers the calls. So only the next check shows decree's copy."""
+        """Cuts over if the migration still follows etcd, and checks the data again. Until the cut-over etcd answers the
+        calls, so only this check reads decree's copy."""
         if values["phase"] == "following":
             ask(self.node, "migrate", "--cut-over", "--ignore-clients", "--max-pause", "20s")
             values["phase"] = "serving"
@@ -335,7 +337,8 @@ class Annex:
             self.restore(self.folder / "again")
             again = self.serving(self.folder / "again")
             assert again.find(again.cluster.nodes[0], values["saved"]["old_revision"]) == values["saved"]
-            assert Registers(again.cluster.nodes[0]).set(b"gone", b"back") == 2  # the deletion has version 1
+            # the deleted register had version 1, so the numbers go on at 2
+            assert Registers(again.cluster.nodes[0]).set(b"gone", b"back") == 2
             again.stop()
 
     def add(self, values):

@@ -29,7 +29,7 @@ from watches import Stream, grpc
 
 COMMITS = {"0.1.0": "c2cacbc", "0.2.0": "61494883", "0.3.0": "29becf36"}
 BEFORE_0_3 = ["0.1.0", "0.2.0"]  # these lack slab files, and etcd's hashes and snapshots
-ETCD_HASH = 2587454935  # of a store with one put
+ETCD_HASH = 2587454935  # etcd's hash of a store with one put
 OF_A_RESTART = {"UNAVAILABLE", "DEADLINE_EXCEEDED", "CANCELLED"}
 PREFIX = b"load/"
 
@@ -76,7 +76,7 @@ class Client:
                     self.errors.append(failure)
                 self.at += 1
                 self.must_stop.wait(0.01)
-            except Exception as error:  # a thread's exception would be lost
+            except Exception as error:  # keep the exception, which would otherwise be lost with the thread
                 self.errors.append(error)
                 return
 
@@ -115,7 +115,7 @@ class Renewer(Client):
 
 
 class Watcher(Client):
-    """Receives each write once and in order; after an error it goes on behind the last one, at another member."""
+    """Checks that a watch gives each write once and in order. After an error it resumes at another member."""
 
     def __init__(self, cluster):
         super().__init__(cluster)
@@ -209,7 +209,7 @@ def test_the_way_back_after_all_members_were_upgraded(released, tmp_path):
 
 
 def fall_behind_and_catch_up(cluster, away, program):
-    """The others write until their journals lack what this member has missed."""
+    """Lets one member fall behind until the others have cut what it has missed from their journals. Then it must catch up."""
     def deleted_bytes(node):
         return sum(int(size) for size in re.findall(r"journal_cut lsn=\d+ deleted_bytes=(\d+)", node.text_of_log()))
 
@@ -237,7 +237,7 @@ def test_checkpoints_pass_between_releases(released, tmp_path):
         node.program = released
     try:
         cluster.started()
-        for number in range(5):  # more than a checkpoint of today's program has in itself
+        for number in range(5):  # more values than today's program puts into a checkpoint itself
             first.client.put(b"%d" % number, bytes(1 << 20))
         fall_behind_and_catch_up(cluster, first, DECREE)
         fall_behind_and_catch_up(cluster, second, DECREE)
@@ -330,7 +330,7 @@ def large_value(number):
 
 
 def large_folder(released, tmp_path, count):
-    """One stopped member, of which the release has written so many MiB."""
+    """Returns a stopped member, into which the release has written the given number of MiB."""
     cluster = Cluster(tmp_path, 1)
     node = cluster.nodes[0]
     node.program = released

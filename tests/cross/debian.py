@@ -24,7 +24,7 @@ def mirror() -> str:
         raise Unavailable("this is not a Debian system")
     lines = output("apt-get", "indextargets", "--format", "$(REPO_URI) $(CODENAME) $(COMPONENT)", "Created-By: Packages",
                    "Label: Debian", "Component: main").splitlines()
-    releases = [line for line in lines if "-" not in line.split()[1]]  # not its updates or backports
+    releases = [line for line in lines if "-" not in line.split()[1]]  # skip the suites with updates and backports
     if not releases:
         raise Unavailable("apt knows no mirror of Debian; run apt-get update")
     return releases[0]

@@ -50,7 +50,8 @@ def quietly(*command: object, cwd: Path | None = None) -> None:
 
 def write_script(path: Path, text: str) -> str:
     path.parent.mkdir(parents=True, exist_ok=True)
-    if not path.exists() or path.read_text() != f"#!/bin/sh\n{text}\n":  # a new date would empty the compiler's cache
+    # Write the script only if it differs, because a new modification time would invalidate the compiler's cache.
+    if not path.exists() or path.read_text() != f"#!/bin/sh\n{text}\n":
         path.write_text(f"#!/bin/sh\n{text}\n")
         path.chmod(0o755)
     return str(path)
@@ -75,7 +76,7 @@ def foreign(cache: Path, architecture: str) -> Toolchain:
         raise Unavailable("it is this machine's own architecture, which `make test` covers")
     if not (root / "whole").exists():
         tools = Archive(cache, native)
-        # The libraries that the tools need are those of this machine's own gcc.
+        # Unpack only the packages for the target. The host libraries that these tools need came with this machine's own gcc.
         names = [name for name in tools.with_dependencies(f"gcc-{machine.triple}", f"libc6-dev-{architecture}-cross")
                  if machine.triple in name or name.startswith("libgcc-") and name.endswith("-cross")
                  or architecture == "powerpc" and name.startswith(("libc6-", "linux-", "libatomic")) and name.endswith("-cross")]

@@ -33,12 +33,12 @@ METHODS = {f"{service.name}/{method.name}": (f"/{service.full_name}/{method.name
 
 
 def bare(error):
-    """Returns an error as the services for locks and elections report it: with the same text, but the code UNKNOWN."""
+    """Returns an error in the form that the services for locks and elections give it: the same text, but the code UNKNOWN."""
     return "UNKNOWN", error[1]
 
 
 def outcome(call):
-    """Returns OK if the call gives another response, or else the code and text of its error."""
+    """Returns the code and the text of a call's error, or OK if the call gives a response."""
     try:
         next(call)
         return OK
@@ -89,7 +89,7 @@ class Caller:
         return sum(int(number) for labels, number in lines if f'"{name}"' in labels and f'.{service}"' in labels)
 
     def deliver(self, method, metric="msg_received", requests=None, **fields):
-        """As send(), and returns when the member has counted the call."""
+        """Begins a call, and returns it as soon as the member's metrics show that it has arrived."""
         before = self.count(metric, method)
         call = self.stream(method, requests or [fields])
         wait_until(lambda: self.count(metric, method) > before, SECONDS, f"{method} arrives")

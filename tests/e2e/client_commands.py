@@ -7,7 +7,8 @@ import termios
 
 from nodes import DECREE, WITH_PARENT
 
-TIMEOUTS = ["--command-timeout=60s", "--dial-timeout=60s"]  # longer than any wait here, so no test passes by a timeout
+# These timeouts are longer than any wait in the tests, so no test can pass because a command has timed out.
+TIMEOUTS = ["--command-timeout=60s", "--dial-timeout=60s"]
 SECONDS = 40
 
 

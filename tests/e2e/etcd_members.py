@@ -85,12 +85,13 @@ class Member:
 
 @contextlib.contextmanager
 def held_conversion(member):
-    """Starts decree, and keeps it from opening its base, by a lease of Linux on that file."""
+    """Starts decree, and blocks it while it converts etcd's data, until the `with` block ends. A Linux file lease on
+    base.snapshot.part makes decree's open() of that file wait."""
     part = member.data / "member/decree/base.snapshot.part"
     part.parent.mkdir()
     part.touch()
     with open(part, "rb") as file:
-        fcntl.fcntl(file, fcntl.F_SETSIG, signal.SIGURG)  # which is ignored
+        fcntl.fcntl(file, fcntl.F_SETSIG, signal.SIGURG)  # the lease's holder gets SIGURG, which is ignored by default
         fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_RDLCK)
         member.as_decree()
         wait_until(lambda: fcntl.fcntl(file, fcntl.F_GETLEASE) == fcntl.F_UNLCK, 60, f"{member.name} opens its base")
@@ -98,7 +99,8 @@ def held_conversion(member):
 
 
 def files_in(folder):
-    """Names with checksums. The zeros with which etcd reserves space for its log are only counted."""
+    """Returns the size and a checksum of each file, by name. The checksum covers only the first MiB, since etcd fills its log
+    files with zeros in advance."""
     def summary(path):
         with open(path, "rb") as file:
             return path.stat().st_size, hashlib.sha256(file.read(1 << 20)).digest()

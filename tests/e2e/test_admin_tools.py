@@ -163,7 +163,8 @@ def test_the_name_etcdctl_restores_to_the_folder_of_etcd(decree, saved, make_clu
     Commands(program="./etcdctl")("snapshot", "restore", "saved", ETCD_DATA_DIR="ignored")
     cluster = make_cluster(1)
     node, = cluster.nodes
-    os.renames("default.etcd/member/base.snapshot", node.data + "/base.snapshot.part")  # as when the restore is cut off
+    # the state that an interrupted restore leaves
+    os.renames("default.etcd/member/base.snapshot", node.data + "/base.snapshot.part")
     cluster.start()
     assert node.wait() == 78 and "restore again" in node.text_of_log()
     assert "not a data directory" in decree("defrag", "--data-dir", node.data, expect=1)
@@ -191,7 +192,7 @@ def test_the_advice_of_recover_suits_a_log(tmp_path):
 
 def test_check_perf_gives_a_verdict(clusters, decree):
     done = subprocess.run([*decree.line, "check", "perf", "--duration=50ms"], capture_output=True, text=True, timeout=120)
-    verdict = {0: "PASS", 1: "FAIL"}[done.returncode]  # it depends on the machine
+    verdict = {0: "PASS", 1: "FAIL"}[done.returncode]  # either verdict is fine, since it depends on the machine's speed
     assert re.fullmatch(rf".*Throughput.* \d+ writes/s\n.*Slowest.*\n.*Stddev.*\n{verdict}\n", done.stdout)
     assert not pairs(clusters[0], b"/etcdctl-check-perf")
 

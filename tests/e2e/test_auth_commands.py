@@ -46,7 +46,8 @@ def root(endpoint):
 @pytest.mark.parametrize("form", ["simple", "json", "fields"])
 def test_outputs_are_those_of_etcdctl(root, endpoint, form):
     etcdctl = Commands("--endpoints", endpoint, "--user", "root:rootsecret", program="etcdctl")
-    story = [line for line in STORY if form != "fields" or line not in ("user get u", "user list")]  # etcdctl lacks these
+    # Leave out two commands for -w fields, because etcdctl lacks that format for them.
+    story = [line for line in STORY if form != "fields" or line not in ("user get u", "user list")]
     theirs, ours = ([program(*line.split(), "-w", form, stdin=b"new\n") for line in story] for program in (etcdctl, root))
     assert ours == theirs
 

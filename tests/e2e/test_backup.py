@@ -126,7 +126,7 @@ def test_a_deleted_prefix_comes_back(make_cluster, follower, tmp_path, closing):
     assert decree("role", "list", "--endpoints", old.endpoint).split() == ["late"]
     assert "red" in decree("register", "get", "colour", "--endpoints", old.endpoint)
 
-    # One member of three is left, and its copy must not look fresh.
+    # Leave only one member of three. It has no quorum, so the backup that follows it must not look fresh.
     cluster.nodes[2].kill()
     wait_until(lambda: not follower.ask("status", "--max-age", "3s")[0]["fresh"], SECONDS, "the copy grows old", pause=0.3)
     decree("backup", "status", follower.folder, "--max-age", "3s", status=1)
@@ -423,13 +423,13 @@ def test_undo_refuses_a_stale_or_foreign_backup(make_cluster, follower):
     assert "may lack" in undo(status=64)
     changes.write_bytes(sound)
 
-    # The backup's only deletion is not the one that the user means.
+    # The user wants to undo this deletion, but the backup has only an earlier one.
     node.client.delete(b"app/wanted")
     assert re.search(f"may lack the deletion that you mean.*\n  --revision {innocent} ", undo(status=64))
     assert '"app/innocent" would come back' in undo("--revision", innocent, "--dry-run")
     assert '"app/wanted" would come back' in undo("--to", "latest", "--dry-run")
 
-    # A follower that runs, but copies nothing, is no help.
+    # The warning stays if a follower runs but cannot copy anything.
     follower.start("127.0.0.1:%d" % free_ports(1)[0])
     follower.says("trying again")
     assert "may lack" in undo(status=64)

@@ -63,7 +63,7 @@ def test_undo_refuses_another_cluster_with_the_same_id(make_cluster, follower): 
     revision = follow_a_deletion(follower, node)
     follower.kill()
     begin_anew(cluster)
-    for _ in range(revision + 1):  # the other cluster is behind the backup, at its revision, and ahead of it
+    for _ in range(revision + 1):  # Try with the other cluster behind the backup, at the backup's revision, and ahead of it.
         for words in ([], ["--revision", revision], ["--to", "latest"]):
             assert "--other-cluster" in undo(follower, node, *words, status=1)
         put(node, b"other")

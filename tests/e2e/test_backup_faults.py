@@ -56,8 +56,8 @@ def test_the_digest_holds_after_compactions_restarts_and_changes_of_member(make_
     first, _, third = cluster.nodes
 
     def write_and_restart_first():
-        """Restarts the first member after two more checkpoints, because only the second one has surely begun after this
-        call."""
+        """Writes until the first member has two more checkpoints, and restarts it. Two are needed, because the first of them
+        may have begun before this call."""
         count = first.text_of_log().count("info checkpoint ")
         wait_until(lambda: write(first, range(30)) and first.text_of_log().count("info checkpoint ") >= count + 2, 2 * SECONDS,
                    "two checkpoints are complete")
@@ -116,7 +116,7 @@ class World:
         # This maps each hash to the states that had it. A state is (number of the fork, revision).
         self.truth = collections.defaultdict(set)
         self.fork_count = self.write_count = self.compacted = 0
-        # The backup's latest moment must be this state or a later one.
+        # The backup's latest moment must have this state or a later one.
         self.confirmed = (0, 0)
         self.has_sound_chain = False
         self.verdicts = collections.Counter()
@@ -179,8 +179,8 @@ class World:
                 self.note(each)
 
     def fork(self):
-        """Replaces the cluster by one with another history. That reaches the old revision, with the same last change,
-        before the follower sees it."""
+        """Replaces the cluster by one with another history, while the follower is frozen. The new cluster reaches the old
+        revision, with the same last change, before the follower continues."""
         revision = self.revision()
         self.freeze()
         self.restore_seed()
@@ -233,8 +233,8 @@ class World:
         self.has_sound_chain = True
 
     def catch_up(self):
-        """Checks that the follower reaches a backup that restores, whatever faults came before. Copies of it then lose
-        some of their last changes."""
+        """Checks that the follower gets back to a backup that restores, whatever faults came before. It then damages the last
+        changes in copies of that backup, and checks each copy."""
         self.set_clock(0)
         self.start_follower()
         self.write_and_wait()
@@ -273,8 +273,8 @@ class World:
         restored, is_there = self.judge_copy()
         assert is_there or not self.has_sound_chain, "the backup has lost its last sound chain"
 
-        # A running follower may have tested a snapshot just before the test damaged it. So once no chain restores, the test
-        # demands one again only when the follower has stopped or caught up.
+        # Once the backup has no chain that restores, the test demands one again only after the follower has stopped or caught
+        # up. A running follower may not know of the damage yet, if it tested the snapshot just before.
         self.has_sound_chain = is_there and (self.has_sound_chain or self.follower.process is None)
         return restored
 

@@ -158,7 +158,7 @@ def test_neighbouring_stages_work_together_and_none_is_skipped():
         assert verifies(f"{stage}/peer.pem", "certs/n1/peer-ca.pem") and verifies("certs/n1/peer.pem", f"{stage}/peer-ca.pem")
         assert verifies(f"{stage}/server.pem", "certs/ca.pem") and verifies("certs/root/client.pem", f"{stage}/ca.pem")
         if stage != "drop":
-            shutil.copytree(stage, "certs/n1", dirs_exist_ok=True)  # as if the stage was interrupted
+            shutil.copytree(stage, "certs/n1", dirs_exist_ok=True)  # as if this stage of the rotation was interrupted
             assert f"rotate {stage}" in cert("rotate", "reissue" if stage == "trust" else "drop", status=1)
             cert("rotate", stage)
     assert not verifies("trust/peer.pem", "certs/n1/peer-ca.pem")

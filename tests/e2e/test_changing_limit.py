@@ -6,7 +6,7 @@ from wait import wait_until
 
 
 def test_a_running_member_follows_the_limit_of_its_cgroup(make_cluster, sandbox, tmp_path):
-    """A plain folder stands in for the cgroups, in a namespace of the member's own."""
+    """A member follows a change of memory.max. It runs in its own mount namespace, where a plain folder replaces the cgroups."""
     def set_limit(size):
         (tmp_path / "next").write_text(f"{size}\n")
         (tmp_path / "next").rename(tmp_path / "memory.max")

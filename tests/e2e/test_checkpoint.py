@@ -183,8 +183,8 @@ def test_a_checkpoint_replaces_the_base_of_a_restored_cluster(make_cluster, tmp_
     write(node, range(1000, 1300), keys=10)
     wait_until(lambda: "info checkpoint " in node.text_of_log(), 60, "the checkpoint is complete")
     before = values(node)
-    # The first start finds the checkpoint, and so does not need the restored snapshot. The second start has only that
-    # snapshot's checksum.
+    # Restart twice. The first start finds the checkpoint, and so no longer needs the restored snapshot. At the second start,
+    # only that snapshot's checksum is left.
     for _ in range(2):
         node.kill()
         cluster.start()

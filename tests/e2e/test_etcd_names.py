@@ -66,7 +66,7 @@ def test_a_wrong_cluster_is_reported_as_json(run):
 
 
 def test_all_flags_of_etcdctl_are_known(run):
-    """The words are checked from left to right, so the complaint names the first unknown flag."""
+    """Passes all flags, and then the unknown flag --last. The error names the first unknown flag, so it must name --last."""
     for command, flags in FLAGS.items():
         done = run("etcdctl", *command.split(), *(f"--{flag}=1" for flag in flags.split()), "--last")
         assert "--last" in done.stderr.splitlines()[0], (command, done.stderr)

@@ -143,7 +143,8 @@ def test_all_that_the_installed_etcdctl_names_is_taken_or_listed(ask):
         for short, flag in re.findall(r"^ +(?:(-\w), )?(--[\w-]+)", section(help_of(command), "OPTIONS"), re.MULTILINE):
             for word in sorted({short, flag} - {"", "--help"}):
                 count += 1
-                done = ask(f"{command or 'get'} {word} --help --help")  # the first --help may become the flag's value
+                # --help comes twice, because the flag may take the first as its value
+                done = ask(f"{command or 'get'} {word} --help --help")
                 is_listed = any(word in re.split("[ =]", entry) and entry.startswith(("-", command)) for entry in listed)
                 if re.search(rb"unrecognized|invalid option|ambiguous|unknown", done.stderr) and not is_listed:
                     missing.append(f"{command} {word}")

@@ -103,7 +103,7 @@ def test_the_log_names_direct_writes(make_cluster):
 
 
 def test_a_failed_sync_ends_a_synod(tmp_path):
-    """The node has opened when it prints its first line. It proposes until its peers answer, and syncs each ballot."""
+    """The node of a synod ends when a sync fails. Its peers never answer, so it keeps proposing, and syncs each ballot."""
     own, *others = (f":{port}" for port in free_ports(3))
     with subprocess.Popen([DECREE, "synod", f"-self={own}", f"-others={','.join(others)}", f"-path={tmp_path}/data", "-first=tea",
                            "-timeout=0", "--json"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
@@ -159,11 +159,12 @@ def test_a_read_error_is_no_damage_and_ends_with_its_cause(make_cluster, tmp_pat
     path = slab_files(fill(cluster).data)[0]
     whole = path.read_bytes()
     trigger.write_text(str(errno.ESTALE))
-    os.truncate(path, 2 << 20)  # the only way to get SIGBUS from a mapping that exists
+    os.truncate(path, 2 << 20)  # Truncate the file, because that is the only way to get SIGBUS from an existing mapping.
     with pytest.raises(rpc.Failure, match="the disk of this member has failed to read a file"):
         values(node)
     assert re.search(f"slab_unreadable path={path} .* errno={errno.ESTALE} ", node.text_of_log())
-    with open(path, "ab") as file:  # The keys at its beginning must stay readable.
+    # Append the missing part instead of rewriting the file, so that the keys at its beginning stay readable.
+    with open(path, "ab") as file:
         file.write(whole[2 << 20:])
     trigger.unlink()
     wait_until(lambda: "info checkpoint " in node.text_of_log().partition("slab_read_again")[2], 60, "the file is replaced")
@@ -199,7 +200,7 @@ def test_a_member_serves_while_its_file_system_does_not_tell_its_free_space(make
     gate = tmp_path / "gate"
     _, node = serve(make_cluster, DISK_SPACE=str(gate))
     os.mkfifo(gate)
-    with open(gate, "w"):  # This returns when a call of statvfs() has begun to wait.
+    with open(gate, "w"):  # This open() returns once the member is blocked in statvfs().
         put_much(node)
         assert node.client.range(b"before", timeout=60).kvs
         gate.unlink()

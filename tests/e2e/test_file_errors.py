@@ -19,7 +19,7 @@ from wait import wait_until
 
 ERRORS = [errno.EIO, errno.EACCES, errno.ENOSPC, errno.ENOMEM, errno.EMFILE]
 FLAGS = ["--journal-bytes", str(5 << 20), "--cached-writes"]
-# These keys have so large values that they cause a checkpoint with a slab file.
+# The values of these keys are so large that they cause a checkpoint with a slab file.
 LARGE = [b"large/%d" % number for number in range(7)]
 
 

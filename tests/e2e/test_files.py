@@ -65,7 +65,8 @@ def certs(tmp_path_factory):
 @pytest.fixture(autouse=True)
 def servers(tmp_path, monkeypatch, certs):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setitem(ENVIRONMENT, "TMPDIR", str(tmp_path))  # /tmp/decree-0 may belong to the real root.
+    # Use another TMPDIR, because /tmp/decree-0 may belong to the real root outside the sandbox.
+    monkeypatch.setitem(ENVIRONMENT, "TMPDIR", str(tmp_path))
     os.symlink(DECREE, "etcd")
     os.symlink(certs, "certs")
     running = Servers()
@@ -177,7 +178,7 @@ def test_unix_sockets(servers):
     words = ["--listen-client-urls=unix://plain:0,unixs://localhost:1", "--listen-metrics-urls=unix:///proc/self/cwd/metrics",
              "--cert-file=certs/n1/server.pem", "--key-file=certs/n1/server-key.pem"]
     servers.start("./etcd", *words)
-    servers.stop()  # leaves the files behind
+    servers.stop()  # this leaves the socket files behind
     assert "clients=unix://plain:0,unixs://localhost:1 " in servers.start("./etcd", *words)
     Path("file").write_text("kept")
     for path, reason in ("plain:0", "already in use"), ("file", "already exists"), ("x" * 108, "too long"):

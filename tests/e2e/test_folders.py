@@ -120,7 +120,7 @@ def large(tmp_path):
 
 @contextlib.contextmanager
 def small_disk(folder):
-    """Yields a function that makes it larger."""
+    """Mounts a small file system at the folder. Yields a function that enlarges it."""
     folder.mkdir(parents=True)
     run("mount", "-t", "tmpfs", "-o", "size=12m", "tmpfs", folder)
     try:
@@ -149,7 +149,8 @@ def test_a_restore_that_has_ended_before_its_last_step_can_be_repeated(one, back
     for name in "base.log", "base.registers", "identity.new", "members":
         (home / name).write_text("cut off")
     before = sorted(os.listdir(home))
-    assert subprocess.run(restore, check=False).returncode != 0 and sorted(os.listdir(home)) == before  # it has started
+    # The file "members" shows that a member has run in this folder, so the restore must refuse it.
+    assert subprocess.run(restore, check=False).returncode != 0 and sorted(os.listdir(home)) == before
     (home / "members").unlink()
     run(*restore, "--name", "one", *one.flags)
     assert value(one) == [b"saved"]
@@ -170,7 +171,7 @@ def test_a_takeover_on_a_full_disk_can_be_repeated(one):
 
 def test_ctrl_c_leaves_no_half_restore_that_would_start(one, large):
     restore, part = [DECREE, "snapshot", "restore", large, "--data-dir", one.data], one.data / "member/base.snapshot.part"
-    for _ in range(50):  # until the signal has met the writing
+    for _ in range(50):  # repeat until the signal arrives while the restore writes
         shutil.rmtree(one.data, ignore_errors=True)
         with subprocess.Popen(["env", "--default-signal=INT", *restore], stderr=subprocess.DEVNULL) as process:
             with contextlib.suppress(FileNotFoundError):

@@ -24,7 +24,7 @@ def run(program, node, *arguments):
 
 
 def put_long_keys(node, lease=0):
-    """Returns false if the member has no room for them."""
+    """Puts 100 long keys. Returns False if the member has no room for them."""
     puts = [messages.RequestOp(request_put=messages.PutRequest(key=b"k" + os.urandom(1000), value=b"1", lease=lease))
             for _ in range(100)]
     try:

@@ -53,7 +53,7 @@ def restore(tmp_path):
         cluster.start()
         if count > 1:
             cluster.wait_for_leader()
-        else:  # authentication may be on, and then a status needs a login
+        else:  # Do not ask for the status, which needs a login if the restored data have authentication on.
             wait_until(lambda: cluster.nodes[0].ballots()[1], 60, "the member leads")
         return cluster.nodes[0]
 

@@ -18,7 +18,8 @@ from slow_lines import Lines
 from wait import holds_for, wait_until
 
 FUSE = "0x65735546"  # the type of a FUSE file system, on which the journal syncs by fdatasync()
-CALM = ["--heartbeat-ms", "500", "--election-ms", "4000"]  # so a busy machine is not taken for a broken link
+# Long timeouts, so that a busy machine does not look like a broken link.
+CALM = ["--heartbeat-ms", "500", "--election-ms", "4000"]
 ODD = b"\x1b[2J\"\n\xff"
 ODD_SHOWN = r"\x1b[2J\x22\x0a\xff"
 SECRET = b"secret value "
@@ -125,7 +126,8 @@ def test_what_needs_upkeep_is_named_and_the_tools_are_no_load(make_cluster, tmp_
     node.client.put(b"a-folder-with-a-long-name/and-another-one/k", b"v")
     for words in (["status"], ["diagnose", "--no-probe"], ["events", "--figures"], ["top", "--once", "--window", "1m"]):
         lines = on_terminal(node, *words)
-        assert all(len(line) <= 80 or str(tmp_path) in line for line in lines)  # a path stays whole, to be copied
+        # only a path may be too long, since it must stay whole for copying
+        assert all(len(line) <= 80 or str(tmp_path) in line for line in lines)
     assert any("a-folder-with-a-long-name/" in line and line.endswith(" n1") for line in lines)
 
     grant = node.client.channel.unary_unary("/etcdserverpb.Lease/LeaseGrant")
@@ -160,7 +162,7 @@ def test_streams_that_fail_are_named(make_cluster):
 
     def found():
         for _ in range(10):
-            with pytest.raises(rpc.Failure):  # The lease does not exist.
+            with pytest.raises(rpc.Failure):  # The call fails because its lease does not exist.
                 node.client.call("/v3lockpb.Lock/Lock", rpc.locks.LockRequest(name=b"name", lease=7), rpc.locks.LockResponse, 20)
         return warnings(node, "--no-probe").get("calls_fail")
     assert "calls of Lock/Lock" in wait_until(found, 60, "the method is named")

@@ -69,7 +69,8 @@ def command(node, *arguments):
 
 @pytest.fixture(scope="module")
 def original(request, tmp_path_factory):
-    """A stopped member whose journal is cut. Its checkpoint has the records, or names slab files."""
+    """Makes a stopped member whose journal was cut after a checkpoint. That checkpoint has the records itself, or names slab
+    files."""
     cluster = Cluster(tmp_path_factory.mktemp("original"), 1, FLAGS)
     node = cluster.nodes[0]
     history = History(node)
@@ -119,7 +120,8 @@ class Losses:
         return any(int(first) <= revision <= (math.inf if last == "unknown" else int(last)) for first, last in ranges)
 
     def covers_as_last(self, revision):
-        """Returns True if this revision may be in a lost end of the journal. Its key may then have an earlier value."""
+        """Returns True if this revision may have been lost with the end of the journal. Its key may then have an earlier
+        value."""
         return any(int(first) <= revision for first in re.findall(r"write_lost first_revision=(\d+) .*later commands", self.text))
 
     def unnamed_count(self):
@@ -228,7 +230,8 @@ def test_a_damaged_file_costs_only_what_is_listed(original, make_cluster, patter
     for number, kind in enumerate(["delete", "cut"] + ["flip"] * FLIPS):
         def harm(paths, kind=kind, chance=random.Random(f"{SEED} {pattern} {number}")):
             path = chance.choice([path for path in paths if used_bytes(path) > 0])
-            at = int(used_bytes(path) * chance.random() ** chance.choice([1, 4]))  # the heads of files matter most
+            # prefer early offsets, because the heads of files matter most
+            at = int(used_bytes(path) * chance.random() ** chance.choice([1, 4]))
             print(f"seed {SEED}: {kind} {path.name} at {at} of {used_bytes(path)}")
             {"delete": path.unlink, "cut": lambda: os.truncate(path, at), "flip": lambda: flip(path, at)}[kind]()
 

@@ -35,7 +35,7 @@ def test_writes_resume_when_all_connections_are_forgotten(make_slow):  # noqa: F
 
 
 def test_no_member_is_ready_while_a_command_cannot_be_decided(make_slow):  # noqa: F811
-    """Heartbeats, reads and probes pass, as on a path that loses only large packets. No other member could lead."""
+    """The links lose only large packets, so heartbeats, reads and probes still pass. No other member can become the leader."""
     cluster = make_slow("tcp", FAST)
     leader = cluster.wait_for_leader()
     wait_until(lambda: takes(leader), 60, "the leader takes a write")

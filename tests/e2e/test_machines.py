@@ -71,7 +71,7 @@ def test_a_parent_that_cannot_be_read(mode, name):
 
 
 def test_a_volume_in_a_file_system_without_sync():
-    """/proc has no sync for folders, like a read-only root on squashfs."""
+    """Uses /proc as a file system that cannot sync folders. A read-only root on squashfs is a real case of that."""
     with serving("--data=/proc/fs", under=["unshare", "--mount", "sh", "-c", 'mount -t tmpfs tmpfs /proc/fs && exec "$@"', "-"]):
         decree("put", "city", "Paris")
 

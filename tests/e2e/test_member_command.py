@@ -126,7 +126,8 @@ def test_single_steps_print_what_etcdctl_prints(single, spawn):
         spawn(listening(each["start_command"], address()))
     assert "Done: the voters are n1,n3" in member(node, "status --wait")
     wait_until(lambda: all(each["state"] == "ready" and "client_urls" in each for each in report(node)["members"]), 60, "n2 runs")
-    decree(f"put city Paris --endpoints {report(node)['members'][1]['client_urls'][0]},{node.endpoint}")  # skips the learner
+    # the command must skip the learner's endpoint
+    decree(f"put city Paris --endpoints {report(node)['members'][1]['client_urls'][0]},{node.endpoint}")
     assert re.fullmatch(ids % "promoted in", member(node, "promote n2"))
     assert {role for _, role in roles(node)} == {"voter"}
 

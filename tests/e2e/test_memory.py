@@ -102,8 +102,7 @@ def on_own_connection(node, work):
 
 
 def put_surely(client, number):
-    """Repeats a put until it succeeds. On a slow disk it may outlast the server's time limit, and a second one writes the
-    same."""
+    """Repeats a put until it succeeds. On a slow disk a put may exceed the server's time limit, and repeating it is harmless."""
     def put():
         try:
             return client.put(key_of(number), value_of(number), timeout=SECONDS)
@@ -222,7 +221,8 @@ def test_answers_larger_than_the_memory(limited):
     stalled += [ask_and_never_read(node, b"/v3/kv/range", key=text_of(key_of(0)), range_end=text_of(key_of(8)))
                 for _ in range(50)]
     stalled += [ask_and_never_read(node, b"/v3/watch", create_request={**everything, "start_revision": 1}) for _ in range(50)]
-    at_once(2, lambda check: check(), [  # in two threads, because this process holds each answer several times
+    # Use only two threads, because this process holds several copies of each answer in memory.
+    at_once(2, lambda check: check(), [
         lambda: [assert_range(node), assert_range(node, range(VALUES - 1, -1, -1), sort_order="DESCEND", sort_target="VALUE")],
         lambda: assert_range_in_json(node)])
     peaks.report("whole ranges, two at a time, beside 108 clients that do not read")
@@ -261,8 +261,8 @@ def test_answers_larger_than_the_memory(limited):
 
 
 def test_answers_in_pieces_equal_whole_ones(limited):
-    """The member with little memory sends answers above 200 KB in pieces, for which it reads them twice. The other member
-    sends all answers whole."""
+    """The member with little memory sends answers above 200 KB in pieces, and reads their data twice to do so. The other
+    member sends all answers whole. Both must give the same answers."""
     cluster, _ = limited(2, 70 * 10**6)
     small, large = cluster.nodes
     large.prefix = ()

@@ -122,12 +122,12 @@ def test_tls_and_users(sides):
     assert "--etcd-user" in sides.migrate("--from", sides.url, "--etcd-user", "alice:first", status=1)
     nobody = sides.cluster.ca.issue("nobody", hosts=[], usage=["client"])
     assert "/proc/" not in sides.migrate("--from", sides.url, "--etcd-cacert", nobody.cert, status=69)
-    # The command logs in to decree as soon as that has the users, of whom its certificate names none.
+    # The command's certificate names no user. So it must log in to decree as soon as decree has copied the users.
     root = sides.cluster.ca.issue("root", hosts=[], usage=["client"])
     sides.migrate("--from", sides.url, "--etcd-user", "root:secret", "--etcd-cert", root.cert, "--etcd-key", root.key,
                   "--cert", nobody.cert, "--key", nobody.key)
 
-    # etcd sees root's certificate in each call that decree passes on.
+    # decree passes calls on to etcd with root's certificate, so it must check alice's rights itself.
     alice = sides.cluster.ca.issue("alice", hosts=[], usage=["client"])
     as_alice = ("--cert", alice.cert, "--key", alice.key)
     sides.decree("put", "staff/a", "1", *as_alice)

@@ -199,7 +199,10 @@ class Tripwire(Delay):
 
 
 def test_calls_of_root_that_pass_the_lock_take_effect_in_decree(sides):
-    """The lock leaves root alone, because the migration has another user. Its calls reach etcd only after the cut-over."""
+    """Calls of root that reach etcd only after the cut-over must still take effect in decree.
+
+    etcd's lock does not stop them, because the migration runs as another user and leaves root alone. A proxy delays them.
+    """
     admin = ("--user", "admin:fourth")
     with_users(sides)
     for line in ("user add admin:fourth", "user grant-role admin root", "put late/lock held"):
@@ -235,7 +238,7 @@ def test_a_user_with_the_name_of_the_locks_user_is_an_obstacle(sides):
 
 def test_a_side_that_answers_is_not_lost(sides):
     with_users(sides).migrate("--from", sides.url, *ROOT)
-    # The mover cannot log in any more, but clients are served.
+    # With a changed password, the migration cannot log in to etcd any more. Clients are still served.
     sides.etcd("user", "passwd", "root", "--new-user-password", "other", *ROOT)
     wait_until(lambda: sides.state(*ROOT)["trouble"], 60, "the mover has a trouble")
     assert "still reaches etcd" in sides.migrate("--without", "etcd", *ROOT, status=1)
@@ -290,7 +293,7 @@ def test_etcd_serves_after_decree_is_lost_on_the_way_back(sides, has_users):
     sides.migrate("--from", sides.url, "--cut-over", *login)
     assert "decree answers" in sides.migrate("--without", "decree", "--from", sides.url, *login, status=1)
     revision = json.loads(sides.decree("put", "staff/b", "1", "-w", "json", *login).stdout)["header"]["revision"]
-    # No hand-over fits into this pause, so etcd stays locked for some tries.
+    # This pause is too short for any hand-over, so the command keeps trying, and etcd stays locked meanwhile.
     command = [DECREE, "migrate", "--back", "--max-pause", "1ms", "--endpoints", sides.cluster.endpoints, *login]
     with subprocess.Popen(command) as back:
         wait_until(lambda: (state := sides.state(*login))["phase"] == "returning" and state["equal_revision"] > 0, 60,

@@ -78,7 +78,7 @@ def test_a_member_joins_with_the_right_certificate_and_gets_a_checkpoint(make_cl
     cluster.certify(new)
     value = os.urandom(600000)
     wait_until(lambda: first.client.put(b"big", value) and " checkpoint " in first.text_of_log(), 60, "a checkpoint is written")
-    assert first.terminate() == 0  # it forgets the commands before the checkpoint
+    assert first.terminate() == 0  # after a restart, it lacks the commands before its checkpoint
     cluster.start(first)
     brought_up_to_date(first)
     added = succeed("member", "add", f"n2={new.peer}", "--learner", "--endpoints", first.endpoint, *cluster.tls_flags)

@@ -14,7 +14,7 @@ from wait import wait_until
 
 
 def raw(client, path, request, token=None):
-    """Sends these very bytes."""
+    """Makes a call whose request is given as encoded bytes."""
     client.channel = client.channel or client.connect()
     try:
         return client.channel.unary_unary("/etcdserverpb." + path)(request, 20, [("token", token)] if token else [])
@@ -27,7 +27,7 @@ def field(number, data):
 
 
 def client_of(sides, name):
-    """Its certificate has this name."""
+    """Returns a client whose certificate has this name."""
     issued = sides.cluster.ca.issue(name, hosts=[], usage=["client"])
     return rpc.Client(sides.cluster.endpoints, (sides.cluster.ca.cert, issued.key, issued.cert))
 
@@ -40,7 +40,7 @@ def add_staff(sides, name):
 
 @pytest.fixture(scope="module")
 def guarded(tmp_path_factory):
-    """decree follows an etcd that has users, with root's certificate."""
+    """Yields an etcd with users, and a decree that follows it with root's certificate."""
     sides = Sides(tmp_path_factory.mktemp("relay")).start("--memory-limit", "100MiB", tls=True)
     try:
         sides.start_etcd()
@@ -84,7 +84,7 @@ def is_refused(action):
 
 
 def first_answers(client, path, requests, response):
-    """Of a stream, one for each request."""
+    """Sends the requests on one stream, and returns its first answers, as many as there are requests."""
     client.channel = client.channel or client.connect()
     stream = client.channel.stream_stream("/etcdserverpb." + path, None, response.FromString)
     answers = stream((request.SerializeToString() for request in requests), 20)

@@ -230,7 +230,8 @@ def test_a_lost_answer_repeats_a_read_and_a_new_watch_but_never_a_write(sides): 
     cutter = Cutter(sides.address)
     with cutter.listener, concurrent.futures.ThreadPoolExecutor() as pool:
         sides.migrate("--from", cutter.url)
-        # etcd 3.4 refuses the first try of the first call, which shows the member what proof it takes.
+        # Make one call before the cut. etcd 3.4 refuses decree's first attempt, from which decree learns how to authenticate
+        # there.
         sides.client.put(b"first", b"")
         cutter.word = b"written"
         writing = pool.submit(sides.client.put, b"written", b"once")

@@ -260,7 +260,7 @@ def test_a_recovery_keeps_the_slab_files_that_no_checkpoint_names(make_cluster):
     node = fill(cluster)
     node.client.put(b"lost", b"in the gap")
     node.kill()
-    # A member that is killed before its next checkpoint leaves such a slab file, which no checkpoint names.
+    # Add a slab file that no checkpoint names. A member leaves such a file if it is killed before its next checkpoint.
     spare = pathlib.Path(node.data, "5f3a9c0e12b47d68.slabs")
     spare.write_bytes(b"the last copy")
     for segment in pathlib.Path(node.data).glob("*.journal"):

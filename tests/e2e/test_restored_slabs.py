@@ -13,8 +13,8 @@ from test_remedies import contents, refusal, refused_recoveries, refused_start, 
 from wait import wait_until
 
 PAIRS = {b"%02d" % i: bytes([65 + i]) * 300_000 for i in range(20)}
-# This identifies the cluster that release 0.3.0 restores from the test's snapshot. Members must accept each other, whether
-# that release or this one has restored them.
+# The identity of the cluster that release 0.3.0 restores from the test's snapshot. This release must get the same one, so
+# that members restored by either release accept each other.
 RELEASED_BASE = "31dd5346f8637e78cb93271877925e71c49ab138ffd1fdf2d5d7b4757b5070e5"
 
 

@@ -90,7 +90,8 @@ def test_all_members_refuse_a_put_that_a_revocation_has_overtaken(make_cluster):
 
 
 def test_a_refused_renewal_takes_no_earlier_answer_along(make_cluster):
-    """Go's client renews all its leases on one stream, and gives up those that get no answer."""
+    """A refused renewal must not discard the earlier answers on its stream. Go's client renews all its leases on one stream,
+    and gives up those that get no answer."""
     cluster = make_cluster(3, CHEAP).started()
     leader = cluster.wait_for_leader()
     root = Caller(next(node for node in cluster.nodes if node is not leader).endpoint).enable()

@@ -231,7 +231,8 @@ def test_the_only_member_repeats_writes_whose_values_have_rotted_since(make_clus
     revision = node.client.put(b"k009", b"later").header.revision
     node.kill()
     flip(node.data, value_of(7))
-    cluster.arguments.clear()  # With the small journal, this start would race to replace the writes by a checkpoint.
+    # Start with the default journal size. With the small one, a checkpoint might replace these writes first.
+    cluster.arguments.clear()
     cluster.started()
     assert node.client.range(b"k007").kvs[0].value == b"new"
     node.kill()

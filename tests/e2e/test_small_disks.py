@@ -33,7 +33,8 @@ def test_three_members_with_equal_disks_keep_that_room_through_elections(make_cl
     numbers = itertools.count()
 
     def load_fills_a_disk():
-        """On a busy machine one put may time out, and its client then cancels the others."""
+        """Makes many puts while the leader changes. Returns True if a disk has run low. Failed puts are ignored: on a busy
+        machine one may time out, and its client then cancels the others."""
         with ThreadPoolExecutor(96) as writers:
             puts = [writers.submit(put, next(numbers)) for _ in range(200)]
             while not all(each.done() for each in puts):
@@ -70,9 +71,11 @@ def has_key(node, key):
 
 
 def overfilled(make_cluster, make_disk):
-    """The first member has a small disk, and the others have taken more than fits there. A sixth of the keys begins with 1.
+    """Makes a cluster whose first member has a small disk, and writes more than fits there. A sixth of the keys begins with
+    1.
 
-    The first member applies the first keys one by one, so it has slab files however slow it is."""
+    Until that disk is full, each put waits for the first member. So it has slab files, however slow it is.
+    """
     cluster = make_cluster(3, STEADY)
     small, large = cluster.nodes[:2]
     disk = make_disk(32 << 20)
@@ -108,7 +111,7 @@ def test_a_member_that_its_peers_have_filled_returns_when_the_live_data_fit(make
     if event == "ballast":
         fill(disk)
     compact(large, large.client.delete(b"0/", b"00", timeout=60).header.revision)
-    if event == "ballast":  # The other program's file takes so much that only small values fit.
+    if event == "ballast":  # Another program's file, the ballast, leaves room only for small values.
         large.client.delete(b"1/", b"10", timeout=60)
         for number in range(8):
             revision = large.client.put(b"1/%d" % number, b"small", timeout=60).header.revision
@@ -129,7 +132,7 @@ def test_a_member_that_its_peers_have_filled_returns_when_the_live_data_fit(make
     cluster.nodes[2].kill()
     small.kill()
     cluster.start(small)
-    wait_until_back(small)  # It has the data on its own disk, and votes.
+    wait_until_back(small)  # Then it has the data on its own disk, and votes.
 
 
 def test_a_member_without_slab_files_returns_when_the_live_data_fit(make_cluster, make_disk):
@@ -214,7 +217,8 @@ def test_a_bulk_load_of_registers_leaves_the_room_to_delete_them(make_cluster, m
             registers.set(key, bytes(1000000), timeout=60)
             return key
         except rpc.Failure as failure:
-            assert "database space exceeded" in str(failure) or "timed out" in str(failure)  # on a busy machine
+            # a busy machine may cause a timeout instead
+            assert "database space exceeded" in str(failure) or "timed out" in str(failure)
             return None
     keys = [b"%d" % number for number in range(60)]
     with ThreadPoolExecutor(48) as writers:

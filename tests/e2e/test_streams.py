@@ -167,7 +167,7 @@ def test_a_lost_file_whose_records_are_compacted_elsewhere_is_replaced_by_a_stat
     read_whole(node, range(10, 100))
     assert_equal(cluster.nodes)
     assert "slab_not_mended" in node.text_of_log()
-    # The next test kills the member, which has its old damage back unless it has saved the state.
+    # Wait until the repaired state is saved. The next test kills the member, which would otherwise get its old damage back.
     wait_until(lambda: re.search("(?s) checkpoint_received .* checkpoint node=", node.text_of_log()), 60, "the state is saved")
 
 

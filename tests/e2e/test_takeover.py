@@ -21,7 +21,8 @@ from rpc import messages
 from test_from_etcd import call, history, lease_of, pairs, run
 from wait import wait_until
 
-NO_COMMITS = ["--backend-batch-interval", "1h"]  # so the database has only what a start, a compaction or a stop has written
+# With these flags, etcd writes its database only at a start, a compaction or a stop.
+NO_COMMITS = ["--backend-batch-interval", "1h"]
 
 
 @pytest.fixture
@@ -51,7 +52,7 @@ def swap(client, key, old, new):
 
 
 def change_no_key(client):
-    """etcd 3.4 notes none of these in the position of its database."""
+    """Makes calls that change no key. etcd 3.4 does not advance the applied index in its database for any of them."""
     assert not swap(client, b"a", b"another value of some length", b"x")
     grant(client, 20)
     grant(client, 21)
@@ -141,7 +142,8 @@ def test_writes_that_only_the_log_has_are_counted(member, tmp_path):
     assert one.as_decree().serves().client.range(b"b").count == 1
     one.stop()
     shutil.rmtree(one.data / "member/decree")
-    shutil.copy(tmp_path / "crashed/member/snap/db", one.data / "member/snap/db")  # an old database beside a closed log
+    # Combine an old database with the log of an etcd that has stopped cleanly.
+    shutil.copy(tmp_path / "crashed/member/snap/db", one.data / "member/snap/db")
     assert "has 3 writes that" in one.refusal()
     assert one.as_decree("--drop-unapplied-writes").serves().client.range(b"b").count == 0
     assert "dropped_writes=3" in one.text()
@@ -186,7 +188,8 @@ def test_a_crash_counts_for_a_write_whose_rights_are_unsure(member):
     assert "has 1 writes that" in one.refusal()
 
     one.as_etcd().serves()
-    assert one.etcdctl("--user", "u:word", "role", "delete", "r").returncode != 0  # 3.4 does not note it as applied
+    # etcd 3.4 does not record this refused call as applied
+    assert one.etcdctl("--user", "u:word", "role", "delete", "r").returncode != 0
     one.stop()
     one.as_etcd().serves()
     assert "permission denied" in one.etcdctl("--user", "u:word", "put", "b", "1").stderr
@@ -204,13 +207,13 @@ def test_no_error_of_a_later_start_removes_the_base_of_a_founder(member, tmp_pat
                "--listen-peer-urls", one.url.replace("http:", "https:")]
     assert one.as_decree(*bad_tls).ended() != 0 and not home.exists()
     one.as_decree().serves().stop()
-    for file in home.iterdir():  # as before its first start
+    for file in home.iterdir():  # make the folder as it was before decree's first start
         if file.name not in ("takeover", "base.snapshot", "lock"):
             file.unlink()
     before = files_in(home)
     assert one.as_decree(*bad_tls).ended() != 0 and files_in(home) == before
     (home / "takeover").rename(aside)
-    (home / "takeover").symlink_to("takeover")  # so reading it fails
+    (home / "takeover").symlink_to("takeover")  # a link to itself, so that reading the file fails
     assert "cannot open" in one.refusal(status=74)
     aside.replace(home / "takeover")
     assert files_in(home) == before
@@ -325,7 +328,8 @@ def test_folders_that_etcd_has_restored_meet_over_tls(member, tmp_path):
 
 @pytest.fixture(scope="module")
 def stopped(tmp_path_factory):
-    """Voters a, b and c, and a learner, which were all added to a. c has the latest state. b stopped first."""
+    """Makes a stopped etcd cluster with the voters a, b and c, and a learner. It began with a alone. b has stopped first, and
+    c has the latest state."""
     parent = tmp_path_factory.mktemp("cluster")
     a, b, c, learner = members = [Member(parent, name) for name in ("a", "b", "c", "learner")]
     try:
@@ -397,7 +401,7 @@ def test_three_folders_wait_for_the_latest_one(cluster):
 
 @contextlib.contextmanager
 def breaking_proxy(port, target):
-    """Ends each connection whose answers have exceeded one and a half pieces of a base."""
+    """A proxy that closes each connection after 1.5 MiB, which is one and a half pieces of a base.snapshot in transfer."""
     def pass_on(source, sink):
         left = 3 << 19
         with contextlib.suppress(OSError):

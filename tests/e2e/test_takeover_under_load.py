@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: MIT
-"""test_takeover_under_load.py -- etcd ends under writers, and decree is killed half-way. No acknowledged write is lost."""
+"""test_takeover_under_load.py -- decree takes over from an etcd that was stopped or killed while clients wrote.
+
+decree is also killed in the middle of the takeover. No acknowledged write may be lost.
+"""
 import contextlib
 import itertools
 import signal
@@ -50,7 +53,7 @@ def end_under_load(members, how):
 
 
 def take_over(members):
-    """Returns false after a refusal."""
+    """Starts the members as decree. Returns False if one of them refuses to start."""
     for each in members:
         each.as_decree()
     wait_until(lambda: any(each.process.poll() is not None or "ready name" in each.text() for each in members), 60, "they decide")
@@ -69,7 +72,7 @@ def test_etcd_ends_under_writers(tmp_path, count, how):
             for each in members:
                 assert each.ended() == 78 and "writes that the database" in each.text()
             for each, port in zip(members, free_ports(count)):
-                each.endpoint = f"127.0.0.1:{port}"  # which no writer knows
+                each.endpoint = f"127.0.0.1:{port}"  # a new port, so that no late write arrives
                 each.as_etcd()
             for each in members:
                 each.serves().client.range(b"x")
@@ -102,7 +105,7 @@ def test_a_crashed_member_waits_for_those_that_still_convert(tmp_path):
         with held_conversion(others[0]), held_conversion(others[1]):
             crashed.as_decree()
             with pytest.raises(subprocess.TimeoutExpired):
-                crashed.process.wait(12)  # longer than a member waits alone
+                crashed.process.wait(12)  # longer than a member would wait if it were alone
             assert "it is reading the folder of its etcd" in crashed.text()
         assert len(pairs(crashed.serves().client)) == 3
     finally:

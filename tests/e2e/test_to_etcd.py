@@ -146,7 +146,7 @@ def test_the_same_calls_give_the_hash_of_etcd(servers):
     grant_leases(*clients)
     for turn in range(6):
         last = write_at_random(draw, 40, *clients)
-        if turn % 2:  # tombstones at the compacted revision; once, no key is left
+        if turn % 2:  # In these turns, the compaction is at the revision of a deletion. In turn 3, that deletes all keys.
             last = [client.delete(b"key/", b"key0" if turn == 3 else b"key/2").header.revision for client in clients][0]
         for at in [0, *range(compacted + 1, last, 3)]:
             assert hash_of(ours, at) == hash_of(theirs, at), (turn, at)
@@ -163,7 +163,7 @@ def test_the_same_calls_give_the_hash_of_etcd(servers):
 
 
 def test_the_hash_stays_after_a_bumped_revision(servers, tmp_path):
-    """The file is as `etcdutl snapshot restore --bump-revision` leaves it, which etcd 3.4.23 lacks."""
+    """The test builds the database that `etcdutl snapshot restore --bump-revision` would leave. etcd 3.4.23 lacks that flag."""
     (tmp_path / "db").write_bytes(database(
         key=[(revision(2), message((1, b"a"), (2, 2), (3, 2), (4, 1))), put(3, b"b", b"1", 3, 1), delete(4, b"b"),
              (revision(1000), b"")],
@@ -197,7 +197,7 @@ def test_etcd_goes_on_from_a_snapshot(servers, tmp_path):
     ours, theirs = (json.loads(run(tool, "snapshot", "status", file, "-w", "json").stdout)
                     for tool in (DECREE, program("etcdutl", "etcdctl")))
     assert all(ours[name] == theirs[name] for name in ["hash", "revision", "totalSize"])
-    assert "version" in theirs or ours == theirs  # etcd 3.6 and later count other keys
+    assert "version" in theirs or ours == theirs  # etcd 3.6 and later report a version, and count the keys differently
 
     etcd = servers.etcd(file)
     for at in 0, compacted, compacted + 20:
@@ -207,7 +207,7 @@ def test_etcd_goes_on_from_a_snapshot(servers, tmp_path):
     for lease in LEASES:
         ours, theirs = (lease_of(server.client, lease) for server in (node, etcd))
         assert (ours.grantedTTL, sorted(ours.keys)) == (theirs.grantedTTL, sorted(theirs.keys))
-    for end in b"many/0100", b"many/1190":  # a wrong tree fails only when etcd changes it
+    for end in b"many/0100", b"many/1190":  # Make etcd change the B-tree, because only then does a wrong tree fail.
         last = write_at_random(draw, 20, node.client, etcd.client)
         for client in node.client, etcd.client:
             client.delete(b"many/", end)
@@ -216,7 +216,7 @@ def test_etcd_goes_on_from_a_snapshot(servers, tmp_path):
     etcd = servers.etcd_on(etcd.folder)
     assert pairs(etcd.client) == pairs(node.client) and hash_of(etcd.client) == hash_of(node.client)
     run(program("etcdctl"), "--endpoints", etcd.endpoint, "snapshot", "save", file)
-    run(program("etcdutl", "etcdctl"), "snapshot", "status", file)  # it checks the tree
+    run(program("etcdutl", "etcdctl"), "snapshot", "status", file)  # this command checks the database's B-tree
 
 
 def test_users_have_the_same_rights_in_etcd(servers, tmp_path):
@@ -303,7 +303,7 @@ def test_restored_registers_belong_to_the_cluster_and_outlive_a_recovery(servers
         Registers(node).set(b"color", value)
         saved(node, tmp_path / value.decode())
     node = servers.decree(tmp_path / "blue")
-    # The journal now has a record of this compaction, but not the versions, which came from the snapshot.
+    # After this compaction, the journal has its record but not the register's versions, which came from the snapshot.
     Registers(node).compact(b"color", 1)
     node.client.close()
     assert node.terminate() == 0

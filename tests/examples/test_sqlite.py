@@ -97,7 +97,8 @@ class SqliteTest(unittest.TestCase):
             ("INSERT INTO t(id) VALUES (9223372036854775807);", "largest rowid"),
             ("CREATE TABLE a(id INTEGER PRIMARY KEY AUTOINCREMENT); INSERT INTO a VALUES (1); "
              "UPDATE sqlite_sequence SET seq = 9223372036854775807; INSERT INTO a VALUES (NULL);", "full"),
-            ("BEGIN; INSERT INTO t(v) SELECT exp(1000) + pow(0, -1); INSERT INTO a VALUES (NULL); COMMIT;", "full"),  # sets errno
+            # exp() and pow() set errno here
+            ("BEGIN; INSERT INTO t(v) SELECT exp(1000) + pow(0, -1); INSERT INTO a VALUES (NULL); COMMIT;", "full"),
             ("CREATE TABLE c(t REFERENCES t DEFERRABLE INITIALLY DEFERRED); INSERT INTO c VALUES (9);", "FOREIGN KEY"),
             ("INSERT INTO t(v) VALUES (randomblob(1e9));", "too big"),
             ("COMMIT;", "no transaction"),
@@ -111,7 +112,7 @@ class SqliteTest(unittest.TestCase):
                     self.assertEqual(answer, expected)
         self.assertEqual(glob.glob(self.folder + "/**/other.db", recursive=True), [])
         member.send(".quit")
-        self.assertEqual(member.process.wait(TIMEOUT), 1)  # because of the errors above
+        self.assertEqual(member.process.wait(TIMEOUT), 1)  # the status is 1 because some statements above have failed
 
     def test_the_recipe_for_changing_a_table(self):
         self.assertEqual(self.script("""

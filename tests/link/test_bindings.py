@@ -10,7 +10,8 @@ import pytest
 from linking import BUILD, HEADERS, SOURCE, ask, run
 from ports import free_ports
 
-# This program declares decree_node_open() by its plain symbol, as a binding does, and passes the options of this release.
+# This program declares decree_node_open() itself, by its plain symbol, as a binding does. It passes the options of this
+# release.
 BY_HAND = r"""
 #include <stdio.h>
 #include <string.h>

@@ -11,8 +11,8 @@ from linking import BUILD, HEADERS, HERE, RELEASE, SOURCE, STRICT, exported, nee
 
 @pytest.fixture(scope="module")
 def libdir(tmp_path_factory):
-    """Copies the files that Meson would install, and returns the folder of the libraries. `meson install` itself would
-    replace the build's record for uninstalling."""
+    """Copies the files that Meson would install, and returns the folder of the libraries. It does not run `meson install`,
+    which would overwrite the build's list of files to uninstall."""
     root = tmp_path_factory.mktemp("moved")
     for source, target in json.loads((BUILD / "meson-info/intro-installed.json").read_text()).items():
         if target.endswith((".h", ".a", ".pc", ".cmake", f".so.{RELEASE}")):

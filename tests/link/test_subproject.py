@@ -72,7 +72,7 @@ def test_the_functions_are_those_of_a_whole_build(build, name):
 
 
 def test_asserts_stay_in_every_layer(build):
-    # libtls.a, with only plain channels here, and libos.a have no asserts.
+    # Two libraries have no asserts: libos.a, and libtls.a, which is built without TLS here.
     layers = [path for path in build.glob("subprojects/decree/src/**/lib*.a") if path.name not in ("libtls.a", "libos.a")]
     assert layers and all("__assert_fail" in run("nm", path) for path in layers)
 

@@ -67,8 +67,8 @@ class TooLarge(Exception):
 
 
 class Numbering:
-    """Turns the words of a trace into the model's small numbers. A ballot gets its rank. A p1b holds a buffer from its
-    first event to its last one, and buffer 0 stays empty."""
+    """Turns the words of a trace into the model's small numbers. A ballot's number is its rank among the trace's ballots.
+    Each p1b message occupies a numbered buffer from its first event to its last one. Buffer 0 stays empty."""
 
     def __init__(self, events: list[list[str]]):
         self.last_use = {word: line for line, event in enumerate(events) for word in event[1:]}
@@ -125,7 +125,7 @@ def translate(events: list[list[str]], names: dict[str, int]) -> str:
 @dataclass
 class Verdict:
     events: int = 0  # the number of events that the model has allowed
-    cut: str = ""  # why the rest of the run is outside the model
+    cut: str = ""  # the reason why the model does not cover the rest of the run
     refusal: list[str] = field(default_factory=list)  # the lines of the report; empty if the model allows the trace
     reached: set[str] = field(default_factory=set)
 

@@ -10,7 +10,7 @@ class Search:
     name: str
     bounds: list[Bounds]  # the invariants must hold within each of these
     reaches: str = ""  # situations of rules.pml that must occur
-    needs: str = ""  # rules of rules.pml: without any one of them, the first bounds must give a counterexample
+    needs: str = ""  # rules of rules.pml; leaving out any one of them must give a counterexample within bounds[0]
 
 
 ALL = "123"

@@ -10,7 +10,7 @@ HERE = Path(__file__).resolve().parent
 
 
 def build(model: str, folder: Path, bounds: dict[str, int], flags: list[str]) -> Path:
-    """Returns the program, in a new folder. It checks assertions only, and has no partial order reduction."""
+    """Builds the verifier in a new folder, and returns its path. It checks only assertions, without partial order reduction."""
     if shutil.which("spin") is None:
         sys.exit("The model checker spin is missing. Install it: scripts/install-deps thorough")
     folder.mkdir()

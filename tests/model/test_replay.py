@@ -21,7 +21,8 @@ TRACE = BUILD / "tests/model/trace"
 WHOLE = ["--wipe", "0", "--damage", "0", "--old-copy", "0"]
 CHANGES = ["--members", "50ms", "--crash", "200ms", "--leader-loss", "50%", "--operations", "100", "--register-clients", "0"]
 
-# Mutants of tests/mutants/, and a part of the refusal. The other mutants break what is outside the model, such as reads.
+# Maps mutants of tests/mutants/ to a part of the text with which the model refuses them. The other mutants break things that
+# the model does not cover, such as reads.
 MUTANTS = {
     "proposals_after_the_change": "change_is_last",
     "skip_sync_before_p2b": "vote_is_durable",

@@ -16,7 +16,7 @@ CONDITION = re.compile(r"\bif (?=\()")
 # A call, an assignment or an increment that begins a line. A declaration begins with two words, and so does not match.
 STATEMENT = re.compile(r"(?:[;{}):]|\belse)\n+ +(\*?\w+(?:(?:->|\.)\w+|\[[^];]*\])*(?:\(| [-+|&^]?=\s|\+\+|--)[^;{]*;)")
 
-# Only a sanitizer notices a leak, and the build for mutations has none.
+# Calls that free something are never dropped. Only a sanitizer would notice the leak, and the build for mutations has none.
 FREES = re.compile(r"(?:\w+_)?(?:free|unref|release)\(")
 
 

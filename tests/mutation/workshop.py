@@ -46,7 +46,7 @@ class Workshop:
         listing = subprocess.check_output(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"], cwd=SOURCE)
         for copy in list(self.tree.glob("src/**/*.[ch]")):
             if not (SOURCE / copy.relative_to(self.tree)).exists():
-                copy.unlink()  # it has moved, and could hide the header in the new place
+                copy.unlink()  # the source has moved, and this old copy could hide a header in its new place
         for name in filter(None, os.fsdecode(listing).split("\0")):
             original, copy = SOURCE / name, self.tree / name
             if original.is_file() and not (copy.exists() and filecmp.cmp(original, copy, shallow=False)):
@@ -125,7 +125,7 @@ class Workshop:
         """Returns the tests that enter the source, with their lines. The quickest comes first."""
         objects = [entry["output"] for entry in json.loads((self.build / "compile_commands.json").read_text())
                    if entry["file"].endswith(source)]
-        self.make(objects)  # their notes may be those of a changed source
+        self.make(objects)  # rebuild them, because their .gcno files may be from a changed source
         notes = [(self.build / name).with_suffix(".gcno") for name in objects]
         passing = sorted((test for test in self.tests if self.seconds(test)), key=lambda test: self.seconds(test) or 0)
         return [(test, lines) for test in passing if (lines := self.lines_entered(test, source, notes))]

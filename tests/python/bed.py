@@ -17,7 +17,7 @@ FORKS_WITH_THREADS = dict(PYTHONWARNINGS="ignore:This process:DeprecationWarning
 
 
 class Counter:
-    """A state machine that adds up its commands. Its saved state takes several calls of save_next."""
+    """A state machine that adds up its commands. Its saved state is so large that the library fetches it in several pieces."""
 
     def __init__(self):
         self.value = self.loads = 0

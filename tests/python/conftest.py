@@ -12,14 +12,14 @@ from bed import NAMES, QUICK, Counter
 
 
 def pytest_configure(config):
-    """No exception may get lost in a callback or a thread."""
+    """Makes a test fail if an exception gets lost in a callback or a thread."""
     for kind in ("PytestUnraisableExceptionWarning", "PytestUnhandledThreadExceptionWarning"):
         config.addinivalue_line("filterwarnings", f"error::pytest.{kind}")
 
 
 @pytest.fixture
 def on_hub():
-    """Yields the options for a cluster of three on a hub. A node that is opened alone has no quorum."""
+    """Yields the options for a cluster of three on a hub. A test that opens only one node with them has no quorum."""
     with decree.Hub() as hub:
         yield dict(hub=hub, cluster=NAMES, **QUICK)
 

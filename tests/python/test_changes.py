@@ -69,7 +69,8 @@ class Bank:
         self.balance = 0
 
     def book(self):
-        self.balance += 100 - int(os.environ["BANK_FEE"])  # The fingerprint of the class's code cannot see this.
+        # The fingerprint of the class does not cover a variable of the environment.
+        self.balance += 100 - int(os.environ["BANK_FEE"])
         return self.balance
 
     def choose(self, _plan=None):
@@ -199,7 +200,8 @@ def test_to_list_a_class_that_the_code_names_is_no_change():
 
 
 def test_a_member_does_not_skip_a_call_whose_class_only_its_peers_list(on_hub):
-    with decimal.localcontext(prec=9):  # This ends the time in which members of release 0.3.0 may take part.
+    # A decimal context of the program's own makes the members announce their code, which shuts out release 0.3.0.
+    with decimal.localcontext(prec=9):
         a, b, c = (decree.Replicated(Bank(), name=name, types=[Plan] * (name != "c"), **on_hub) for name in NAMES)
     while not a.node.read(lambda machine: machine.takes_calls):
         assert c.balance == 0

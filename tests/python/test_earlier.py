@@ -103,7 +103,7 @@ def test_zones_count_when_all_members_are_upgraded(members, has_run_before):
     members.start("a")
     assert a_week_after_noon("a") == WITH_OFFSET and "keeps only its offset" in members.log("a")
     assert "cannot read a ZoneInfo" in members.ask("a", "diary.note(BERLIN)")
-    members.kill("c")  # It is silent while b is upgraded, and comes back as it was.
+    members.kill("c")  # c is down while b is upgraded, and comes back with the old release.
     members.start("b")
     assert a_week_after_noon("b") == WITH_OFFSET
     members.start("c", is_released=True)
@@ -157,7 +157,7 @@ def test_a_member_that_is_behind_gets_no_state_that_it_cannot_read(members):
 def test_zones_that_a_save_of_the_release_has_lost_are_no_difference(members):
     members.start(NAMES, is_released=True)
     members.do("a", "diary.note_in_berlin(NOON)")
-    members.start("bc")  # They replay the call, and do not save while a is left.
+    members.start("bc")  # b and c replay the call. They save no state while a still runs the old release.
     while not any((members.folder / "a").glob("*.checkpoint")):
         members.do("a", "diary.fill('x' * 300_000)")
     members.start("a")

@@ -72,7 +72,7 @@ def test_callbacks_live_as_long_as_the_node_and_no_longer():
 def test_ctrl_c_interrupts_each_wait(on_hub):
     log, released = decree.Log(**on_hub), threading.Event()
     former = signal.signal(signal.SIGALRM, signal.default_int_handler)
-    gc.disable()  # A finalizer would swallow the exception.
+    gc.disable()  # Turn off the collector, because a finalizer that it runs could swallow the exception.
     try:
         for call in (lambda: log.append(b""), lambda: next(log.follow()), log.wait_closed,
                      lambda: decree.Log(on_members=lambda members: released.wait(WAIT))):

@@ -137,7 +137,7 @@ def test_the_habits_of_dict_and_threading():
 
 
 def test_a_server_that_forks_in_c():
-    """uWSGI does not run the hooks of os.register_at_fork(), and by default lets no thread of Python run."""
+    """Imitates uWSGI, which forks without the hooks of os.register_at_fork(), and by default lets no thread of Python run."""
     assert run_python("""
         import os, signal, sys, types, decree
 
@@ -212,7 +212,8 @@ def test_hostile_bytes_are_refused():
 
 
 def test_a_newer_class_stops_the_member():
-    """A member that only refused the call would come to differ from the members that are upgraded."""
+    """A call that needs a newer class must stop the member. If it only refused the call, its state would differ from that of
+    the upgraded members."""
     newer = enum.Enum("Colour", "RED GREEN BLUE")
     with pytest.raises(Unknown, match="another version of the class Colour"):
         Objects(Shop(), Codec([Colour]), None).apply(Codec([newer]).encode(("object", "place", (newer.BLUE,), {}, None)))
@@ -299,9 +300,10 @@ def test_a_preforking_server(patch, tmp_path):
 
 @pytest.mark.parametrize("options, ids", [({"ids_by_name": True}, [2, 1]), ({}, [1, 2])])
 def test_founders_in_any_order(options, ids, tmp_path):
-    """Without the option, the ids are the places in the list of the first founder, as in the releases."""
+    """Founders list each other in different orders. Without ids_by_name, the ids follow the first founder's list, as in
+    earlier releases."""
     items = [(name, f"127.0.0.1:{port}") for name, port in zip("ba", free_ports(2))]
-    for count in (1, 2):  # The second time, each finds the order in its folder.
+    for count in (1, 2):  # The second time, each member finds the order in its folder.
         with (decree.Log(name="b", cluster=dict(items), data_dir=tmp_path / "b", **options, **QUICK) as b,
               decree.Log(name="a", cluster=dict(items[::-1]), data_dir=tmp_path / "a", **options, **QUICK) as a):
             assert a.append(b"", timeout=WAIT) == count and [b.id, a.id] == ids

@@ -83,7 +83,7 @@ def test_only_what_can_change_a_call_counts(tmp_path):
                      ("PLAIN = 1", "PLAIN = 2"), ("int = 0", "int = 1"), ("_rate = 3", "_rate = 4"), ("+ 0", "+ 1"), (">3", ">4"),
                      ("'b'}", "'c'}"), ('"text"', '"word"'), ("what: str", "what: bytes")]:
         assert old in SOURCE and code_of(SOURCE.replace(old, new)) != first, new
-    assert code_of(SOURCE.replace("min(", "max("), later=SOURCE) != first  # The file is no longer what runs.
+    assert code_of(SOURCE.replace("min(", "max("), later=SOURCE) != first  # The source file has changed after the import.
 
 
 class Process:
@@ -109,7 +109,7 @@ def test_stop_change_start(tmp_path):
 
 
 def test_all_members_stop_and_change(tmp_path):
-    """The third member never runs, and the last one closes without a quorum."""
+    """All members stop, and restart with a changed class. The third never runs, so the last to close has no quorum."""
     cluster = {name: f"127.0.0.1:{port}" for name, port in zip(NAMES, free_ports(3))}
     for fee, balance in (0, 10), (1, 19):
         with (decree.Replicated(new_account(fee), name="a", cluster=cluster, data_dir=tmp_path / "a", **QUICK),
@@ -131,7 +131,8 @@ def test_after_a_kill_other_code_is_refused_with_its_remedies(tmp_path):
         assert account.balance == 10
     book_and_die()
     code = re.search('code="(.*?)"', str(caught.value))[1]
-    with pytest.raises(decree.VersionError, match="another state") as caught:  # The user has vouched for it, and was wrong.
+    # With `code`, the user has claimed that the class is unchanged, which is wrong.
+    with pytest.raises(decree.VersionError, match="another state") as caught:
         decree.Replicated(new_account(1), data_dir=tmp_path, code=code)
     os.remove(re.search("delete the file (.*?), ", str(caught.value))[1])
     with decree.Replicated(new_account(1), data_dir=tmp_path, code=code) as account:
@@ -195,7 +196,8 @@ def test_upgrades_under_kills(tmp_path):
             start(name, fee)
             book(name)
         book("b")
-        for fee, answer in (1, "VersionError"), (0, str(balance)):  # All die, and no saved state has the last call.
+        # Kill all members, so that no saved state has the last call.
+        for fee, answer in (1, "VersionError"), (0, str(balance)):
             for name in NAMES:
                 members[name].end(kills=True)
             for name in NAMES:

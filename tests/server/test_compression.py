@@ -51,7 +51,8 @@ def test_forms_and_faults(server):
 
 
 def test_inflating_takes_turns(server):
-    """A stream of large messages arrives in one packet, and a later call is answered before the stream fails at its end."""
+    """One packet brings a stream with many large compressed messages, and the stream fails at its end. A later call must be
+    answered before that failure."""
     large = compressed(gzip.compress(padded(b"\x08\x07", 300_000)))
     with h2.Connection(server.port) as connection:
         connection.send(h2.request(1, KEEP_ALIVE, large * 30 + compressed(b"bad"), more=GZIP) + h2.request(3))

@@ -194,6 +194,6 @@ def test_the_windows_open_again(tight):
 
 
 def test_a_call_does_not_time_out_in_a_queue_that_moves(start):
-    """The backend takes one call at a time, and the queue is longer than the server's time limit."""
+    """The backend takes one call at a time, so a call waits in the queue for longer than the server's time limit."""
     server = start("room=1", "timeout=1000", "pause=5")
     assert run([large_puts(server, 200, 10) for _ in range(3)]) == {"0"}

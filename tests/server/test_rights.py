@@ -114,7 +114,8 @@ def stranger(request, root):
 
 
 def test_every_service_of_the_protos_is_on_the_port(nobody):
-    """test_method_table.c checks the rows of these services. decree.proto is for the members' port."""
+    """The member's port must serve every service of src/proto/, except those of decree.proto, which are for peers.
+    test_method_table.c checks the methods of these services."""
     names = [name for name in os.listdir(os.path.join(os.environ["DECREE_SOURCE"], "src/proto")) if name.endswith(".proto")]
     texts = [source_text(f"proto/{name}") for name in names if name != "decree.proto"]
     services = {f"/{package}.{service}" for text in texts for package in re.findall(r"^package (\S+);", text, re.M)
@@ -213,7 +214,7 @@ def test_refused_writes_reach_neither_log_nor_quota(start):
     root = Caller(f"127.0.0.1:{start('quota=10000').port}").enable()
     eve, large = root.user("eve", (WRITE, b"e/", b"e0")), b"x" * 20000
     root.call("Lease/LeaseGrant", ID=7, TTL=600)
-    root.call("Lease/LeaseTimeToLive", ID=7)  # waits for the log entry with which the keeping of leases begins
+    root.call("Lease/LeaseTimeToLive", ID=7)  # this waits until the leader has begun to keep the leases
     root.call("Lease/LeaseRevoke", ID=7)
     before = root.call("Maintenance/Status").raftIndex
     for caller, error in ((eve, DENIED), (root.with_token(None), NO_USER)):
@@ -360,7 +361,8 @@ def test_the_server_deletes_no_key_that_a_waiter_has_only_joined(root):
     root.revoke("alice")
     root.call("Lock/Unlock", key=held)
     assert outcome(waiter) == bare(DENIED)
-    root.call("Lock/Lock", name=b"m")  # waits as many turns as the removal of the waiter's key takes
+    # This call only waits: it takes as many turns of the loop as the removal of the waiter's key.
+    root.call("Lock/Lock", name=b"m")
     assert root.keys(b"l/", b"l0") == [b"l/7"]
 
 
@@ -375,7 +377,7 @@ def test_an_expired_token_ends_no_wait_and_no_lease_but_begins_no_watch(start):
     renewed = root.stream("Lease/LeaseKeepAlive", iter(renewals.get, None))
     renewals.put(lease)
     assert outcome(renewed) == OK
-    pass_time(3.5)  # asking whether the token has expired would renew it
+    pass_time(3.5)  # wait blindly, because a call that tests the token would renew it
     renewals.put(lease)
     assert outcome(renewed) == OK and root.attempt("Lease/LeaseKeepAlive", **lease) == BAD_TOKEN
     requests.put(dict(create_request=dict(key=held)))

@@ -72,7 +72,7 @@ def metric_tables(sources: str) -> str:
     # The rows of TLS_METRICS lack the prefix of their names.
     text = re.sub(r"#define TLS_METRICS(?:.*\\\n)*.*", lambda rows: rows[0].replace(" X(", " X(decree_tls_"), sources)
     text = text.replace("\\\n", "\n")
-    # Where a constant has the name, the type and the description come from its first use.
+    # If a constant holds the metric's name, take the type and the description from the constant's first use.
     text = re.sub(rf'const char (\w+)\[\] = ("\w+");(?=.*?\b\1,\s*("\w+",\s*{STRINGS}))', r"\2, \3;", text, flags=re.DOTALL)
     found = re.findall(rf'\bX\((\w+),\s*({METRIC_TYPES}),[^"]*({STRINGS})', text)
     found += re.findall(rf'"(\w+)",\s*"({METRIC_TYPES})",\s*({STRINGS})', text)
@@ -84,5 +84,6 @@ def metric_tables(sources: str) -> str:
 
 
 def finding_kinds(source: str) -> set[str]:
-    """The kind is the first field of struct finding and of struct judgement_finding."""
+    """Returns the kinds of findings in the sources. The kind is the first field of struct finding and struct
+    judgement_finding."""
     return set(re.findall(r'struct (?:judgement_)?finding(?:\)| \w+ = )\{\s*(?:\.kind = )?"(\w+)"', source))

@@ -27,8 +27,8 @@ def more_window(stream, size):
 
 
 def frames_so_far(connection):
-    """Returns all frames that the server has to send so far. It pings twice, because the answer to a ping overtakes the
-    bodies of the same turn."""
+    """Returns all frames that the server has to send so far. It waits for two pings, because the server answers a ping before
+    it sends the bodies of the same turn of its loop."""
     frames = []
     for _ in range(2):
         connection.send(frame(PING, 0, 0, bytes(8)))

@@ -169,8 +169,8 @@ def test_an_answer_arrives_after_sigterm(start, window, grace):
 
 
 def test_a_deadline_does_not_end_before_the_clients(server):
-    """If the server's deadline ended first, etcd's Go client would repeat the call. Here the loop reads the call in a turn
-    that began before the call was sent."""
+    """The server must not end a call before the client's own deadline, or etcd's Go client would repeat the call. The hard
+    case is tested: the server reads the call in a turn of its loop that began before the call was sent."""
     with Connection(server.port) as busy, Connection(server.port) as connection:
         say(busy, 1)
         say(connection, 1)
