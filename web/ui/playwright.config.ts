@@ -50,7 +50,8 @@ export default defineConfig({
         "--js-flags=--no-opt",
         "--no-proxy-server",
         "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.*, EXCLUDE localhost",
-        // A console that the tests route from its folder counts as a page from the internet, so its members must too.
+        // Chromium treats a page that the tests serve by interception as public, and would block its calls to loopback.
+        // So this declares the members' addresses public too.
         ...(arePagesEmbedded ? [] : ["--ip-address-space-overrides=127.0.0.0/8=public"]),
       ],
     },

@@ -51,8 +51,8 @@ export function useDrag<Item>(frame: { current: Element | null }, handlers: Drag
   }
 
   /**
-   * The listeners for the picture's frame. They let a finger scroll the page unless it drags something, and keep a drag
-   * from ending in a click.
+   * The listeners for the picture's frame. They let a finger scroll the page unless it drags something. They also
+   * suppress the click at the end of a drag.
    */
   const frameEvents = {
     onTouchMove: (event: TouchEvent) => cancel.current && event.cancelable && event.preventDefault(),

@@ -35,7 +35,7 @@ export function fitText(text: string, width: number, font: string, isName: boole
   return "…";
 }
 
-/** Follows the size of the element that gets the reference. */
+/** Returns a ref for an element, and the element's current size. */
 export function useSize() {
   const box = useRef<HTMLDivElement>(null);
   const [size, setSize] = useState<Size>({ width: 0, height: 0 });

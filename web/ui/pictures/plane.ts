@@ -22,7 +22,8 @@ export function between(from: Point, to: Point, part: number): Point {
 }
 
 /**
- * Returns how far along the segment, from 0 to 1, its nearest point to `point` is. This is the inverse of `between`.
+ * Finds the point of the segment that is nearest to `point`, and returns its position from 0 to 1. This is the inverse
+ * of between().
  */
 export function partAlong(from: Point, to: Point, point: Point): number {
   const product = (point.x - from.x) * (to.x - from.x) + (point.y - from.y) * (to.y - from.y);

@@ -101,7 +101,10 @@ export interface Lane {
   right: Point;
 }
 
-/** The way from one circle to another. Traffic keeps to the right, by `offset`. */
+/**
+ * Returns the lane from one circle to another. It is shifted to the right by `offset`, so the two directions do not
+ * overlap.
+ */
 export function laneBetween(a: Point, b: Point, inset: number, offset: number): Lane {
   const length = distance(a, b) || 1;
   const right = { x: (a.y - b.y) / length, y: (b.x - a.x) / length };

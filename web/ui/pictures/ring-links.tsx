@@ -87,8 +87,8 @@ function Wires({ link: { a, b, state }, inset }: { link: Link; inset: number }) 
 const linkTarget = ({ a, b }: Link): Target => ({ kind: "link", a: a.id, b: b.id });
 
 /**
- * Returns listeners that select the link nearest to a touch. The browser's own click may go to a link that crosses the
- * intended one.
+ * Returns listeners that select the link nearest to a touch. They are needed because the browser may send its click to
+ * another link that crosses there.
  */
 function useNearestLink(ring: RingProps, links: Link[]) {
   const touched = useRef<Link | undefined>(undefined);

@@ -14,7 +14,10 @@ function seatsOf(ids: readonly number[], ring: RingProps, layout: RingLayout): P
   return layout.seats.filter((_, index) => ids.some((id) => id === ring.nodes[index]?.id));
 }
 
-/** The path of a band that is stretched around circles of this radius. The centres must be in clockwise order. */
+/**
+ * Returns the SVG path of a loop around circles of this radius, like a rubber band. The centres must be in clockwise
+ * order.
+ */
 function loopAround(centres: Point[], radius: number): string {
   const arcTo = ({ x, y }: Point, isLarge = false) => `A${radius} ${radius} 0 ${Number(isLarge)} 1 ${x} ${y}`;
   const [only] = centres;
@@ -32,7 +35,7 @@ function loopAround(centres: Point[], radius: number): string {
 }
 
 export function RingGroups({ ring, layout }: { ring: RingProps; layout: RingLayout }) {
-  // In a large ring, a loop may graze a node that it does not include.
+  // Find the nodes that are in no group. In a large ring a loop may touch such a node, and must not seem to include it.
   const outside = ring.nodes.map(({ id }) => id).filter((id) => ring.groups?.every(({ nodes }) => !nodes.includes(id)));
   return (
     <g class="ring-marks">

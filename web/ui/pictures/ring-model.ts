@@ -68,7 +68,7 @@ export interface RingProps {
   cuts: readonly { from: number; to: number }[];
   messages: readonly RingMessage[];
   groups?: readonly RingGroup[];
-  /** The nodes that stand out, because two groups meet in them. */
+  /** The nodes that are highlighted because they are in two groups. */
   shared?: readonly number[];
   plate?: RingPlate;
   /** The running timers. `left` is the remaining fraction, from 1 to 0. */
@@ -79,12 +79,15 @@ export interface RingProps {
   /** The kinds that can be selected; default: all. */
   selectable?: readonly Target["kind"][];
   onSelect?(target: Target | undefined): void;
-  /** The pointer or the focus is on this target, or has left it. */
+  /** Called when the pointer or the focus comes to a target, and with undefined when it leaves. */
   onHover?(target: Target | undefined): void;
   /** The effects that dragging can have; default: all. */
   drags?: readonly ("deliver" | "drop" | "delay")[];
-  /** A message is picked up, or put down. */
+  /** Called when the user picks a message up, or lets it go. */
   onGrab?(isGrabbed: boolean): void;
-  /** A message was dragged onto its receiver, away from its link, or back along it to this progress. */
+  /**
+   * Called when a message was dragged: onto its receiver ("deliver"), away from its link ("drop"), or back along its
+   * link (`to` is then the new progress).
+   */
   onDrag?(id: number, to: "deliver" | "drop" | number): void;
 }

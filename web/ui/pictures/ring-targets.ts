@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
-// Pointing at the parts of the ring. Nodes, messages and links are one stop of Tab each; the arrow keys move within them.
+// Pointing at the parts of the ring. The Tab key stops once at the nodes, once at the messages and once at the links.
+// The arrow keys move within each group.
 
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { RingProps, Target } from "./ring-model";
@@ -51,7 +52,10 @@ function handleKey(event: KeyboardEvent, props: RingProps): void {
   event.stopPropagation();
 }
 
-/** Returns the focused part, and the listeners of the picture. The picture takes the focus of a part that vanishes. */
+/**
+ * Returns the focused part, and the picture's listeners. If the focused part vanishes, the picture itself takes the
+ * focus.
+ */
 export function useTargets(props: RingProps) {
   const ref = useRef<SVGSVGElement>(null);
   const [focused, setFocused] = useState<Target>();

@@ -21,7 +21,10 @@ export interface Token extends Point {
   label?: Box & { text: string; note?: string; place: number };
 }
 
-/** Moves `point` away from `other` by this share of the missing distance, and `other` by the rest. */
+/**
+ * Pushes two points apart until their distance is `wanted`. `point` moves by the fraction `share` of the way, and
+ * `other` by the rest.
+ */
 function repel(point: Point, other: Point, wanted: number, share: number): boolean {
   const apart = distance(point, other);
   if (apart >= wanted - 0.2) return false;
@@ -46,7 +49,8 @@ function leave(point: Point, box: Box): void {
 }
 
 function spread(tokens: Token[], layout: RingLayout, plate?: Box): void {
-  // Messages at the same place queue up in their order, slightly askew, so that a long queue can fold.
+  // Messages at the same place form a queue in their order. Each is slightly off the line, so that a long queue can
+  // bend.
   tokens.forEach((token, index) => {
     token.x -= token.lane.right.y * index * 0.01 + (index % 2) * 0.001;
     token.y += token.lane.right.x * index * 0.01 + (index % 3) * 0.001;
@@ -56,7 +60,8 @@ function spread(tokens: Token[], layout: RingLayout, plate?: Box): void {
     for (const token of tokens) {
       for (const other of tokens) if (other !== token && repel(token, other, SPACING, 0.5)) hasMoved = true;
       for (const seat of layout.seats) repel(token, seat, layout.radius + 11, 1);
-      // Only held messages are pushed off the plate in the middle. A moving one soon leaves it, and would jump.
+      // Push only held messages off the plate in the middle. A moving message leaves it soon, and pushing would make it
+      // jump.
       if (plate && token.message.isHeld) leave(token, plate);
       token.x = clamp(token.x, 14, layout.width - 14);
       token.y = clamp(token.y, 14, layout.height - 14);
@@ -67,8 +72,8 @@ function spread(tokens: Token[], layout: RingLayout, plate?: Box): void {
 export const isRoutine = (token: Token) => token.message.kind === "routine";
 
 /**
- * Returns the places of the messages. Routine messages come first, so they are drawn below the others, and are the
- * first to be left out of a crowd.
+ * Returns the places of the messages. Routine messages come first, so they are drawn below the others. If there are too
+ * many messages, the routine ones are left out first.
  */
 export function placeTokens(
   messages: readonly RingMessage[],
@@ -103,7 +108,8 @@ function placesAround(token: Token, width: number, height: number): Box[] {
 }
 
 /**
- * Returns the forms of a label, longest first. The ballot in the first line is dropped before the value in the second.
+ * Returns ever shorter forms of a label. They drop the ballot in the first line before they drop the value in the
+ * second.
  */
 function formsOf({ label, note, look }: RingMessage): { text: string; note?: string }[] {
   const words = label.split(" ");
@@ -116,8 +122,9 @@ function formsOf({ label, note, look }: RingMessage): { text: string; note?: str
 const reportsValue = ({ message }: Token) => message.note !== undefined && message.look !== undefined;
 
 /**
- * Places the messages' labels. A label keeps its side from the last frame if it can. Without room it shrinks, or is
- * left out. One that reports a value comes first, and may cover an obstacle to keep that value.
+ * Places the messages' labels. A label stays on the same side as in the last frame if it can. A label without room is
+ * shortened or left out. Labels that report a value are placed first, and may cover an obstacle to keep the value
+ * visible.
  */
 export function labelTokens(
   tokens: Token[],

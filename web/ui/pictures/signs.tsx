@@ -32,7 +32,9 @@ export function Badge({ sign, at = { x: 0, y: 0 } }: { sign: Sign; at?: Point })
   );
 }
 
-/** The shapes of values. Their number and that of the colours have no common factor, so 56 values look different. */
+/**
+ * The shapes of values. The numbers of shapes and of colours have no common factor, so they give 56 different looks.
+ */
 const VALUE_SHAPES = [
   "M-5 0a5 5 0 0 0 10 0a5 5 0 0 0-10 0",
   "M-4.5-4.5h9v9h-9z",

@@ -9,7 +9,7 @@ import { words } from "./words";
 
 const say = words("shared", english);
 
-/** The title links to the page's home. */
+/** The header of a page. Its title links to the page's home. */
 export function Header({ title, children }: { title: string; children?: ComponentChildren }) {
   const theme = say(isDark.value ? "theme.light" : "theme.dark");
   return (

@@ -5,7 +5,10 @@ import { signal } from "@preact/signals";
 import { stored } from "./stored";
 import { setTranslation } from "./words";
 
-/** The build defines this as the names of the folders in words/. It joins each one's tables into words.LANG.json. */
+/**
+ * The languages, which the build takes from the folder names in words/. It joins the tables of each into
+ * words.LANG.json.
+ */
 declare const LANGUAGES: readonly string[];
 
 export const languages = [...new Set(["en", ...LANGUAGES])];
@@ -18,8 +21,8 @@ const chosenTheme = stored("theme");
 const systemIsDark = matchMedia("(prefers-color-scheme: dark)");
 
 /**
- * Switches between light and dark. A switch to the system's theme forgets the choice, so that the page follows the
- * system again.
+ * Switches between light and dark. If the new theme is that of the system, the stored choice is deleted, so the page
+ * follows the system again.
  */
 export function switchTheme(): void {
   const other = isDark.value ? "light" : "dark";

@@ -6,7 +6,8 @@ import { signal } from "@preact/signals";
 export type Parts = Readonly<Record<string, string | number>>;
 export type Table = Readonly<Record<string, string>>;
 
-// A signal, so that each component with a text is drawn again when the language changes.
+// The tables of the reader's language. It is a signal, so each component with a text is drawn again when the language
+// changes.
 const translation = signal<Readonly<Record<string, Table>>>({});
 
 /** Sets the tables of the reader's language, by their names. Texts that they lack stay in English. */

@@ -12,7 +12,7 @@ export type { Cluster, Member } from "./support/cluster";
 export { expect };
 
 type TestFixtures = {
-  /** An error in the browser's log fails the test, unless the test has added a pattern for it to this list. */
+  /** Patterns of the errors that a test expects. Any other error in the browser's log fails the test. */
   expectedErrors: RegExp[];
   /** Starts members n1, n2, ... with further flags of `decree serve`. They end with the test. */
   startCluster: (size: number, flags?: readonly string[]) => Promise<Cluster>;
@@ -52,7 +52,7 @@ export const test = base.extend<TestFixtures, WorkerFixtures>({
       await cluster.start(size, flags);
       return cluster;
     });
-    // An open page would log the end of its members.
+    // Close the pages first, because an open page would log errors when its members end.
     await Promise.all(context.pages().map((page) => page.close()));
     await Promise.all(clusters.map((cluster) => cluster.close()));
     if (info.status === info.expectedStatus) return;

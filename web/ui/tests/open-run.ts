@@ -13,7 +13,7 @@ import { arePagesEmbedded, pagesFolder } from "./support/places";
 
 let variants: Promise<Variants> | undefined;
 
-/** Builds only the module, in the place where web/ui/build has it. */
+/** Builds only the WebAssembly module, at the path where web/ui/build puts it, and returns that path. */
 export function builtModule(): string {
   if (arePagesEmbedded) return join(pagesFolder, "lab/lab.wasm");
   const file = join(pagesFolder, "work/lab.wasm");

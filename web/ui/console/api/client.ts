@@ -16,7 +16,7 @@ const CALL_TIMEOUT_MS = 10_000;
 const PROOF_LIFE_MS = 2000;
 const ENDPOINTS_MAX = 64;
 const ATTEMPTS_MAX = 4;
-/** These calls accept any token, even that of a login without a quorum. */
+/** The calls at these paths accept any valid token, even one from a login without a quorum. */
 const STATUS_PATHS = /\/v3\/(members|maintenance)\/status$/;
 
 export interface CallOptions {
@@ -143,7 +143,8 @@ export class Client {
       const { token } = await this.write<{ token: string }>("/v3/auth/authenticate", request);
       this.session.begin({ user, token });
     } catch (error) {
-      // The member may have noticed only meanwhile that its leader is gone.
+      // Check for a leader again after the failure, because the member may have noticed only now that its leader is
+      // gone.
       if (asApiError(error).kind !== "unknown" || !this.isLeaderless) throw error;
       await this.logInAlone(user, request);
     }
@@ -171,7 +172,7 @@ export class Client {
     this.session.begin({ user, token, tokens });
   }
 
-  /** One endpoint of each member that has passed its latest probe, by member id. */
+  /** Returns a working endpoint for each member, by member id. An endpoint works if it has passed its latest probe. */
   private reached(): Map<string, Endpoint> {
     const members = new Map<string, Endpoint>();
     for (const endpoint of this.endpoints) {
@@ -187,8 +188,8 @@ export class Client {
   }
 
   /**
-   * Returns true if a call was refused only because the login was made without a quorum. Such a token is valid, but
-   * opens few calls.
+   * Returns true if a call was refused only because the login was made without a quorum. The token of such a login is
+   * valid, but permits only a few calls.
    */
   private isBeyondLogin({ url }: Request, { kind }: ApiError): boolean {
     return kind === "login" && this.session.login.value?.tokens !== undefined && !STATUS_PATHS.test(url);
@@ -241,7 +242,8 @@ export class Client {
       const isProven = endpoint.reach === "ok" && Math.abs(Date.now() - endpoint.provenAt) < proofLifeMs;
       const isUsable = isProven || (await this.probe(endpoint));
       if (signal?.aborted || (login && login !== this.session.login.value)) return;
-      // A probe has less time than a call, so a member that may only be busy gets the spare attempts.
+      // Try a silent member again while attempts are left. It may only be busy, since a probe has less time than a
+      // call.
       if (endpoint.reach === "silent" && queue.length < ATTEMPTS_MAX) queue.push(endpoint);
       if (isUsable) yield endpoint;
     }

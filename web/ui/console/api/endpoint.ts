@@ -9,7 +9,7 @@ export type Reach =
   | "ok"
   /** No answer in time. */
   | "silent"
-  /** The browser does not reveal whether the connection, TLS or CORS has failed. */
+  /** The request has failed. The browser does not reveal whether the connection, TLS or CORS was the cause. */
   | "failed"
   /** A member of another cluster answers. */
   | "foreign"
@@ -20,8 +20,8 @@ export class Endpoint {
   reach: Reach = "untried";
   error?: ApiError;
   /**
-   * The last /metrics that named the right cluster, and their time. That is by Date.now(), which continues while a
-   * laptop sleeps.
+   * The last /metrics that named the right cluster, and when they came. The time is from Date.now(), because that clock
+   * keeps running while a laptop sleeps.
    */
   metrics?: Metrics;
   provenAt = 0;
@@ -44,7 +44,7 @@ export class Endpoint {
     return this.reads.signal;
   }
 
-  /** Ends open reads and streams. At a frozen or cut-off member, a watch would otherwise just stay quiet. */
+  /** Aborts the open reads and streams. Otherwise a watch at a frozen or cut-off member would stay silent for ever. */
   abandon(): void {
     this.reads.abort();
     this.reads = new AbortController();

@@ -46,7 +46,7 @@ async function* answerOf({ url, body, token, timeoutMs, signals = [] }: Request,
   for (const signal of signals) signal?.addEventListener("abort", abort);
   if (signals.some((signal) => signal?.aborted)) abort();
   try {
-    // Without a content type, a request to another member needs a preflight only if it has a token.
+    // No content type is set, so a request to another member needs a CORS preflight only if it has a token.
     const response = await fetch(url, {
       method: body ? "POST" : "GET",
       body: body && JSON.stringify(body),
@@ -108,7 +108,7 @@ function errorOf(text: string, status: number): ApiError {
     const { message, code, grpc_code } = typeof body.error === "object" ? body.error : body;
     if (typeof message === "string" && (grpc_code ?? code)) return refusal(message, grpc_code ?? code);
   } catch {
-    // Proxies and the port's own checks answer with text.
+    // The body is not JSON. Proxies and the server's own checks of HTTP answer with plain text.
   }
   return new ApiError(
     status >= 500 ? "unavailable" : "refused",

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// Creates the page's API client. Its URL is relative to the page's folder, so a proxy may put both below a path.
+// Creates the page's API client. Its URL is relative to the page, so a proxy may serve page and API below any path.
 
 import { Client } from "./client";
 

@@ -32,7 +32,7 @@ export interface MemberVerdict {
   has_failed_disk?: boolean;
 }
 
-/** The diagnoses of all members, as one of them has joined them. */
+/** The diagnoses of all members, combined by one member. */
 export interface Verdict {
   quorum: Diagnosis["quorum"];
   assumption?: string;

@@ -34,8 +34,8 @@ export class Session {
   }
 
   /**
-   * Records whether a member at this slot demands a login. The highest slot wins, because a member that is cut off may
-   * have missed a change of that setting.
+   * Records whether the cluster demands a login, as reported by a member at this slot. The report with the highest slot
+   * wins, because a member that is cut off may have missed a change of the setting.
    */
   noteRequirement(isRequired: boolean, slot: number): void {
     if (slot < this.slot) return;

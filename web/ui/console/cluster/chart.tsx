@@ -12,7 +12,7 @@ export interface Line<Point> {
   isDashed?: boolean;
   /** The index of the line's colour, from 0. */
   colour?: number;
-  /** The line's own points, in the place of the chart's. */
+  /** The points of this line, if it does not use those of the chart. */
   points?: readonly Point[];
   value(point: Point): number | undefined;
   /** The text of a value, if the chart's format is not enough. */
@@ -27,7 +27,7 @@ interface ChartProps<Point> {
   to: number;
   /** The scale goes at least up to this value. */
   topMin: number;
-  /** Points that are further apart are not joined. */
+  /** Two points that are more than this time apart are not joined by a line. */
   gapMs?: number;
   format(value?: number): string;
 }

@@ -64,7 +64,7 @@ export function PublicBanner() {
   );
 }
 
-/** Offers a new login when the quorum is back, because a login made without a quorum keeps its few rights. */
+/** Offers a new login once the quorum is back. A login made without a quorum has few rights, and never gains more. */
 export function LoneLoginNote() {
   if (!api.session.login.value?.tokens || !monitor.view.value?.leader) return null;
   return (

@@ -20,7 +20,7 @@ export function MembersPage() {
 function Members({ view }: { view: ClusterView }) {
   const chosen = query.value.get("id");
   useEffect(() => document.getElementById(`member-${chosen}`)?.focus(), [chosen]);
-  // While the view is out of date, no advice is shown, because advice for a state that has passed could do harm.
+  // Returns the steps only while the view is current. Advice for a state that has passed could do harm.
   const ifCurrent = (steps: Step[]) => (monitor.outage.value?.tone === "bad" ? [] : steps);
   const urgent = ifCurrent(clusterAdvice(view));
   const routine = ifCurrent(routineAdvice(view));

@@ -52,8 +52,8 @@ export function Findings() {
 }
 
 /**
- * Sends probes while the cluster is idle, because the members cannot judge an idle disk. A probe passes through the
- * log, and changes nothing.
+ * Sends probe commands while the cluster is idle, because the members can judge a disk only while it writes. A probe
+ * goes through the log, and changes nothing.
  */
 export function useDiskProbe(): void {
   useTask("", async (signal) => {

@@ -132,7 +132,7 @@ function labelColumn(label: keyof Labels): Column<Labels> {
   return { title: say(`column.${label}`), cell: (row) => <Label text={row[label]} /> };
 }
 
-/** Returns the columns for these labels, except those that no row fills. */
+/** Returns the table's columns for these labels. A column that would be empty in all rows is left out. */
 function labels(rows: readonly Labels[], ...wanted: (keyof Labels)[]): Column<Labels>[] {
   return wanted.filter((label) => rows.some((row) => row[label])).map(labelColumn);
 }

@@ -103,7 +103,9 @@ export function head(bytes: Bytes, size: number): Bytes {
   return bytes.slice(0, size) + (/^[\x80-\xbf]*/.exec(bytes.slice(size, size + 3))?.[0] ?? "");
 }
 
-/** Returns the first key after all with this prefix. The API writes "no end" as a zero byte. */
+/**
+ * Returns the end of the range of keys with this prefix. If the range has no end, that is a zero byte, as in the API.
+ */
 export function prefixEnd(prefix: Bytes): Bytes {
   let last = prefix.length - 1;
   while (prefix[last] === "\xff") last--;

@@ -28,8 +28,8 @@ export function useWrite() {
 }
 
 /**
- * Changes a key if it is still as `seen`. After a conflict, the next attempt compares with the state that the conflict
- * has shown.
+ * Changes a key if it still has the state `seen`. After a conflict, the next attempt expects the state that the
+ * conflict has revealed.
  */
 export function useChange(key: Bytes, seen: Pair | undefined, onDone: () => void) {
   const { write, ...state } = useWrite();

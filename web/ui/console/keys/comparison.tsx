@@ -56,7 +56,7 @@ export function Difference({ title, before, after }: { title: string; before: By
   const lines = useMemo(() => {
     const fitting = formatsOf(before);
     const common = formatsOf(after).filter((format) => fitting.includes(format));
-    // A format may hide a change, such as one of white space in JSON.
+    // Use the first format that shows a difference. A format may hide a change, such as one of white space in JSON.
     for (const format of common) {
       const found = diff(render(before, format), render(after, format));
       if (found.length > 0) return found;

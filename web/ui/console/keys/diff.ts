@@ -4,13 +4,12 @@
 import type { Bytes } from "./bytes";
 
 /**
- * This limits the work of align(): the product of the two numbers of lines. Beyond it, all these lines count as
- * replaced.
+ * The most pairs of lines that align() compares. If two texts have more, all their differing lines count as replaced.
  */
 const PAIRS_MAX = 4_000_000;
 const CONTEXT_LINES = 2;
 
-/** `changed` has the bounds of the bytes in which the line differs from its counterpart. */
+/** A line of the diff. `changed` is the range of bytes in which a removed line and its added line differ. */
 export type DiffLine =
   { sign: " " | "-" | "+"; text: Bytes; changed?: readonly [number, number] } | { sign: "gap"; count: number };
 

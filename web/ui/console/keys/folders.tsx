@@ -38,7 +38,7 @@ export function FolderList({ prefix }: { prefix: Bytes }) {
   const level = usePolled(from, (signal) => readLevel(prefix, from, signal), POLL_MS, Infinity);
   const { entries = [], next } = level.data ?? {};
   const known = foldersOf(prefix).at(-1)?.length;
-  // The plain list explains missing rights, and works at members of older releases.
+  // Fall back to the plain list of keys. It explains missing rights, and works with members of older releases.
   if (level.error?.kind === "denied" || level.error?.kind === "refused") return <KeyList span={searchedSpan()} />;
   return (
     <>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// The ways to show a value. Each gives bytes again, so all pass through the same escapes on their way to the page.
+// The formats in which a value can be shown. Each returns bytes, which the page then escapes like a raw value.
 
 import { type Bytes, head, toPieces } from "./bytes";
 import { hasEnvelope, outline } from "./kubernetes";

@@ -22,10 +22,10 @@ import { Watch } from "./watch";
  * starts only at the user's request.
  */
 const UNASKED_REVISIONS_MAX = 200_000n;
-/** The interval of checking whether the history must be read again. That calls no member unless the key has changed. */
+/** How often the page checks whether the key has changed, and so its history must be read again. The check is local. */
 const STAMP_CHECK_MS = 200;
 
-/** Returns enough deletions for the page that begins at the revision `from`. */
+/** Watches the key's history for deletions. Returns those that the page of versions from the revision `from` needs. */
 function useDeletions(key: Bytes, from: bigint, isWanted: boolean) {
   const [compacted, setCompacted] = useState(false);
   const [error, setError] = useState<ApiError>();

@@ -93,7 +93,10 @@ function timeOf(message: Bytes): Bytes | undefined {
 
 const quoted = (bytes: Bytes) => `"${fromText(toEscaped(bytes))}"`;
 
-/** Returns the object of an envelope with a line for each field that is not empty. Unknown fields go by their numbers. */
+/**
+ * Decodes a Kubernetes object in protobuf into text, with a line for each field that is not empty. Unknown fields are
+ * named by their numbers.
+ */
 export function outline(value: Bytes): Bytes {
   const kind = bytesAt(value.slice(4), 1, 2);
   const lines = [`apiVersion: ${quoted(bytesAt(value.slice(4), 1, 1))}`, `kind: ${quoted(kind)}`];
@@ -119,5 +122,7 @@ export function outline(value: Bytes): Bytes {
   return [...lines, ...(lines.length >= LINES_MAX ? ["..."] : [])].join("\n");
 }
 
-/** Guesses whether a field is a text or a nested message. Most messages begin with the byte \n, which few texts do. */
+/**
+ * Guesses whether a field is a text, and not a nested message. Most messages begin with the byte \n, and few texts do.
+ */
 const isText = (bytes: Bytes) => bytes[0] !== "\n" && toPlain(bytes) !== undefined;

@@ -5,7 +5,7 @@ import { api, asApiError, type Int64 } from "../api";
 import type { Bytes } from "./bytes";
 
 export const PAGE_LEASES = 10;
-/** A list of leases or keys that is longer than this is read only once, because the API cannot return it in pages. */
+/** A list of leases or keys with more items than this is not refreshed, because the API cannot return it in pages. */
 const REPEATED_ITEMS_MAX = 5000;
 
 export interface Lease {
@@ -35,7 +35,7 @@ export async function readLeaseIds(signal: AbortSignal, last?: Int64[]): Promise
   return Array.from(BigInt64Array.from(leases, ({ ID }) => BigInt(ID)).sort(), String);
 }
 
-/** Reads these leases one at a time, which leaves the browser's other connections to the console's probes. */
+/** Reads these leases one at a time, so that the browser's other connections stay free for the console's probes. */
 export async function readLeases(
   ids: readonly Int64[],
   signal: AbortSignal,

@@ -64,7 +64,10 @@ export function Progress({ of: { data, error } }: { of: Polled<unknown> }) {
 
 type Turn = false | undefined | (() => void);
 
-/** The buttons that turn pages. A disabled one stays focusable, so the keyboard keeps its place on the last page. */
+/**
+ * The buttons that turn pages. A disabled button stays focusable, so it keeps the focus when the user reaches the last
+ * page.
+ */
 export function Pager({ words, back, forth }: { words: "page" | "history"; back: Turn; forth: Turn }) {
   return (
     <div class="keys-buttons">
@@ -98,7 +101,7 @@ export function usePages<Item>(all: readonly Item[], size: number) {
   return { items, bar };
 }
 
-/** Warns that the keys may be out of date. Without a leader, a member serves the keys that it has. */
+/** Warns that the keys may be out of date while the cluster has no leader. A member then serves its local copy. */
 export function StaleNote() {
   const view = monitor.view.value;
   return view && !view.leader ? <p class="keys-note tone-warn">{say("leaderless")}</p> : null;
@@ -113,7 +116,9 @@ export function Fact({ name, children }: { name: string; children: ComponentChil
   );
 }
 
-/** Explains the escapes as soon as a key's field contains a backslash. Such a field always interprets them. */
+/**
+ * Explains the escapes when the user types a backslash into a field for a key. Such a field always interprets escapes.
+ */
 export function EscapesHint({ text }: { text: string }) {
   return text.includes("\\") ? (
     <p role="status" class="muted">

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// Hooks that keep a view up to date. A hidden tab asks nothing: all tabs share six connections to a member.
+// Hooks that keep a view up to date. A hidden tab makes no calls, because all tabs share six connections to a member.
 
 import { signal } from "@preact/signals";
 import { useEffect, useRef, useState } from "preact/hooks";
@@ -7,7 +7,9 @@ import { type ApiError, asApiError } from "../api";
 import { pause } from "../pause";
 
 export const POLL_MS = 2000;
-/** A slow read is repeated less often: the pause after it is this many times as long, up to a limit. */
+/**
+ * The pause after a read is this many times the read's duration, up to a limit. So a slow read is repeated less often.
+ */
 const IDLE_FACTOR = 10;
 const IDLE_INTERVALS_MAX = 5;
 
@@ -40,7 +42,10 @@ export interface Polled<Data> {
   error?: ApiError;
 }
 
-/** Calls `read` again and again, one call at a time, until a refusal. `last` is its last result for this subject. */
+/**
+ * Calls `read` again and again, one call at a time, until the server refuses. `read` receives its previous result for
+ * the same `subject` as `last`.
+ */
 export function usePolled<Data>(
   subject: string,
   read: (signal: AbortSignal, last?: Data) => Promise<Data>,

@@ -5,7 +5,7 @@ import type { Bytes } from "./bytes";
 
 export interface Field {
   number: number;
-  /** Bytes are a text or a message; the format does not tell which. */
+  /** The field's value. Bytes may be a text or a nested message; the wire format does not tell which. */
   value: bigint | Bytes;
 }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
-// The calls for keys. Every write is a compare, so it overwrites nothing unseen, and a repeated one does no harm.
+// The calls that read and write keys. Each write is a txn that first compares the key with the state that the user saw.
+// So it overwrites no unseen change, and repeating it does no harm.
 
 import { type ApiError, api, type Int64, int, type ResponseHeader } from "../api";
 import type { Bytes } from "./bytes";
@@ -15,14 +16,14 @@ interface RangeResponse {
 
 export interface Listing {
   pairs: Pair[];
-  /** The number of keys from this page on, and the first key of the next page. */
+  /** `count` is the number of keys on this page and all later ones. `next` is the first key of the next page. */
   count: number;
   next?: Bytes;
 }
 
 /**
- * Returns one page of keys. It reads no values, and only the present revision, whose keys the store counts without
- * visiting them.
+ * Returns one page of keys, without their values. It reads at the present revision, because there the store can count
+ * the keys without visiting them.
  */
 export async function listKeys(span: Span, signal: AbortSignal): Promise<Listing> {
   const request = { ...rangeOf(span), limit: PAGE_KEYS + 1, keys_only: true, serializable: api.isLeaderless };
@@ -53,7 +54,7 @@ export interface Conflict {
   found?: Pair;
 }
 
-/** Sets the key, or deletes it for an undefined value, if it is still as `seen`. */
+/** Sets the key, or deletes it if the value is undefined. It does so only if the key still has the state `seen`. */
 export async function changeKey(
   name: Bytes,
   seen: Pair | undefined,
@@ -72,7 +73,8 @@ export async function changeKey(
     },
   );
   const found = answer.responses[0]?.response_range?.kvs?.map(pairOf)[0];
-  // The user or the browser may repeat a write whose answer was lost. Its own result is no conflict.
+  // It is no conflict if the key already has the wanted state. The user or the browser may have repeated a write whose
+  // answer was lost.
   const isInEffect = found ? found.value === value && found.lease === lease : value === undefined;
   return answer.succeeded || isInEffect ? undefined : { found };
 }

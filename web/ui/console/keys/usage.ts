@@ -58,7 +58,8 @@ export async function readLevel(prefix: Bytes, from: Bytes, signal: AbortSignal)
 }
 
 /**
- * Returns the folders that contain a prefix, the outermost first. A leading slash ends no folder, as at the members.
+ * Returns the folders that contain a prefix, the outermost first. A leading slash alone is no folder, which is also the
+ * members' rule.
  */
 export function foldersOf(prefix: Bytes): Bytes[] {
   return [...prefix.slice(0, NAME_BYTES_MAX).matchAll(/.[^/]*\//gs)].map(({ 0: name, index }) =>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
-// Reads a key's history backwards. The API has no such call, but a read just before a change finds the change before it.
-// A read cannot see past a deletion, so the caller supplies the revisions of those.
+// Reads a key's history backwards. The API has no such call, so this reads the key at the revision before each change.
+// That does not work across a deletion, so the caller supplies the revisions of the deletions.
 
 import { asApiError } from "../api";
 import type { Bytes } from "./bytes";
@@ -8,7 +8,7 @@ import type { Bytes } from "./bytes";
 import { isCompacted, readKey } from "./store";
 
 export const PAGE_VERSIONS = 8;
-/** After this many bytes of values, the rest of a page comes without them. */
+/** Once a page has this many bytes of values, its remaining versions are listed without their values. */
 const PAGE_BYTES_MAX = 256 << 10;
 
 export interface Version {

@@ -29,10 +29,10 @@ export interface WatchListener {
 }
 
 export class Watch {
-  /** The number of changes of the revision `next` that were delivered. A large revision comes in fragments. */
+  /** How many changes of the revision `next` were delivered already. A large revision arrives in several fragments. */
   private delivered = 0;
 
-  /** `next` is the first revision to report; 0 is the one after the present. */
+  /** `next` is the first revision to report. With 0, the watch reports only future changes. */
   constructor(
     private readonly client: Pick<Client, "stream">,
     private readonly request: object,
@@ -40,7 +40,7 @@ export class Watch {
     private readonly listener: WatchListener,
   ) {}
 
-  /** Runs until the signal or a refusal. A later call continues where this one has stopped. */
+  /** Watches until the signal aborts or the server refuses. A later call continues where this one has stopped. */
   async run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       try {

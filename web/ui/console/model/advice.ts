@@ -44,8 +44,8 @@ export function clusterAdvice(view: ClusterView): Step[] {
 }
 
 /**
- * Returns the steps for a lost quorum. For recovery it offers only the help, not the command, because recovery loses
- * writes, and the console does not know the data directory.
+ * Returns the steps for a lost quorum. It shows only the help of the command for recovery, not a ready command line:
+ * recovery loses writes, and the console does not know the data directory.
  */
 function quorumAdvice(view: ClusterView): Step[] {
   const { members, witnessName } = view;

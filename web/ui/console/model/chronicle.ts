@@ -7,7 +7,7 @@ import type { Tone } from "./view";
 
 /** If several members report the same text within this time, that is one event. */
 const SAME_MS = 5000;
-/** Peers hear a member again within this time of the end of its stall. */
+/** After a member's stall has ended, its peers hear from it again within this time. */
 const STALL_END_MS = 2000;
 const TONES: Record<MemberEvent["level"], Tone> = { info: "plain", warn: "warn", error: "bad" };
 
@@ -20,7 +20,7 @@ export interface Remembered {
   kind: string;
   subject?: string;
   text: string;
-  /** The ids of the members that remember it. */
+  /** The ids of the members that have reported this event. */
   witnesses: string[];
 }
 
@@ -53,8 +53,8 @@ export function mergeEvents(reports: ReadonlyMap<string, EventsReport>): Remembe
 }
 
 /**
- * Drops the events peer_lost and peer_back that a member's stall has caused at its peers. The member's own event
- * "stalled" replaces them, because only it names the cause.
+ * Drops the events peer_lost and peer_back that peers have reported because a member stalled. That member's own event
+ * "stalled" is kept instead, since it names the cause.
  */
 function foldStalls(newestFirst: Remembered[]): Remembered[] {
   const folded = new Set<Remembered | undefined>();
@@ -73,7 +73,7 @@ function foldStalls(newestFirst: Remembered[]): Remembered[] {
 }
 
 /**
- * Returns the elections. Only the first report of each counts, because a member that returns learns of a leader late.
+ * Returns the elections. Only the first report of each election counts, because a member that was away reports it late.
  */
 export function leadersOf(events: readonly Remembered[]): Remembered[] {
   const elections = events.filter(({ kind }) => kind === "leader_changed");

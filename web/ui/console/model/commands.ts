@@ -14,8 +14,8 @@ export function argumentFor(member: Member, view: ClusterView): string {
 }
 
 /**
- * Returns a command line of decree for this cluster. Its endpoints are the voters that serve, because a command would
- * wait for a frozen one, and learners refuse it.
+ * Returns a command line of decree for this cluster. Its endpoints are only the voters that serve. The command would
+ * wait for a frozen member, and a learner would refuse it.
  */
 export function decreeCommand(view: ClusterView, ...words: string[]): string {
   const serving = view.members.filter((member) => isVoter(member) && CONDITIONS[member.condition].votes);

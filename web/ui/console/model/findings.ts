@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
-// Reads the members' diagnoses and their verdict. Times count by each member's own clock, so a wrong clock changes no duration.
+// Reads the members' diagnoses and their verdict. Each duration is computed from one member's own times, so a wrong
+// clock does not change it.
 
 import type { Diagnosis, Finding, Verdict } from "../api/insight";
 import { amount, hex } from "../api/messages";
@@ -20,7 +21,7 @@ export const isGrave = (finding: Finding) => gravityOf(finding) > 0;
 export const ageAt = ({ now_at_ms }: Diagnosis, atMs?: string) =>
   atMs ? Math.max(0, amount(now_at_ms) - amount(atMs)) : 0;
 
-/** Returns the diagnosis of the member that hears most. */
+/** Returns the diagnosis of the member that sees the most members running. In a tie, the leader wins. */
 export function bestOf(diagnoses: readonly Diagnosis[]): Diagnosis | undefined {
   const merit = ({ quorum, leader_id, member_id }: Diagnosis) =>
     2 * (quorum.running ?? 0) + Number(leader_id === member_id);

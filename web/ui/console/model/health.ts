@@ -24,7 +24,9 @@ export type Risk = (typeof RISKS)[keyof typeof RISKS];
 const hasFound = ({ findings }: Member, ...kinds: string[]) => findings.some(({ kind }) => kinds.includes(kind));
 export const isStuck = ({ members }: ClusterView) => members.some((member) => hasFound(member, "undecided"));
 
-/** False if nobody could ask some member. That member may belong to a quorum elsewhere. */
+/**
+ * Returns false if some member could not be asked. Such a member may be part of a quorum that the console cannot see.
+ */
 const isCertain = ({ members }: ClusterView) => !members.some(({ verdict }) => verdict?.state === "unheard");
 
 /**

@@ -14,7 +14,10 @@ export interface Rates {
 
 export type Labels = Pick<LoadRow, "client" | "user" | "method" | "prefix">;
 
-/** A row of the table. `share` is the largest of its fractions of all calls, bytes and time, and `of` says which. */
+/**
+ * A row of the table. `share` is the largest of three fractions: the row's part of all calls, of all bytes, and of all
+ * time. `of` names which of them that is.
+ */
 export type Load = Labels & Rates & { id: string; share: number; of: "calls" | "bytes" | "time" };
 
 const NO_RATES: Rates = { calls: 0, received: 0, sent: 0, ms: 0 };

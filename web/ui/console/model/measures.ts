@@ -4,8 +4,8 @@
 import type { Metrics, Series } from "../api/metrics";
 
 /**
- * The metrics behind the curves of latency. They do not contain the console's own polls, which are neither reads nor
- * writes of keys.
+ * The histograms from which the curves of latency are drawn. They count only reads and writes of keys, so the console's
+ * own polls are not in them.
  */
 const HISTOGRAMS = {
   write: { name: "grpc_server_handling_seconds", methods: ["Put", "DeleteRange", "Txn"] },
@@ -22,7 +22,7 @@ export interface Latency {
   mean: number;
   /** The upper bound of the bucket that holds the 99th percentile. A value inside the bucket would be a guess. */
   p99: number;
-  /** The percentile is above the last bound, which p99 holds. */
+  /** True if the percentile is above the highest bound of the buckets. `p99` then holds that bound. */
   isBeyond: boolean;
 }
 
@@ -36,8 +36,8 @@ export function growth({ before, after }: Interval, name: string): number {
 }
 
 /**
- * Returns true if the member has restarted in this interval. The start time is checked too, because the counters may
- * have passed their old values by the next poll.
+ * Returns true if the member has restarted in this interval. Counters that fall show a restart, but they may have
+ * passed their old values again by the next poll. So the start time is checked too.
  */
 export function hasRestarted(interval: Interval): boolean {
   return Math.abs(growth(interval, "process_start_time_seconds")) > 1 || growth(interval, "decree_turns_total") < 0;

@@ -54,7 +54,7 @@ export class Poller {
     for (const [id, { reading, endpoint }] of this.readings) {
       const isOld = Math.abs(now - reading.at) > READING_LIFE_MS;
       const reach = endpoint.reach === "ok" && isOld ? "untried" : endpoint.reach;
-      // A load balancer's address may lead to another member by now.
+      // The reading also counts as late if another member now answers at this address, as behind a load balancer.
       const isLate = this.open.has(endpoint) || endpoint.metrics?.memberId !== id;
       contacts.set(id, { reach, reading, isLate, hasRefusedToken: this.client.hasRefusedToken(endpoint) });
     }
@@ -106,7 +106,7 @@ export class Poller {
         ask<MembersReport>("/v3/members/status"),
         ask<StatusResponse>("/v3/maintenance/status"),
       ]);
-      // Leader and round come from one answer, because an election can fall between two.
+      // Take the leader and the round from the same answer, because an election can happen between two answers.
       return {
         report: { ...report, leader_id: leader },
         round: Number(raftTerm ?? 0),

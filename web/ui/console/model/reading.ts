@@ -5,7 +5,10 @@ import type { MembersReport } from "../api/messages";
 import type { Metrics } from "../api/metrics";
 import { hasRestarted, type Interval } from "./measures";
 
-/** Rates are computed only between polls that are at most this far apart. An average over more is no present rate. */
+/**
+ * Rates are computed only between polls that are at most this far apart. An average over a longer time would not show
+ * the present rate.
+ */
 const INTERVAL_MS_MAX = 6000;
 
 export interface Answers {
@@ -13,7 +16,7 @@ export interface Answers {
   metrics: Metrics;
   /** Absent if the member refuses the calls, for instance because it has forgotten the token. */
   report?: MembersReport;
-  /** The round of the ballot of the report's leader. */
+  /** The round of the ballot of the leader that `report` names. */
   round?: number;
   /** The errors that the member's Status lists. */
   errors: readonly string[];
@@ -36,7 +39,10 @@ export function nextReading(previous: Reading | undefined, answers: Answers): Re
 
 export const ALARM = /^memberID:(\d+) alarm:(NOSPACE|CORRUPT)/;
 
-/** Returns the text of the member's own problem, if it has one. Status lists that last before the alarms. */
+/**
+ * Returns the text of the member's own problem, if it has one. In the errors of Status, it is the last that is no
+ * alarm.
+ */
 export function troubleOf({ metrics, errors }: Answers): string | undefined {
   return metrics.get("decree_trouble") ? errors.findLast((text) => !ALARM.test(text)) : undefined;
 }

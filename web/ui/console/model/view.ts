@@ -119,8 +119,8 @@ export function viewOf(
 }
 
 /**
- * Returns the previous leader, so that the page can report its failure. Its successor may be known before that failure
- * is, so it is forgotten only when it is seen running a while later.
+ * Returns the previous leader, so that the page can report its failure. A new leader may be known before the old one is
+ * known to have failed. So the old one is forgotten only if it still runs a while after the change.
  */
 function formerLeaderOf(previous: ClusterView | undefined, members: readonly Member[], leader?: Member) {
   if (previous?.leader && previous.leader.id !== leader?.id) return { id: previous.leader.id, ledAt: previous.at };
@@ -131,8 +131,8 @@ function formerLeaderOf(previous: ClusterView | undefined, members: readonly Mem
 }
 
 /**
- * Returns the members' reports, the best informed first. A deposed leader may still claim to lead, so the ballot's
- * round counts more than that claim.
+ * Returns the members' reports, the best informed first. A higher round of the ballot ranks before a member's claim to
+ * lead, because a deposed leader may still make that claim.
  */
 function witnessesOf(contacts: readonly Contact[]): Witness[] {
   const reporting = contacts.filter((contact) => currentReading(contact)?.report);
@@ -164,7 +164,7 @@ function conditionOf(
   if (row.state === "emptied" || row.state === "replaced" || row.state === "unstarted") return row.state;
   const own = currentReading(contact);
   if (!isHeard(row) && verdict?.state !== "indirect") {
-    // Only the peers that have connected to an emptied member report that state, so all reports are searched.
+    // Search all reports for the state "emptied", because only the peers that have connected to the member report it.
     if (!own && witnesses.some(({ report }) => rowOf(report, hex(row.id))?.state === "emptied")) return "emptied";
     if (verdict?.state === "cut_off") return "cutOff";
     return verdict?.state === "down" ? "down" : "unheard";

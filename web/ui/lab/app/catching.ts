@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
-// Makes a moving message easy to catch: time stands still while the reader aims at one, in a picture or the list.
-// A message that comes to a resting pointer stops nothing, and neither does one that the reader has just delivered.
+// Makes a moving message easy to catch: time stands still while the reader points at one, in a picture or in the list.
+// Time goes on if a message moves under a pointer that is at rest, or if the reader has just delivered the message.
 
 import { isMoving } from "./pace";
 import type { Player } from "./player";

@@ -33,7 +33,10 @@ function FaultIcon({ fault }: { fault: Fault }) {
   );
 }
 
-/** The marks of faults below the slider. Tab skips them, because the keys “[” and “]” go from fault to fault. */
+/**
+ * The marks of faults below the slider. The Tab key skips them, because the keys “[” and “]” already go from fault to
+ * fault.
+ */
 export function FaultMarks({ player }: { player: Player }) {
   const faults = useFaults(player);
   const length = (faults.length > 0 && player.furthest.value) || 1;

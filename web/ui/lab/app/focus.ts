@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
-// Controls come and go with messages and nodes. If one goes while it has the focus, the nearest part of the page around
-// it with tabindex="-1" takes the focus, so that the keyboard and the screen reader keep their place.
+// Keeps the focus from getting lost when a control disappears with its message or node. The nearest enclosing element
+// with tabindex="-1" then takes the focus, so the keyboard and the screen reader keep their place.
 
 export function keepFocus(root: HTMLElement): void {
   let path: Element[] = [];

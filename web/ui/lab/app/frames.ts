@@ -3,7 +3,7 @@
 
 import type { Player } from "./player";
 
-/** A frame counts as at most this long. So after a hidden tab or a slow frame, time continues where it was. */
+/** The most real time that one frame counts for. So simulated time does not jump after a hidden tab or a slow frame. */
 const FRAME_MS_MAX = 100;
 
 export function driveByFrames(player: Player): void {

@@ -187,7 +187,10 @@ export function quoted(text: string): string {
   return text.length > QUOTED_MAX ? `${text.slice(0, QUOTED_MAX)}…` : text;
 }
 
-/** Accepts a seed, options, or the whole command that the simulator prints, without the options for its output. */
+/**
+ * Returns the simulator's options from what the reader has typed: a seed, options, or the whole command that the
+ * simulator prints. Options that only affect the output are dropped.
+ */
 export function simOptions(typed: string): string[] {
   if (/^\s*\d+\s*$/.test(typed)) return ["--seed", typed.trim()];
   const options = typed.replace(/\|.*/, "").replace(/^.*decree\s+(sim|lab)\b/, "");

@@ -83,7 +83,7 @@ function bothWays(a: NodeId, b: NodeId): Direction[] {
   ];
 }
 
-/** Returns the actions that cut the working ones of these links, or that mend them all if none works. */
+/** Returns the actions that cut all of these links that still work. If none works, the actions mend all of them. */
 function toggle(links: readonly Direction[], now: Moment): { verb: "cut" | "mend"; actions: Action[] } {
   const working = links.filter(({ from, to }) => !now.cuts.some((cut) => cut.from === from && cut.to === to));
   const verb = working.length > 0 ? "cut" : "mend";

@@ -21,7 +21,7 @@ export interface Mark {
 export interface Resume {
   actions: readonly TimedAction[];
   at?: Time;
-  /** The step on show, from 0; default: the one that the reader was working on. */
+  /** The index of the step to show, from 0; default: the step that the reader was working on. */
   step?: number;
   /** The latest time that the reader had seen. */
   seen?: Time;
@@ -35,9 +35,7 @@ export interface Opening {
 }
 
 export const START: Mark = { at: 0, kept: 0 };
-/**
- * A failed run of the simulator opens shortly before its violation: by this many times the travel time of a message.
- */
+/** A failed run of the simulator opens this many message trips before its violation. */
 const LEAD_TRIPS = 3;
 
 export async function openScript(open: Open, script: Script, wanted?: Time): Promise<Opening> {
@@ -61,7 +59,7 @@ export async function openScene(
   await prepare?.(hand);
   const floor = { at: hand.now.at, kept: prepared.script.actions.length };
   if (actions.some((action) => action.at < floor.at)) throw new Error(say("link.early"));
-  // A second run takes all actions in one pass, whereas act() would repeat the run for each.
+  // Open a second run with all actions at once. Adding them by act() would repeat the run for each one.
   const run = actions.length > 0 ? await open({ setup, actions: [...prepared.script.actions, ...actions] }) : prepared;
   return { run, floor, at: at ?? actions.at(-1)?.at ?? floor.at, trip: HAND_TRIP };
 }

@@ -17,8 +17,8 @@ export const HAND_TRIP = 10 * MILLISECOND;
 const TRIP_MS = 1200;
 const WAIT_MS = 500;
 /**
- * A wait that ends within this many trips of a timeout is shown more slowly, so that the reader sees the timers run
- * out.
+ * If a timer expires within this many message trips of the next event, the wait is shown more slowly, so that the
+ * reader sees the timers run out.
  */
 const TIMEOUT_TRIPS = 6;
 const TIMEOUT_WAIT_MS = 2500;
@@ -80,7 +80,10 @@ export async function timeAfter(run: Run, at: Time, elapsedMs: number, pace: Pac
   return Math.min(next, at + Math.max(stride, Math.ceil((next - settled) * share)));
 }
 
-/** The time at which the effect of these actions is visible. No other message arrives until then, if possible. */
+/**
+ * Returns the time to advance to, so that the effect of these actions is visible. If possible, that is before any other
+ * message arrives.
+ */
 export function effectTime(run: Run, at: Time, actions: readonly Action[], trip: Time): Time {
   if (!actions.some(needsTime)) return at;
   const delivered = actions.flatMap((action) => (action.do === "deliver" ? [action.message] : []));
@@ -93,7 +96,10 @@ export function effectTime(run: Run, at: Time, actions: readonly Action[], trip:
   return Math.max(earliest, latest);
 }
 
-/** The median trip of the messages near this time: each seed of the simulator has a network of its own. */
+/**
+ * Returns the median travel time of the messages near this time. It is measured, because each seed of the simulator has
+ * its own network delays.
+ */
 export function measureTrip(run: Run, at: Time): Time {
   const reach = 500 * MILLISECOND;
   const trips = run

@@ -19,7 +19,8 @@ const reducedMotion = matchMedia("(prefers-reduced-motion: reduce)");
 const NOTHING_CHOSEN: Moment["chosen"] = [];
 
 /**
- * Returns which parts the pictures hide: those that the reader has not met yet, or that would answer the open question.
+ * Returns which parts the pictures hide: those that the lessons have not introduced yet, or that would give away the
+ * answer to the open question.
  */
 function hidden({ scene, secret }: Player) {
   return {

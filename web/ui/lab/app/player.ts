@@ -18,8 +18,8 @@ export type { Mark };
 export type Stop = (from: Time, to: Time) => Time | undefined;
 
 /**
- * The lab itself pauses with "waiting", which the next action ends. "paused" is the reader's, and only the reader ends
- * it.
+ * In "waiting", the lab has paused by itself, and the next action resumes it. In "paused", the reader has paused it,
+ * and only the reader resumes it.
  */
 export type Mode = "playing" | "waiting" | "paused";
 
@@ -42,7 +42,10 @@ export class Player {
   readonly scene = computed(() => this.place.value?.exercise.scenes[this.place.value.scene]);
   /** The step of the scene that the guide shows. It is part of the page's link. */
   readonly page = signal<number>();
-  /** The first task of the scene that is not done. The browser's history notes a change of it at once. */
+  /**
+   * The index of the scene's first task that is not done. The router writes each change to the browser's history at
+   * once.
+   */
   readonly openTask = signal(0);
   /** The number of pages that the reader has turned in the guide. Each gets an entry in the browser's history. */
   readonly turns = signal(0);
@@ -54,7 +57,7 @@ export class Player {
   readonly goal = signal("");
   /** The actions on offer; undefined: all. */
   readonly tools = computed(() => this.scene.value?.tools);
-  /** The point at which the reader took over. The reader may look at earlier times, but cannot change them. */
+  /** The point at which the scene's preparation ends. The reader may look at earlier times, but cannot act there. */
   readonly floor = signal(START);
   /** The latest time that the reader has seen or can jump to. */
   readonly furthest = signal<Time>(0);
@@ -83,7 +86,7 @@ export class Player {
   /** The time that a typical message of this run takes. */
   trip = HAND_TRIP;
   private stop: Stop | undefined;
-  /** The scenes of this exercise as the reader has left them. */
+  /** The state in which the reader has left each scene of this exercise. */
   private readonly visits = new Map<Scene, Resume>();
   private readonly openRuns = new Set<Run>();
   private readonly operations = new Operations((reason) => {
@@ -105,7 +108,7 @@ export class Player {
     return this.replaceRun(begin, { exercise, scene }, resume);
   }
 
-  /** Goes to the next or the previous scene. A scene that the reader knows is as the reader has left it. */
+  /** Goes to the next or the previous scene. A scene that the reader has visited opens as the reader has left it. */
   turnScene(direction: 1 | -1): Promise<boolean> {
     const place = this.place.peek();
     const next = place?.exercise.scenes[place.scene + direction];
@@ -120,7 +123,7 @@ export class Player {
     return { actions, at: this.time.peek(), step: this.page.peek(), seen: this.seen.peek() };
   }
 
-  /** Lets an exercise begin without the answers and the moves of an earlier visit. */
+  /** Forgets the answers and the moves of an earlier visit, so that an exercise begins afresh. */
   forget(): void {
     this.visits.clear();
     this.picks.value = new Map();
@@ -133,7 +136,7 @@ export class Player {
     });
   }
 
-  /** Makes playing pause exactly where `stop` says. Returns the function that ends this. */
+  /** Makes the player pause at exactly the times that `stop` returns. Returns a function that removes `stop` again. */
   watch(stop: Stop): () => void {
     this.stop = stop;
     return () => {
@@ -214,7 +217,10 @@ export class Player {
     return this.enqueue((run) => this.cutBack(run, to ?? this.floor.peek()));
   }
 
-  /** Rewinds, records a solution at once, and plays it. If the solution fails, the run stays at the mark. */
+  /**
+   * Rewinds to the mark, records the whole solution, and then plays it. If the solution fails, the run stays at the
+   * mark.
+   */
   perform(solve: (hand: Hand) => Promise<void>, from: Mark): Promise<boolean> {
     this.rewind(from);
     return this.enqueue(async (run) => {

@@ -15,7 +15,9 @@ const WRITE_INTERVAL_MS = 400;
 
 export class Router {
   readonly page = signal<Page>({ name: "loading" });
-  /** The address as it was last read or written. If it differs, the reader has gone elsewhere. */
+  /**
+   * The URL's fragment as it was last read or written. If the address bar differs from it, the reader has navigated.
+   */
   private hash = "";
   private timer: number | undefined;
 
@@ -24,8 +26,8 @@ export class Router {
     this.follow();
     let last = { run: player.run.peek(), turns: player.turns.peek() };
     effect(() => {
-      // A finished task is written to the address at once. By the next interval, the reader may have left this entry of
-      // the history, and then it cannot be written.
+      // A finished task is written to the address at once, not at the next interval. By then the reader may have left
+      // this entry of the browser's history, and it could no longer be changed.
       const now = {
         run: player.run.value,
         turns: player.turns.value,
@@ -70,7 +72,7 @@ export class Router {
     if (this.page.peek().name !== "lab" || location.hash !== this.hash) return;
     const url = this.url();
     try {
-      // With the latest time that the reader has seen, a task stays done after Back or a reload.
+      // The history entry keeps the latest time that the reader has seen, so a task stays done after Back or a reload.
       if (url !== location.href) history[method]({ seen: this.player.seen.peek() }, "", url);
       this.hash = location.hash;
     } catch {

@@ -3,7 +3,7 @@
 
 import type { HandSetup } from "../run/script";
 
-/** decree refuses quorums that need not overlap. This mutant accepts them. */
+/** The mutant that accepts quorums which need not overlap. The shipped code refuses them. */
 export const UNSAFE_QUORUMS = "quorums_need_not_overlap";
 export const VOTERS_MIN = 3;
 
@@ -12,7 +12,7 @@ export const majorityOf = (setup: HandSetup): number => Math.floor(votersOf(setu
 
 export function changeSetup(old: HandSetup, change: Partial<HandSetup>): HandSetup {
   const setup = { ...old, ...change };
-  // Running timers would repeat each held message without end.
+  // Holding messages also holds the timers, because running timers would resend each held message without end.
   if (change.holdMessages) setup.holdTimers = true;
   if (setup.protocol === "synod" || votersOf(setup) >= setup.nodes) setup.founders = undefined;
   if (votersOf(setup) !== votersOf(old)) setup.prepareQuorum = setup.voteQuorum = undefined;

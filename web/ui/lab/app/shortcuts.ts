@@ -48,8 +48,8 @@ export const SHORTCUTS = [
 ] as const;
 
 /**
- * Returns true if a key belongs to the focused control, and is no shortcut. A control keeps Space and the arrows only
- * if the keyboard has focused it. After a click on “Crash”, Space must not restart the node.
+ * Returns true if a key press belongs to the focused control, and so is no shortcut. A control gets Space and the arrow
+ * keys only if it was focused by the keyboard. Otherwise, after a click on “Crash”, Space would restart the node.
  */
 function isForControl(key: string, target: Element, clicked: Element | null): boolean {
   if (target.matches("input:not([type=range], [type=checkbox])")) return true;

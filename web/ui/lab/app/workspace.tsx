@@ -79,7 +79,7 @@ function Panel({ player, run }: ViewProps) {
 
 function Stage({ player, run, withLog }: ViewProps & { withLog: boolean }) {
   useSignalEffect(() => {
-    // In a small window, the guide's solution would play out of sight.
+    // Scroll to the picture when the guide starts playing, because in a small window it would be out of sight.
     if (player.mode.value === "playing" && document.activeElement?.closest("#panel")) goTo("stage", "start");
   });
   return (
@@ -104,7 +104,7 @@ function Stage({ player, run, withLog }: ViewProps & { withLog: boolean }) {
   );
 }
 
-/** Shows a violated invariant above the tools, where even a small window has it beside the ring. */
+/** Shows a violated invariant above the tools. There it is visible together with the ring, even in a small window. */
 function Alarm(props: ViewProps) {
   const alarm = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {

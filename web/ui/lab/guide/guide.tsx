@@ -51,8 +51,9 @@ function pinnedLine(tour: Tour): string {
 const newsIn = (guide: HTMLElement) => [...guide.querySelectorAll<HTMLElement>("[aria-live] > *")].at(-1);
 
 /**
- * Keeps the focus in the guide when its button disappears, and scrolls new text into sight. The whole page scrolls only
- * for text that the reader has asked for, because other text appears while the reader watches the picture.
+ * Keeps the focus in the guide when the focused button disappears, and scrolls new text into sight. The whole page
+ * scrolls only if the reader has asked for the text. Other text appears while the reader watches the picture, which
+ * must stay in sight.
  */
 function useAttention(tour: Tour) {
   const root = useRef<HTMLDivElement>(null);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 // Shows the text of an exercise: paragraphs, **strong**, `code`, and blocks of code between two lines of ```.
 
-/** A split at a pattern with one group puts the marked pieces at the odd places. */
+/** Returns true for a piece with markup. split() with a pattern of one group puts those pieces at the odd indexes. */
 const isMarked = (index: number) => index % 2 === 1;
 
 export function Phrase({ text }: { text: string }) {

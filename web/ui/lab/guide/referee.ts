@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
-// Finds the times at which the tasks of a scene are done. They follow from the run alone, so they stay right when the
-// player goes back, undoes an action, or opens a link.
+// Finds the times at which the tasks of a scene are done. These times depend only on the run, so they stay right when
+// the player goes back, undoes an action, or opens a link.
 
 import type { Question, Scene, Task } from "../lessons/exercise";
 import type { Run } from "../run/recording";
@@ -11,9 +11,9 @@ export function isTask(step: Task | Question): step is Task {
 }
 
 export interface Verdict {
-  /** The index of the first task that is not done, or the number of steps. */
+  /** The index of the first task that is not done, or the number of steps if all are done. */
   open: number;
-  /** The time at which the task before it was done, or at which the player took over. */
+  /** The time at which the open task began: when the previous task was done, or else when the preparation ended. */
   since: Time;
 }
 
@@ -30,7 +30,7 @@ export class Referee {
   private readonly tasks: Task[];
   private actions: readonly TimedAction[] = [];
   private doneAt: Time[] = [];
-  /** The open task is not done before this time. */
+  /** The search for the end of the open task continues at this time. All earlier times were checked. */
   private cursor: Time;
 
   constructor(
@@ -54,7 +54,10 @@ export class Referee {
     return { open: task ? this.scene.steps.indexOf(task) : this.scene.steps.length, since: done.at(-1) ?? this.start };
   }
 
-  /** The time at which the tasks up to this step were done. They must be done by the time of the last verdict. */
+  /**
+   * Returns the time at which the tasks up to this step were done. The last call of verdict() must have found them
+   * done.
+   */
   timeAfter(step: number): Time {
     return this.doneAt[this.scene.steps.slice(0, step + 1).filter(isTask).length - 1] ?? this.start;
   }

@@ -20,12 +20,12 @@ export class Tour {
   private visited: number;
   private readonly hintCounts = signal<Record<number, number>>({});
   /**
-   * The first task that is not done. A task stays done while the reader looks back; only a change of the past opens it
-   * again.
+   * The first task that is not done. A task stays done while the reader looks at earlier times. Only a change of the
+   * actions can open it again.
    */
   private readonly open = computed(() => this.referee.verdict(this.seen()).open);
 
-  /** The step on show. A question stays even if the task before it is undone. */
+  /** The index of the step that is shown. A question stays shown even if the task before it is undone. */
   readonly index = computed(() => {
     const reached = this.reached.value;
     return isTask(this.scene.steps[reached] as Task | Question) ? Math.min(reached, this.open.value) : reached;
@@ -58,7 +58,7 @@ export class Tour {
   /** Follows the player, until the returned function is called. */
   attach(): () => void {
     const unwatch = this.player.watch((from, to) => this.pauseBetween(from, to));
-    // A task that the reader does a second time shows its outcome again.
+    // When the script changes, go back to the first open task. So a task that is done again shows its outcome again.
     const unsubscribe = this.player.script.subscribe(() => {
       this.reached.value = Math.min(this.reached.peek(), this.open.peek());
     });
@@ -89,7 +89,8 @@ export class Tour {
   turnPage(): boolean {
     const next = this.index.value + 1;
     if (next === this.scene.steps.length) return false;
-    // The story of the first task describes the prepared scene, which the reader may have changed during a question.
+    // Rewind if the reader has acted during an opening question, because the first task's text describes the scene as
+    // it was prepared.
     const hasActed = this.run.moment(this.time()).actions.length > this.player.floor.peek().kept;
     const isFirstTask = next > this.visited && next === this.scene.steps.findIndex(isTask);
     if (hasActed && isFirstTask && next === this.open.value) this.player.rewind();
@@ -107,7 +108,10 @@ export class Tour {
     return true;
   }
 
-  /** Goes back to the start of the task. From there, or if that is a dead end too, it goes back to the scene's start. */
+  /**
+   * Goes back to the start of the task. It goes to the start of the scene instead if the reader has not acted in this
+   * task, or if the task was already impossible at its start.
+   */
   async startAgain(): Promise<void> {
     const mark = this.taskStart();
     const isUseful = this.run.script.actions.length > mark.kept && this.referee.deadEnd(mark.at) === undefined;
@@ -115,7 +119,8 @@ export class Tour {
   }
 
   /**
-   * Plays the solution of the task. If it does not fit how the reader has solved earlier tasks, it replays those too.
+   * Plays the solution of the task. If that does not fit how the reader has solved the earlier tasks, it starts again
+   * and plays their solutions first.
    */
   async showMe(): Promise<void> {
     const index = this.index.value;
@@ -132,7 +137,8 @@ export class Tour {
   }
 
   /**
-   * Returns the shown time, or 0 if the player has another run by now. A signal that calls it also follows the script.
+   * Returns the shown time, or 0 if the player has another run by now. It reads the script too, so that a computed
+   * signal which calls it is updated when the script changes.
    */
   private time(): Time {
     return this.player.run.value === this.run && this.player.script.value ? this.player.time.value : 0;
@@ -142,7 +148,7 @@ export class Tour {
     return this.player.run.value === this.run && this.player.script.value ? this.player.seen.value : 0;
   }
 
-  /** The end of a step that is done, or the latest moment of the open one. */
+  /** Returns the time to show for a step: its end if it is done, or else the latest time that the reader has seen. */
   private timeOf(index: number): Time {
     return index < this.open.value ? Math.min(this.referee.timeAfter(index) + 1, this.seen()) : this.seen();
   }

@@ -23,7 +23,7 @@ export interface Hand {
   deliver(like: Partial<Pick<Flight, "type" | "from" | "to" | "ballot">>): Promise<void>;
 }
 
-/** A check sees the run up to now. `since` is the time at which its step began. */
+/** A function that judges the run up to the present moment. `since` is the time at which its step began. */
 export type Check<Result> = (now: Moment, recording: Recording, since: Time) => Result;
 
 export interface Task {
@@ -44,7 +44,7 @@ export interface Question {
   choices: { text: Text; isRight: boolean; reason: Text }[];
   /** What the pictures leave out until the reader has found the answer. */
   hides?: "chosen" | "promises";
-  /** The right answer reveals the lines of C that the scene's mutant changes. */
+  /** If true, the right answer reveals the lines of C that the scene's mutant changes. */
   showsMutation?: boolean;
 }
 
@@ -62,7 +62,7 @@ export interface Scene {
 }
 
 export interface Exercise {
-  /** The exercise's name in links. That of a puzzle does not reveal the missing rule. */
+  /** The exercise's name in links. A puzzle's name must not reveal which rule its code lacks. */
   id: string;
   title: Text;
   summary: Text;

@@ -10,7 +10,7 @@ export const isDown = (node: NodeState) => node.process === "down";
 export const knowsDecision = (node: NodeState) => node.acceptor.votes.some((vote) => vote.decided);
 export const hasTwoChosen = (now: Moment) => now.violation?.checker === "agreement";
 
-/** The nodes that have won phase 1, and know of no higher ballot. The ring shows the same. */
+/** Returns the nodes that have won phase 1, and know of no higher ballot. The ring shows these nodes as leaders. */
 export const leaders = (now: Moment) => now.nodes.filter((node) => !isDown(node) && node.proposer.phase === "phase2");
 
 /** The chosen values that a client has proposed. */
@@ -29,7 +29,10 @@ export const neighbours = (now: Moment, id: NodeId) =>
 
 export const proposals = (now: Moment) => now.actions.filter((action) => action.do === "propose");
 
-/** For a synod with held timers: returns true if nothing can happen any more, because each node proposes only once. */
+/**
+ * Returns true if nothing can happen any more in a synod whose timers are held. No message may be under way, and each
+ * node must be down, know the decision, or have made the one proposal that it can make.
+ */
 export function isExhausted(now: Moment): boolean {
   const hasProposed = (node: NodeState) => proposals(now).some((action) => action.node === node.id);
   const isSpent = (node: NodeState) => isDown(node) || knowsDecision(node) || hasProposed(node);
@@ -37,8 +40,8 @@ export function isExhausted(now: Moment): boolean {
 }
 
 /**
- * For a synod: returns true if too few nodes are left to choose another value. A node that knows the decision never
- * votes.
+ * Returns true if too few nodes of a synod are left to choose another value. A node that knows the decision votes no
+ * more.
  */
 export function isSettled(now: Moment): boolean {
   const rest = now.nodes.filter((node) => !knowsDecision(node));

@@ -60,8 +60,8 @@ class RunHand implements Hand {
   }
 
   /**
-   * Advances to the first time at which the condition holds. If there is none, `cause` shows the author of the exercise
-   * which wait has failed.
+   * Advances to the first time at which the condition holds. If there is none, it throws an error whose `cause` tells
+   * the exercise's author which wait has failed.
    */
   private async seek(condition: (now: Moment) => boolean, cause: string): Promise<void> {
     const { run } = this;

@@ -15,7 +15,7 @@ export interface Puzzle {
   /** These moves are made before the player takes over. */
   opening?: Move[];
   solution: Move[];
-  /** The final question offers the rules that these puzzles lack as its choices. */
+  /** The choices of the final question are the rules that these puzzles lack. */
   choices: PuzzleNumber[];
 }
 

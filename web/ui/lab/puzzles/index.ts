@@ -8,7 +8,10 @@ import { catalogue, type Puzzle } from "./catalogue";
 import { deliverAll, describeMoves, playMoves } from "./moves";
 import { say } from "./puzzle-words";
 
-/** All puzzles have the same tools, so the tools reveal nothing. A wiped disk would break a correct synod too. */
+/**
+ * The tools of all puzzles. They are the same, so that they give no hint. Wiping a disk is not among them, because that
+ * would break a correct synod too.
+ */
 const TOOLS: Scene["tools"] = [
   "propose",
   "timeout",
@@ -40,7 +43,7 @@ async function prepare(hand: Hand, { protocol, opening }: Puzzle): Promise<void>
 
 /**
  * Returns true if no second value can be chosen any more. A node of a synod stops voting once it has stored the
- * decision, but a ballot in phase 2 may have its vote already.
+ * decision. But it may have voted before that, in a ballot that is still in phase 2.
  */
 function isSettled({ nodes, members, flights, chosen }: Moment): boolean {
   const open = nodes.filter(({ acceptor, disk }) => disk !== "idle" || !acceptor.votes.some((vote) => vote.decided));

@@ -12,7 +12,8 @@ export type Move =
   | { do: "deliver" | "duplicate"; type: string; from: NodeId; to: NodeId; ballot?: string };
 
 /**
- * The pause between two moves. Disks finish their writes in it, and new messages come to rest. A person is no faster.
+ * The pause between two moves, in which disks finish their writes and new messages come to rest. A reader is never
+ * faster.
  */
 const PAUSE = 10 * MILLISECOND;
 

@@ -25,7 +25,7 @@ export interface Vote extends Instance {
   special?: "noop" | "members";
 }
 
-/** Heartbeats and greetings are routine. */
+/** The kind of a message. Heartbeats and greetings have the kind "routine". */
 export type MessageKind = "phase1" | "phase2" | "decision" | "refusal" | "other" | "routine";
 
 export interface Message {
@@ -37,9 +37,9 @@ export interface Message {
   type: string;
   kind: MessageKind;
   ballot: Ballot;
-  /** The first few votes that it asks for, reports or announces as decided. */
+  /** The first few votes that the message asks for, reports or announces as decided. */
   votes: Vote[];
-  /** Its other fields that have a meaning in this type, by their names in the public headers. */
+  /** The message's other fields, as far as its type uses them, by their names in the public headers. */
   fields: Record<string, string | number>;
   copyOf?: MessageId;
 }
@@ -56,7 +56,7 @@ export interface NodeState {
     /** The votes in the last few instances. `decided` means that this node knows that the value is chosen. */
     votes: (Vote & { decided: boolean })[];
   };
-  /** In phase 2, the proposer of a log is its leader. */
+  /** The node's proposer. In a log, a node whose proposer is in phase 2 is the leader. */
   proposer: {
     phase: "idle" | "phase1" | "phase2";
     ballot: Ballot;
@@ -94,8 +94,9 @@ export interface Note {
 }
 
 /**
- * A vote quorum has this vote on its disks, whether or not any node knows. It is reported once for each value. If the
- * members change, a slot of the log waits for all lower ones, because they determine its voters.
+ * A chosen value: a vote quorum has this vote on its disks, whether or not any node knows that. It is reported once for
+ * each value. If the members change, a slot of the log is reported only after all lower slots, because those determine
+ * its voters.
  */
 export interface Chosen extends Vote {
   voters: NodeId[];
@@ -122,7 +123,9 @@ export interface Violation {
   checker: string;
   text: string;
   conflict?: [Vote, Vote];
-  /** The earlier time of the fault, if the checker judges only at the end of the run. */
+  /**
+   * The time at which the fault occurred. It is set if the checker finds the fault only later, at the end of the run.
+   */
   occurred?: Time;
 }
 
@@ -136,7 +139,10 @@ export type RunEvent = { at: Time } & (
   | { event: "ended"; id: MessageId; fate: Fate }
   /** A node's state is reported at the start, and after each change. */
   | ({ event: "node" } & NodeState)
-  /** Unless its timer changes first, the node times out after this wait; 0: it has no timer, or the timer is held. */
+  /**
+   * The node's timer is set, and expires after `wait` unless it changes before. 0: the node has no timer, or it is
+   * held.
+   */
   | { event: "timer"; node: NodeId; wait: Time }
   | ({ event: "members" } & Members)
   | { event: "link"; from: NodeId; to: NodeId; cut: boolean }

@@ -25,7 +25,10 @@ interface Journey {
 
 const BLOCK_JOURNEYS = 128;
 const SHOWN_FLIGHTS_MAX = 20_000;
-/** A held message moves on to the middle of its link, so that it does not hide its sender. */
+/**
+ * The place on its link at which a held message comes to rest. It is the middle, so the message does not hide its
+ * sender.
+ */
 const REST_PROGRESS = 0.5;
 const REST_AFTER: Time = 5 * MILLISECOND;
 
@@ -52,7 +55,9 @@ export class Flights {
    * blocks that are over.
    */
   private blockEnds: (Time | undefined)[] = [];
-  /** The flights that queries have returned lately. An unchanged one is returned as the same object again. */
+  /**
+   * The flights that recent queries have returned. A flight that has not changed is returned as the same object again.
+   */
   private readonly shown = new Map<Journey, Flight>();
 
   send(message: Sent): void {

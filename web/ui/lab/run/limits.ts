@@ -5,7 +5,10 @@ import { MILLISECOND, type Time } from "./script";
 
 export const MINUTE: Time = 60_000 * MILLISECOND;
 
-/** Each action repeats the run from its start, so a run by hand ends sooner than one of the simulator. */
+/**
+ * The longest run in which the reader acts. It is shorter than a run of the simulator, because each action repeats the
+ * run from its start.
+ */
 export const HAND_TIME_MAX: Time = 10 * MINUTE;
 export const TIME_MAX: Time = 60 * MINUTE;
 export const ACTIONS_MAX = 1000;

@@ -44,13 +44,13 @@ type Exports = {
 
 const CHUNK_BYTES = 256 * 1024;
 /**
- * Above this use of memory, a failed assert counts as a lack of memory, not as a bug: the simulator asserts that its
- * allocations succeed.
+ * If the C code uses more memory than this, a failed assert is reported as a lack of memory, not as a bug. The reason
+ * is that the simulator asserts that its allocations succeed.
  */
 const MEMORY_FULL_BYTES = 768 * 2 ** 20;
 const WASI_BAD_FILE = 8;
 
-/** Unwinds the C code, whose instance is unusable afterwards. */
+/** This is thrown through the C code to stop it. The WebAssembly instance is unusable afterwards. */
 class Interruption extends Error {
   constructor(readonly stop: Stop) {
     super(stop.cause);
@@ -70,7 +70,7 @@ function instantiate(module: WebAssembly.Module, onEvent: (line: Uint8Array) => 
       });
     },
   };
-  // libc's stdio refers to a few calls on files. The lab has no files.
+  // libc's stdio imports a few system calls for files. The lab has no files, so these get stubs.
   const files = WebAssembly.Module.imports(module).filter(({ name }) => name.startsWith("fd_"));
   const wasi = Object.fromEntries(files.map(({ name }) => [name, () => WASI_BAD_FILE]));
   const lab = new WebAssembly.Instance(module, { page, wasi_snapshot_preview1: wasi }).exports as Exports;

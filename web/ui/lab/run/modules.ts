@@ -9,7 +9,7 @@ export interface Variant {
   mutation: readonly SourceChange[];
 }
 
-/** Returns a mutant, or without a name the shipped code. */
+/** A function that returns the module of a mutant, or that of the shipped code if no name is given. */
 export type Variants = (mutant?: string) => Promise<Variant>;
 
 type Bytes = Uint8Array<ArrayBuffer>;

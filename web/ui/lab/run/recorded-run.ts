@@ -49,7 +49,7 @@ export class RecordedRun extends Recorder implements Run {
   reach(at: Time): Promise<void> {
     return this.inTurn(async () => {
       if (at <= this.horizon || this.end !== undefined) return;
-      // The simulator starts from the beginning for each request, so each request doubles the recorded time.
+      // For the simulator, double the recorded time with each request, because it starts from the beginning each time.
       const ahead = this.script.setup.protocol === "sim" ? this.horizon : AHEAD;
       try {
         await this.compute(this.script, this.horizon + 1, Math.max(Math.ceil(at), this.horizon + ahead));
@@ -90,8 +90,7 @@ export class RecordedRun extends Recorder implements Run {
   }
 
   /**
-   * Replaces the actions, and computes the run again from the time `from`. Before that time, they must equal the old
-   * ones.
+   * Replaces the actions, and computes the run again from the time `from`. The actions before `from` must be unchanged.
    */
   private async rewrite(from: Time, actions: readonly TimedAction[]): Promise<void> {
     const script = { setup: this.script.setup, actions };

@@ -34,7 +34,10 @@ export class Recorder implements Recording {
     answers: new Timeline<Timed<Answer>>(),
     actions: new Timeline<TimedAction>(),
     violations: new Timeline<Timed<Violation>>(),
-    /** One event for each time that has any, with and without routine messages. */
+    /**
+     * These two timelines have one event for each time at which something happens. Only the first counts routine
+     * messages.
+     */
     allSteps: new Timeline<RunEvent>(),
     steps: new Timeline<RunEvent>(),
   };
@@ -92,7 +95,7 @@ export class Recorder implements Recording {
 
   protected record(event: RunEvent): void {
     if (event.event === "timer") {
-      this.fileTimer(event); // it is no step, because nothing happens until it expires
+      this.fileTimer(event); // setting a timer is no step, because nothing happens until it expires
       return;
     }
     this.file(event);

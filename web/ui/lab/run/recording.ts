@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
-// The lab computes a run ahead of the time that it shows, and records the events. So it goes back without any work.
-// An action discards the future, which is then computed again.
+// The lab computes a run ahead of the time that it shows, and records the events. So going back in time needs no
+// computation. An action discards the future, which is then computed again.
 
 import type { Answer, Chosen, Fate, Members, Message, NodeState, Note, Violation } from "./events";
 import type { Action, MessageId, NodeId, Script, Time, TimedAction } from "./script";
@@ -23,7 +23,7 @@ export type Timer = Timed<{ node: NodeId; wait: Time }>;
 /** The beginning of a fault, whether the player or the simulator has caused it. */
 export type Fault = Timed<{ kind: "down" | "frozen" | "stalled" | "wiped" | "cut"; node: NodeId; to?: NodeId }>;
 
-/** The cluster at one time. Its parts keep their identity while they do not change. */
+/** The cluster at one time. A part that has not changed is the same object as in the previous Moment. */
 export interface Moment {
   at: Time;
   /** Node n is at index n - 1. */
@@ -45,7 +45,7 @@ export interface Moment {
 export interface Span {
   flights: readonly Flight[];
   notes: readonly Timed<Note>[];
-  /** The state of each node at the earlier time, then the changes. */
+  /** The state of each node at the span's start, followed by the changes of state. */
   states: readonly Timed<NodeState>[];
 }
 
@@ -53,8 +53,8 @@ export interface Span {
 export interface Recording {
   moment(at: Time): Moment;
   /**
-   * Returns what happens between two times. Routine messages are left out if `routine` is false: a long silence has
-   * thousands of them.
+   * Returns what happens between two times. Routine messages are left out if `routine` is false, which matters because
+   * a long idle time has thousands of them.
    */
   span(from: Time, to: Time, routine?: boolean): Span;
   flight(id: MessageId, at: Time): Flight | undefined;
@@ -80,7 +80,10 @@ export interface Run extends Recording {
   readonly script: Script;
   /** The recording is complete up to here. */
   readonly horizon: Time;
-  /** Set when it is known that the run goes no further: a violation, the end of a seed, or the lab's limit. */
+  /**
+   * The time at which the run ends, once that is known. The cause is a violation, the end of a seed, or a limit of the
+   * lab.
+   */
   readonly end: Time | undefined;
   /** Explains the end to the reader, if a limit has caused it. */
   readonly endNotice?: string;

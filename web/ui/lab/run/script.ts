@@ -40,7 +40,7 @@ export interface SimSetup {
 export type Setup = HandSetup | SimSetup;
 
 export type Action =
-  /** A value has 1 to 32 bytes of UTF-8. It sets the one register, or is a command for the log. */
+  /** Proposes a value of 1 to 32 bytes of UTF-8. For a register, it is the new value; for a log, it is a command. */
   | { do: "propose"; node: NodeId; value: string }
   /** A linearizable read of the latest value; the node of a synod asks the others for the decision. */
   | { do: "read"; node: NodeId }
@@ -52,7 +52,7 @@ export type Action =
   | { do: "add" | "remove" | "replace"; node: NodeId }
   /** One direction of a link. */
   | { do: "cut" | "mend"; from: NodeId; to: NodeId }
-  /** A delivered message arrives within a millisecond. A held one waits for "deliver". */
+  /** After "deliver", the message arrives within a millisecond. After "hold", it waits for "deliver". */
   | { do: "deliver" | "hold" | "drop" | "duplicate"; message: MessageId }
   /** The message arrives at this time instead. */
   | { do: "delay"; message: MessageId; until: Time };

@@ -20,7 +20,7 @@ import { say, sayOfMessage } from "./say";
 import "./views.css";
 
 /**
- * In a box larger than this, the ring is magnified. Beside the log it needs less room, because its captions are
+ * In a box larger than this, the ring is magnified. Beside the log the ring needs less room, since its captions are
  * shorter.
  */
 const USUAL_SIZE = { width: 470, height: 300 };
@@ -101,7 +101,8 @@ export function ClusterRing(props: Props) {
     const flight = flights.find(({ id }) => id === message);
     if (typeof to === "string") props.onAct?.({ do: to, message });
     else if (flight?.due) {
-      // Even a short pull lets the other messages of the same round arrive first.
+      // Delay the message by at least one trip. So even after a short drag, the other messages of its round arrive
+      // first.
       const trips = 1 + 4 * Math.max(0, flight.progress - to);
       props.onAct?.({ do: "delay", message, until: flight.due + Math.round(trips * trip) });
     }

@@ -18,7 +18,10 @@ export const isSameInstance = (a: Instance, b: Instance) => a.slot === b.slot &&
 /** The blocks of Unicode for scripts that run from right to left. */
 const RIGHT_TO_LEFT = /[\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\u{10800}-\u{10fff}\u{1e800}-\u{1efff}]/u;
 
-/** Keeps the direction of a text from spreading to its sentence. A canvas has no <bdi>. */
+/**
+ * Wraps a text in Unicode's isolate marks, so that right-to-left text does not reorder the sentence around it. A canvas
+ * has no <bdi> for that.
+ */
 function isolated(text: string): string {
   const code = (mark: string) => mark.charCodeAt(0).toString(16).toUpperCase().padStart(4, "0");
   const plain = text.replace(/\p{Bidi_Control}/gu, (mark) => `<U+${code(mark)}>`);

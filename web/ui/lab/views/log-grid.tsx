@@ -32,7 +32,7 @@ function Entry({
   state: Exclude<LogCell["state"], "empty"> | "chosen";
   looks: Looks;
 }) {
-  // Under a list of members, a ballot such as 1.n1 would read as a part of the list.
+  // A list of members is shown without its ballot, because a ballot such as 1.n1 would look like a part of the list.
   const list = vote.special === "members" && vote.value && membersText(vote.value);
   return (
     <div class={`log-entry is-${state} ${lookClass(looks(vote))}`} title={voteText(vote)}>
@@ -60,7 +60,7 @@ function Cell({ cell: { state, vote, isApplied }, looks }: { cell: LogCell; look
 
 function Row({ row: { node, cells, behind }, looks }: { row: LogTable["rows"][number]; looks: Looks }) {
   const condition = node.member === "outside" ? say("brief.outside") : conditions(node)[0];
-  // A follower is always one slot behind until it hears of the decision.
+  // A lag of one slot is not shown, because every follower has it until it hears of the decision.
   const lag = behind > 1 && say("log.behind", { count: behind });
   return (
     <tr class={node.process === "down" ? "is-down" : undefined} data-row={node.id}>

@@ -23,8 +23,8 @@ export interface LogTable {
 }
 
 /**
- * Returns true if the run can be shown as a table of slots. The simulator's registers cannot, because each node reports
- * another of their many keys.
+ * Returns true if the run can be shown as a table of slots. A simulation of registers cannot: it has many keys, and the
+ * nodes report different ones.
  */
 export const hasLog = ({ nodes }: Moment, protocol: Protocol) =>
   protocol === "register" || nodes.some((node) => node.replica);
@@ -37,13 +37,13 @@ function cellOf(node: NodeState, slot: number, chosen: Vote | undefined, { fligh
     const hasLost = chosen && (chosen.value !== vote.value || chosen.special !== vote.special);
     return { state: vote.decided ? "decided" : hasLost ? "lost" : "voted", vote, isApplied };
   }
-  // A checkpoint has replaced the slot.
+  // The node has applied the slot but has no vote in it, because a checkpoint has replaced the slot.
   if (isApplied) return { state: "decided", vote: chosen, isApplied };
   const brings = ({ to, kind, votes: carried }: Moment["flights"][number]) =>
     to === node.id && (kind === "phase2" || kind === "decision") && carried.some((each) => each.slot === slot);
   if (node.process !== "down" && flights.some(brings)) return { state: "coming", isApplied };
   const isPassed = votes.some((each) => each.slot > slot);
-  // A register needs only its latest version, and discards the others.
+  // A log needs all slots. A register needs only its latest version, so an older version is never "missing".
   const isNeeded = node.replica ? chosen || isPassed : chosen && !isPassed;
   return { state: isNeeded && node.member !== "outside" ? "missing" : "empty", isApplied };
 }

@@ -22,7 +22,8 @@ const REPLIES = new Set([
 const ASKS_FOR_VALUE = new Set(["accept", "decided", "p2a", "propose"]);
 const REPORTS_VOTE = new Set(["promise", "state", "p1b"]);
 /**
- * The log's code names its messages as its paper does. The lab shows these names instead, which all protocols share.
+ * The names that the lab shows for the log's messages, so that all protocols use the same ones. The C code names them
+ * as "Paxos Made Moderately Complex" does.
  */
 const COMMON_NAMES: Partial<Record<string, string>> = {
   p1a: "prepare",
@@ -45,12 +46,13 @@ export function carriedVote({ type, votes }: Message): Vote | undefined {
 }
 
 /**
- * Returns a message's label. A vote that it reports gets a second line, because its ballot differs from the message's.
+ * Returns the lines of a message's label. If the message reports a vote, that gets a second line, because the vote has
+ * another ballot than the message.
  */
 export function labelLines(message: Message): { label: string; note?: string } {
   const { protocol, type, kind, ballot, votes } = message;
-  // A refusal carries the higher ballot that caused it. That is left out, since a reader would take it for the refused
-  // one.
+  // The label of a refusal shows no ballot. The message carries the higher ballot that caused the refusal, and a reader
+  // would mistake that for the refused ballot.
   if (kind === "refusal") return { label: typeName(message) };
   const hasBallot = kind === "phase1" || kind === "phase2";
   const [vote] = votes;
@@ -81,7 +83,10 @@ export function messageName(message: Message): string {
   return sayOfMessage("name", { label: messageLabel(message), from: nodeName(message.from), to: nodeName(message.to) });
 }
 
-/** Returns the special cases that apply to a message, the most special first. Each may have a sentence of its own. */
+/**
+ * Returns the special cases that apply to a message, the most specific first. The table of texts may have a sentence
+ * for each case.
+ */
 function casesOf({ kind, votes, ballot, fields }: Message): string[] {
   const cases = {
     refusal: kind === "refusal",

@@ -50,7 +50,7 @@ function Speaker({ lines, isPlaying }: { lines: Line[]; isPlaying: boolean }) {
   );
 }
 
-/** Moves the focus through the list with the arrow keys. The whole list is one stop of Tab. */
+/** Moves the focus through the list with the arrow keys. The Tab key stops only once in the whole list. */
 function moveFocus(event: KeyboardEvent & { currentTarget: HTMLElement }): void {
   const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
   if (!step) return;

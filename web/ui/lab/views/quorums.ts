@@ -49,7 +49,7 @@ export function quorumsOf(moment: Moment): Quorums {
     .map(({ proposer }) => proposer)
     .sort((a, b) => compareBallots(b.ballot, a.ballot));
   const [tally] = tallies;
-  // Once a ballot has votes, its promises have done their work.
+  // Show promises only for a ballot above that of the votes. Once a ballot has votes, its promises no longer matter.
   const isAhead = highest && (!tally || compareBallots(highest.ballot, tally.vote.ballot) > 0);
   if (!isAhead || highest.promises.length === 0 || moment.violation) return { tallies, shared: [] };
   const shared = highest.promises.filter((id) => tally?.nodes.includes(id));

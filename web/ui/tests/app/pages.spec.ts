@@ -39,7 +39,8 @@ test("reload, Back and Forward return to the moment, and a bad link says why", a
   await expectLastAction({ value: "water" });
   expect(page.url()).toMatch(/#puzzle=[\w-]+&scene=1&step=1&do=\d+:propose:3:water&at=\d+$/);
   await page.goBack();
-  await page.waitForURL(/#sim=/); // goBack() also returns when the running lab rewrites the old address
+  // Wait for the URL, because goBack() also returns when the running lab only rewrites the old address.
+  await page.waitForURL(/#sim=/);
   await page.goForward();
   await page.getByRole("tab", { name: "Actions" }).click();
   await expect(page.locator(".action-list li")).toHaveText([/water/]);

@@ -20,15 +20,15 @@ function filesIn(folder: string): string[] {
   );
 }
 
-/** The keys that English lacks, and those whose text has other parts in braces. */
+/** Returns the keys of a translation that English lacks, or whose placeholders differ from the English ones. */
 function misfits(translation: Table, original: Table = {}): string[] {
   const braces = (text?: string) => text && `${[...new Set(text.match(/\{\w+\}|[{}]/g))].sort()}.`;
   return Object.keys(translation).filter((key) => braces(translation[key]) !== braces(original[key]));
 }
 
 /**
- * A key is in use if the source has it as a string, or has a template with a fixed word that can give it. The texts of
- * a lesson's step are in use if the source names the step.
+ * Returns the keys that no source uses. A key is used if the source has it as a string, or has a template literal with
+ * a fixed word that can produce it. The keys of a lesson's step are used if the source names the step.
  */
 function unusedKeys(table: Table, source: string): string[] {
   const templates = [...source.matchAll(/`((?:[\w.-]|\$\{[^}`]+\})+)`/g)]

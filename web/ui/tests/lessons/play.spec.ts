@@ -46,7 +46,10 @@ const DESKTOP = { input: "click", width: 1024, height: 600 } as const;
 const PHONE = { input: "tap", width: 320, height: 568 } as const;
 const LOW_WINDOW = { input: "keys", width: 500, height: 300 } as const;
 
-/** The devices of some lessons. The others use the low window, because a keyboard and few pixels cost least time. */
+/**
+ * The device on which a lesson is played. Lessons that are not listed use the low window, because a keyboard and few
+ * pixels take the least time.
+ */
 const DEVICES: Record<string, Device> = { "one-phase": PHONE, "fail-over": DESKTOP, partitions: PHONE };
 
 /** Plays a lesson to its end, and follows the last link to the next lesson. */

@@ -26,7 +26,8 @@ const gapOfThird = (now: Moment) =>
     .join(" ");
 
 /**
- * For each scene: a function that describes the cluster, what the story claims it gives, and what the outcome claims.
+ * For each scene: a function that describes the cluster, its result according to the story, and its result according to
+ * the outcome.
  */
 const CLAIMS: Record<string, [(now: Moment) => unknown, unknown, unknown]> = {
   "one-phase 2": [votes, "tea coffee water", "tea coffee water"],

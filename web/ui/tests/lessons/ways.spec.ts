@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
-// Other ways than the solutions: honest ones count, near misses do not, and dead ends are explained.
+// Tries other moves than the lessons' solutions: valid ones must count, near misses must not, and dead ends must be
+// explained.
 import { expect, test } from "../fixtures";
 import { sitDown } from "./sitting";
 

@@ -88,7 +88,8 @@ for (const [protocol, node] of [
     const ends = timers
       .filter((timer) => timer.node === hand.now.flights.find(isNew)?.from)
       .map(({ at, wait }) => at + wait);
-    // The node may sync its own promise before it sends. The lab sees a timer a few microseconds after it was set.
+    // The times need not match exactly. The node may sync its own promise before it sends, and the lab sees a timer a
+    // few microseconds after it was set.
     expect(ends.filter((end) => end < hand.now.at + 1e5 && end > hand.now.at - 8e6)).not.toEqual([]);
   });
 }

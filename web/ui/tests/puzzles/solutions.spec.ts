@@ -57,7 +57,7 @@ for (const [index, { number, solution }] of catalogue.entries()) {
   test(`puzzle ${number}: the shipped code survives the same moves`, async () => {
     const { hand } = await begin(index, "shipped");
     for (const move of solution) {
-      // The shipped code never sends some of the messages.
+      // Skip a move whose message does not exist, because the shipped code never sends some of them.
       if (!("type" in move) || candidates(hand, move).length > 0) await playMove(hand, move);
     }
     await hand.wait(LONG);

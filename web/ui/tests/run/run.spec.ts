@@ -136,7 +136,7 @@ test("a run that grows too large ends, and goes on after a change in its past", 
 
 /** Opens a run whose cluster grows until an allocation fails. It has 8 MiB of memory instead of 1 GiB. */
 async function openStarvedRun(): Promise<Run> {
-  // The memory section ends with the limit, in pages as LEB128.
+  // Patch the limit of memory. It is at the end of the module's memory section, as a number of pages in LEB128.
   const bytes = readFileSync(builtModule());
   bytes.set([0x80, 0x81, 0], bytes.indexOf(Buffer.from([5, 6, 1, 1])) + 5);
   const script = scriptOf("play=log&nodes=7&founders=1", ...[2, 3, 4, 5, 6, 7].map((id) => `${id * 300}ms add ${id}`));

@@ -18,7 +18,10 @@ export function spawnDecree(words: readonly string[]) {
   return spawn("setpriv", ["--pdeathsig", "KILL", decreePath, ...words]);
 }
 
-/** Returns free addresses on a random loopback host, so no other test takes a port while its member is down. */
+/**
+ * Returns free addresses on a random loopback host. Other tests use other hosts, so none takes a port while its member
+ * is down.
+ */
 export async function freeAddresses(count: number): Promise<string[]> {
   const host = `127.${randomInt(1, 255)}.${randomInt(256)}.${randomInt(1, 255)}`;
   const servers = Array.from({ length: count }, () => createServer().listen(0, host));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// A plain web server for a built page. It serves below a folder, so absolute URLs in the page fail.
+// A plain web server for a built page. It serves the page below a path, so that an absolute URL in the page fails.
 import { once } from "node:events";
 import { existsSync, readFileSync } from "node:fs";
 import { createServer } from "node:http";

@@ -24,11 +24,11 @@ export interface Label extends Box {
   /** The label lies on this arrow, at this part of its length. */
   arrow?: Arrow;
   part?: number;
-  /** A stem joins the label to the upright line at this place. */
+  /** If set, a short line leads from the label down to this x. */
   stemX?: number;
 }
 
-/** Takes the first free place for a text, and returns false if all are taken. */
+/** Puts a label at the first of its candidate places that is free. Returns false if all are taken. */
 type Place = (label: Omit<Label, keyof Box>, places: (width: number) => Box[]) => boolean;
 
 export const actionNode = (action: TimedAction) =>
@@ -42,14 +42,14 @@ const labelBox = (x: number, y: number, width: number): Box => ({ x, y: y - HEIG
 
 function labelLanes(scene: Scene, place: Place): void {
   for (const action of since(scene.moment.actions, scene)) {
-    // The other actions are visible as arrows and bands.
+    // Skip the actions that are already visible as arrows and bands.
     if ("message" in action || action.do === "crash" || action.do === "freeze" || action.do === "stall") continue;
     const text = say(`mark.${action.do}`, {
       value: "value" in action ? valueText(action, 10) : "",
       to: "to" in action ? nodeName(action.to) : "",
     });
     const [x, y] = [scene.axis.xOf(action.at), scene.yOf(actionNode(action))];
-    // A text above a line may seem to belong to the next node, so the line itself is the first choice.
+    // Prefer a place on the node's line, because a text above the line may seem to belong to the next node.
     place({ text, colour: "accent" }, (width) =>
       [labelBox(x - width - 8, y, width), labelBox(x - 8, y - 14, width)].filter((box) => box.x >= NAMES_WIDTH),
     );
@@ -87,7 +87,7 @@ function spotsOf(round: Arrow[], strangers: Arrow[], laneGap: number) {
   return spots.sort((a, b) => a.cost - b.cost);
 }
 
-/** Labels the arrows. A label stays where it was in the last frame if it can, which is both calmer and cheaper. */
+/** Labels the arrows. A label keeps its place from the last frame if it can, which avoids flicker and saves work. */
 function labelArrows(scene: Scene, lastFrame: Label[], place: Place): void {
   const arrows = scene.arrows
     .filter(({ flight, head }) => flight.kind !== "routine" && head.x > 0)
@@ -153,7 +153,10 @@ function labelChosen(scene: Scene, protocol: Protocol, place: Place): void {
   }
 }
 
-/** Places all labels of the diagram. Those beyond the left edge are included, so that they keep their places. */
+/**
+ * Places all labels of the diagram. It also places those beyond the left edge, so that they do not jump when they
+ * scroll out.
+ */
 export function placeLabels(
   scene: Scene,
   protocol: Protocol,

@@ -87,7 +87,7 @@ export function paintScene(pen: Pen, scene: Scene, labels: Label[], marked: (num
   pen.clear(scene);
   paintLanes(pen, scene);
   const visible = scene.arrows.filter(({ head }) => head.x > NAMES_WIDTH);
-  // In a crowd, thin lines are both clearer and cheaper.
+  // With many arrows, thin lines are easier to read and faster to paint.
   for (const arrow of visible) paintArrow(pen, arrow, marked.includes(arrow.flight.id), visible.length > 40 ? 1 : 1.3);
   paintEvents(pen, scene);
   pen.ink("card").box({ x: 0, y: 0, width: NAMES_WIDTH, height: scene.height });

@@ -17,8 +17,8 @@ interface Hit {
 }
 
 /**
- * Returns the node, arrow or time at a point. A finger selects times only on the axis, so that missing an arrow does
- * not turn back the clock.
+ * Returns the node, arrow or time at a point. A touch selects a time only on the axis. Otherwise a finger that misses
+ * an arrow would jump to an earlier time.
  */
 function hitAt(scene: Scene, labels: Label[], at: Point, isFinger: boolean): Hit {
   if (at.x < NAMES_WIDTH) return { node: scene.moment.nodes.find(({ id }) => Math.abs(scene.yOf(id) - at.y) < 16)?.id };

@@ -74,8 +74,8 @@ function bandsOf(states: Span["states"], { axis, yOf }: Scene): Band[] {
 }
 
 /**
- * Returns the arrow of a message. `held` has the heads of earlier held messages. Heads at the same place queue up to
- * the left.
+ * Returns the arrow of a message. `held` has the arrowheads of earlier held messages. If several heads would be at the
+ * same place, the later ones move to the left.
  */
 function arrowOf(flight: Flight, { axis, yOf, heldX, laneGap }: Scene, held: Point[]): Arrow {
   const end = flight.ended?.at ?? flight.due;
@@ -119,7 +119,10 @@ export function buildScene({ recording, moment, size, trip, zoom, showRoutine }:
   return scene;
 }
 
-/** The nearest arrow within reach. A head that can be dragged counts as nearer, and a routine message as farther. */
+/**
+ * Returns the arrow nearest to a point, if one is within reach. It prefers an arrowhead that can be dragged, and ranks
+ * routine messages lower.
+ */
 export function arrowAt(scene: Scene, point: Point, reach: number): Arrow | undefined {
   let [nearest, least]: [Arrow | undefined, number] = [undefined, reach];
   for (const arrow of point.x < NAMES_WIDTH ? [] : scene.arrows) {

@@ -7,8 +7,8 @@ import type { Time } from "../../run/script";
 
 const KNOTS_MAX = 1200;
 /**
- * These widths are multiples of that of a message's trip. The gap between two events is drawn to scale from EVENT_GAP
- * to SILENCE. A longer one grows by at most FOLD.
+ * These widths are in units of the width of a message's trip. A gap between two events is drawn to scale if its width
+ * is between EVENT_GAP and SILENCE. A longer gap is drawn at most FOLD wider than SILENCE.
  */
 const SILENCE = 0.7;
 const FOLD = 0.4;
