@@ -8,7 +8,7 @@ BUILD=build-ci
 # The file with the last commit at which `make test-all` has passed.
 # shellcheck disable=SC2034
 PASSED=.ci/test-all-passed
-# With `true` in the place of each test, Meson only builds what these tests need.
+# Builds the programs that the chosen tests need, and runs none: Meson starts `true` in the place of each test.
 ONLY_BUILD="meson test --wrapper true --logbase built --quiet -C"
 # The builds with a sanitizer call the compiler through this wrapper. The other builds call it directly, as users do.
 QUOTED=$(printf %q "$PWD/.ci/quoted-includes")
@@ -29,7 +29,8 @@ setup_strictly() {
     CC=gcc setup $BUILD -Dwerror=true
 }
 
-# Builds the tests of `make asan`. Warnings are no errors here, because the sanitizers' checks make gcc warn of impossible cases.
+# Builds the tests of `make asan`. Warnings do not fail this build, because the sanitizers' checks make gcc warn of impossible
+# cases.
 prepare_address_sanitizer() {
     CC="$QUOTED gcc" setup $BUILD-asan -Db_sanitize=address,undefined -Db_lundef=false -Doptimization=1
     quietly make BUILD=$BUILD asan RUN_TESTS="$ONLY_BUILD" TEST_OPTIONS="$asan_options"

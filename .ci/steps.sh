@@ -81,8 +81,8 @@ choose_steps() {
     read -r -a steps <<<"${*:-$known}"
 }
 
-# Runs the steps in the array `steps`. The last line is "N passed, N failed". It counts the tests of all steps, and each failed
-# step that has no failed test.
+# Runs the steps in the array `steps`. The last line is "N passed, N failed". It counts the tests of all steps. A step that
+# fails without a failed test counts as one failure.
 run_steps() {
     local name
     set -m # the background job gets its own process group, so that all of it can be ended

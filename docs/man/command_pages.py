@@ -35,7 +35,7 @@ def ask(program: str, *words: str) -> str:
 
 
 def is_option_block(block: str) -> bool:
-    """Options, or the title of a group of them, which argp indents by one column."""
+    """Returns whether a block of the help has options, or a title for options. argp indents such a title by one column."""
     return bool(OPTION.match(block) or re.match(r" \S", block))
 
 
@@ -55,7 +55,7 @@ def help_parse(text: str) -> Help:
 
 
 def syntax(text: str) -> str:
-    """Words to type are bold; words in capitals stand for values, and are in italics."""
+    """Formats the syntax of a command: words to type are bold, and placeholders in capitals are in italics."""
     return "".join(roff.escape(piece) if at % 2 == 0 else rf"\fI{roff.escape(piece)}\fR" if piece[0].isupper() and piece.isupper()
                    else roff.bold(piece) for at, piece in enumerate(re.split(r"([\w?-]+)", text)))
 
@@ -106,7 +106,8 @@ def page_write(manual: roff.Manual, name: str, summary: str, text: str, related:
 
 
 def part_helps(program: str, command: str, text: str) -> dict[str, str]:
-    """The parts are those of the usage lines, and those to whose help the text refers."""
+    """Returns the helps of a command's subcommands, by page name. It finds the subcommands in the usage lines, and where the
+    text refers to their --help."""
     named = re.findall(rf"^(?:Usage:|  or: ) decree {command} ([a-z|-]+)", text, re.MULTILINE)
     named += re.findall(rf"`decree {command} ([a-z-]+) --help`", text)
     helps = {part: ask(program, command, part, "--help") for choice in named for part in choice.split("|") if part[0] != "-"}

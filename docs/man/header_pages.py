@@ -17,7 +17,7 @@ FUNCTION = re.compile(r"^(?!typedef)\w[\w *]*?\b(decree_\w+)\([^;{]*?\)(?=;|\n\{
 FOR_THE_COMPILER = re.compile(r'^#ifdef __cplusplus\n(?:extern "C" \{|\}.*)\n#endif.*\n|^#(?:ifndef|define) DECREE_\w+_H\n'
                               r'|^#include .*\n|^#endif.*\n\Z|\s+DECREE_SYMBOL\("\w+"\)', re.MULTILINE)
 LINKING = "Compile and link with the output of `pkg-config --cflags --libs decree`, from C or C++."
-CODE_COLUMNS = 72  # with the margin of a page, 79
+CODE_COLUMNS = 72  # with the left margin of a manual page, a line then has 79 columns
 
 
 def comment_text(inside: str) -> str:
@@ -53,7 +53,8 @@ def fit_line(line: str) -> str:
 
 
 def fit(code: str) -> list[str]:
-    """Headers have 100 columns and terminals 80. So comments and lists of parameters are joined, and broken anew."""
+    """Rewraps C code for a terminal, which has 80 columns where a header has 100. The lines of each comment and each list of
+    parameters are first joined, and then broken again."""
     code = COMMENT.sub(lambda found: re.sub(r"\n *\*? +", " ", found[0]), code)
     code = re.sub(r"\([^()]*\)", lambda found: re.sub(r",\n +", ", ", found[0]), code)
     return roff.verbatim("\n".join(map(fit_line, code.splitlines())))
@@ -68,7 +69,7 @@ def title_of(code: str) -> str:
 
 
 def page_write(manual: roff.Manual, header: Path) -> str:
-    """Returns the summary of the header."""
+    """Writes the manual page of a header, and returns the header's summary."""
     text = FOR_THE_COMPILER.sub("", header.read_text(encoding="utf-8"))
     _licence, (head, first_code), *declarations = entries(text)
     head = head.split(" -- ", 1)[1]

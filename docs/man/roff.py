@@ -9,9 +9,10 @@ import time
 from collections.abc import Iterable
 from pathlib import Path
 
-# Without these, roff prints typographic signs, which a shell or a compiler does not take.
+# These escapes keep the characters ASCII. Otherwise roff prints typographic signs, which a shell or a compiler refuses.
 SIGNS = str.maketrans({"\\": r"\e", "-": r"\-", "'": r"\(aq", '"': r"\(dq", "`": r"\(ga", "^": r"\(ha", "~": r"\(ti"})
-# No hyphenation and no justified lines, for groff before and after 1.23: options and names stay whole.
+# These requests turn off hyphenation and justified lines, so options and names stay whole. They work in groff before and
+# after 1.23.
 RAGGED = [".nh", ".nr HY 0", ".ad l", ".ds AD l"]
 
 
@@ -25,7 +26,7 @@ def bold(text: str) -> str:
 
 
 def prose(text: str) -> str:
-    """One line that the formatter fills. Quoted commands, options and functions are bold."""
+    """Returns text as one line for roff, which wraps it. Quoted commands, options and functions become bold."""
     pieces = re.split(r"(`[^`]+`|(?<![\w-])--[a-z][\w-]*|\bdecree_\w+(?=\(\)))", " ".join(text.split()))
     return "".join(bold(piece.strip("`")) if at % 2 else escape(piece) for at, piece in enumerate(pieces))
 
@@ -35,7 +36,7 @@ def verbatim(text: str) -> list[str]:
 
 
 def paragraphs(text: str) -> list[str]:
-    """Indented lines keep their layout; the others are filled."""
+    """Converts text to paragraphs. Indented lines keep their layout, and roff wraps the others."""
     result = []
     for block in re.split(r"\n\s*\n", text.strip("\n")):
         for is_indented, lines in itertools.groupby(block.splitlines(), lambda line: line.startswith(" ")):
@@ -45,7 +46,7 @@ def paragraphs(text: str) -> list[str]:
 
 
 def section(title: str, lines: list[str], macro: str = ".SH") -> list[str]:
-    """An empty section is left out."""
+    """Returns the lines of a section, or none if the section is empty."""
     return [f"{macro} {escape(title)}", *(lines[1:] if lines[0] == ".PP" else lines)] if lines else []
 
 
