@@ -9,7 +9,7 @@
  *
  * The file "awaited" in a data folder has a decimal number and a line end. A restore or recovery writes it, and its store begins
  * only when so many replicas have answered, even if --replicas is lower by then. Earlier releases ignore it.
- * Commit ab12ab95 is the first that writes it.
+ * Commit 2207f192 is the first that writes it.
  *
  * A trace shows that a request has acted. It is any file whose path begins with the value of --once or $DECREE_ONCE, and does not
  * end with ".part". The trace that decree makes is empty, and its name ends with "mark".
