@@ -97,6 +97,7 @@ def test_rot_in_place_is_noticed_and_a_sound_chain_follows(make_cluster, followe
         file = max(follower.folder.glob("*" + ending))
         flip_bit(file, 100)
         follower.says(f"{file.name}' is damaged")
+        follower.says(f"{count + 1:08}.snapshot'")
         last = put(node, b"a")
         follower.reach(last)
         assert follower.log.read_text().count("A new full snapshot follows") == count
