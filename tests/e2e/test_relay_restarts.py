@@ -93,10 +93,11 @@ def watch_until_last(channel, first):
 
 @pytest.mark.parametrize("tls", [True, False])
 def test_a_rolling_restart_gives_no_error_but_those_of_etcd(tmp_path, tls):
-    with concurrent.futures.ThreadPoolExecutor() as pool, three_members(tmp_path, tls) as three:
+    with concurrent.futures.ThreadPoolExecutor() as pool, three_members(tmp_path, tls) as three, contextlib.ExitStack() as stack:
         three.sides.migrate("--from", ",".join(three.urls))
-        client, is_over, acknowledged = three.sides.client, threading.Event(), []
-        watching = pool.submit(watch_until_last, client.connect(), client.put(b"count", b"first").header.revision)
+        client, is_over, acknowledged, broken_off = three.sides.client, threading.Event(), [], []
+        channel = stack.enter_context(client.connect())  # Closing it ends the watcher, also after a failure.
+        watching = pool.submit(watch_until_last, channel, client.put(b"count", b"first").header.revision)
 
         def write():
             for number in range(1 << 30):
@@ -105,9 +106,16 @@ def test_a_rolling_restart_gives_no_error_but_those_of_etcd(tmp_path, tls):
                 try:
                     client.put(b"count", b"%d" % number)
                     acknowledged.append(b"%d" % number)
-                except rpc.Failure as failure:  # etcd drops a write while it hands its leadership over
-                    assert failure.text.startswith(("etcdserver: request timed out", "raft proposal dropped")), failure
-                client.range(b"count")
+                except rpc.Failure as failure:
+                    # With TLS, an etcd that stops ends its open calls with an empty answer, also for its own clients.
+                    if tls and failure.text.endswith("its HTTP status is 200"):
+                        broken_off.append(failure)
+                    else:  # etcd drops a write while it hands its leadership over
+                        assert failure.text.startswith(("etcdserver: request timed out", "raft proposal dropped")), failure
+                try:
+                    client.range(b"count")
+                except rpc.Failure as failure:
+                    assert failure.text == "etcdserver: leader changed", failure
 
         writing = pool.submit(write)
         try:
@@ -118,6 +126,7 @@ def test_a_rolling_restart_gives_no_error_but_those_of_etcd(tmp_path, tls):
         finally:
             is_over.set()
         writing.result()
+        assert len(broken_off) <= 3, f"a restart has broken off more than the one open write: {broken_off}"
         client.put(b"count", b"last")
         events = watching.result(60)
         values = [event.value for event in events]
