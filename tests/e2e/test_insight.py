@@ -105,6 +105,16 @@ def test_four_troubles_are_named_and_work_is_none(troubled, tmp_path):
     assert "grows" in texts[2] and not any("\x1b" in text or SECRET.decode() in text for text in texts)
 
 
+def test_one_large_read_is_no_heavy_client(make_cluster):
+    node = make_cluster(1, CALM).started().nodes[0]
+    for number in range(30):
+        node.client.put(b"large/%d" % number, bytes(1 << 20))
+    Commands("--endpoints", node.endpoint)("get", "large/", "--prefix")
+    found = post(Caller(node.endpoint), "insight/diagnose")[1].get("findings", [])
+    heavy = [each for each in found if each["kind"] == "heavy_client"]
+    assert not any("KV/Range" in each["text"] or "watch instead" in each["advice"] for each in heavy), heavy
+
+
 def test_what_needs_upkeep_is_named_and_the_tools_are_no_load(make_cluster, tmp_path):
     cluster = make_cluster(1, CALM)
     node = cluster.nodes[0]

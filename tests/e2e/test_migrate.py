@@ -169,7 +169,7 @@ def test_clients_of_etcd_prevent_the_cut_over(sides):
         try:
             watch.stdout.readline()
             text = sides.migrate("--from", sides.url, "--cut-over", "--max-pause", "500ms", status=1)
-            assert "1 watches or renewals open" in text and "pause:" not in text
+            assert "(watches: 1, renewals: 0)" in text and "pause:" not in text
             assert "Then run" not in text, "a refusal has its own advice, and none for the next step"
         finally:
             watch.kill()

@@ -66,7 +66,7 @@ static const struct hint answer_hints[] = {
     {"no password user",
      "This user is known by a certificate: leave out --user, and add --certs DIR."},
     {"database space exceeded",
-     "`decree diagnose` says whether the quota, a disk or the memory is full. `decree du` shows what fills the store, and `decree alarm disarm --help` how to free it."},
+     "`decree diagnose` says whether the quota, a disk or the memory is full, and what to do. `decree du` shows what fills the store."},
     {"their part of the memory limit",
      "`decree du` shows where the keys are. After a deletion, `decree compact --all` frees their memory."},
     {"root user does not exist", "`decree user add root` adds that user."},

@@ -14,6 +14,7 @@
 #include "call_failures.h"
 #include "chronicle_events.h"
 #include "hitters.h"
+#include "insight_inside.h"
 #include "prng.h"
 #include "request_keys.h"
 #include "shown.h"
@@ -623,6 +624,23 @@ static void numbers_read_well(void **state)
 
 #define WITH_MODEL(test) cmocka_unit_test_setup_teardown(test, model_open, model_close)
 
+static void a_trouble_that_returns_is_dated_from_its_return(void **state)
+{
+    static struct insight insight;
+    const struct finding head = {"trouble", "", SEVERITY_WARNING, .subject = 1};
+
+    (void)state;
+    insight.findings.insight = &insight;
+    insight.known[0] = (struct known_finding){.kind = "trouble", .subject = 1, .since_ms = 500};
+    findings_add(&insight.findings, &head, "The disk has no room.");
+    findings_end_episodes(&insight);
+    assert_int_equal(insight.known[0].since_ms, 500);
+    insight.findings.count = 0;
+    findings_end_episodes(&insight);
+    findings_add(&insight.findings, &head, "The disk has no room.");
+    assert_int_equal(insight.findings.list[0].since_ms, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -645,6 +663,7 @@ int main(void)
         cmocka_unit_test(no_status_hides_that_all_puts_fail),
         cmocka_unit_test(failures_are_grave_until_calls_are_served_again),
         cmocka_unit_test(numbers_read_well),
+        cmocka_unit_test(a_trouble_that_returns_is_dated_from_its_return),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -42,10 +42,11 @@ void findings_add(struct findings *findings, const struct finding *head, const c
     shown_copy(finding->text, sizeof(finding->text), text);
 }
 
-static bool is_of_free_space(const char *kind)
+/* A member's own report has the kind "trouble", and may be about its full disk. */
+static bool has_episodes(const char *kind)
 {
     return strcmp(kind, "disk_near") == 0 || strcmp(kind, "disk_low") == 0 ||
-           strcmp(kind, "disk_full") == 0;
+           strcmp(kind, "disk_full") == 0 || strcmp(kind, "trouble") == 0;
 }
 
 static bool is_listed(const struct findings *findings, const char *kind)
@@ -61,7 +62,7 @@ void findings_end_episodes(struct insight *insight)
     for (size_t i = 0; i < FINDINGS_MAX; i++) {
         struct known_finding *known = &insight->known[i];
 
-        if (known->kind != NULL && is_of_free_space(known->kind) &&
+        if (known->kind != NULL && has_episodes(known->kind) &&
             !is_listed(&insight->findings, known->kind))
             known->since_ms = 0;
     }

@@ -22,6 +22,8 @@
 #define LARGE_READS_MIN 5u
 #define LARGE_READ_BYTES 100000u
 #define LARGE_READS_BYTES 4000000u
+/* Fewer calls than this have no rate. One large call is not yet a heavy client. */
+#define RATED_CALLS_MIN 3u
 /* A client is reported from this rate on, if it also causes most of the traffic. */
 #define BYTES_PER_SECOND_HIGH 1000000u
 /* A client is reported from this rate of calls on, if it makes at least half of all calls. */
@@ -56,11 +58,12 @@ struct heavy_search {
 };
 
 static struct finding heavy_head(const struct findings *findings, const struct hitter *row,
-                                 bool is_grave)
+                                 bool reads, bool is_grave)
 {
     return (struct finding){
         "heavy_client",
-        "`decree top` shows all load. If the client polls, it should watch instead.",
+        reads ? "`decree top` shows all load. If the client polls, it should watch instead."
+              : "`decree top` shows all load.",
         is_grave ? SEVERITY_WARNING : SEVERITY_NOTICE,
         findings->insight->services->backend->member_id,
         .other = checksum(row->label, row->label_size, 0)};
@@ -91,7 +94,8 @@ static bool find_heavy(struct findings *findings, const struct heavy_search *sea
     bool rereads = minute.of[LOAD_CALLS] >= LARGE_READS_MIN &&
                    minute.of[LOAD_SENT] >= LARGE_READS_BYTES &&
                    minute.of[LOAD_SENT] / minute.of[LOAD_CALLS] >= LARGE_READ_BYTES;
-    bool has_bytes = byte_rate >= BYTES_PER_SECOND_HIGH && bytes > all_bytes / 2;
+    bool has_bytes = calls >= RATED_CALLS_MIN && byte_rate >= BYTES_PER_SECOND_HIGH &&
+                     bytes > all_bytes / 2;
     bool has_calls = rate >= CALLS_PER_SECOND_NOTABLE && call_share >= 50;
     bool has_time = !search->is_cluster_slow && calls >= LARGE_READS_MIN &&
                     lately.of[LOAD_MS] >= calls * SLOW_READ_MS &&
@@ -115,7 +119,7 @@ static bool find_heavy(struct findings *findings, const struct heavy_search *sea
     if (!is_grave && (search->is_grave_only || !is_notable))
         return false;
     name_client(&texts, who, sizeof(who));
-    head = heavy_head(findings, row, is_grave);
+    head = heavy_head(findings, row, reads || rereads, is_grave);
     if (rereads)
         findings_add(findings, &head,
                      "%s at %s again and again: %" PRIu64 " times within a minute, for %s in all.",
@@ -284,7 +288,7 @@ static bool describe_pace(const struct growth_search *search, uint64_t bytes, ch
     text[0] = '\0';
     if (ms != UINT64_MAX && search->free_bytes > 0)
         (void)snprintf(text, size,
-                       " At this pace, and without a compaction, the store is full in %.16s.",
+                       " At this pace, and without a compaction, the quota is reached in %.16s.",
                        shown_time(ms * 1000).text);
     return ms < search->horizon_ms;
 }

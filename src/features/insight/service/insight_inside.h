@@ -150,7 +150,7 @@ __attribute__((format(printf, 3, 4))) void findings_add(struct findings *finding
                                                         const struct finding *head,
                                                         const char *format, ...);
 
-/* Resets since_ms of each remembered finding about free space that is no longer in the list. If
+/* Resets since_ms of each remembered finding about free space or a reported trouble that is no longer in the list. If
  * the finding returns, its age then counts from the return. */
 void findings_end_episodes(struct insight *insight);
 

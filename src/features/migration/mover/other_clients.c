@@ -21,14 +21,14 @@
 /* Before a cut-over, clients' streams are held back for at most this time, however long --max-pause
  * is, because renewals of leases wait meanwhile. */
 #define HELD_MS_MAX 1000u
-#define FIND "; `ss -tnp` on that host shows their addresses"
+#define FIND "; `ss -tnp` on that host shows those that stay connected"
 #define ADVICE "; point all clients at decree first, or accept the risk with --ignore-clients"
 #define CALLS                               \
     "a client still calls %s directly" FIND \
     ". Probes such as `etcdctl endpoint health` count too" ADVICE
-#define STREAMS                                                               \
-    "clients still have %" PRId64 " watches or renewals open at %s, %" PRId64 \
-    " of them renewals" FIND                                                  \
+#define STREAMS                                                                                   \
+    "clients still have watches or renewals open at %s (watches: %" PRId64 ", renewals: %" PRId64 \
+    ")" FIND                                                                                      \
     ". A Go client keeps its streams there after SetEndpoints(), until it is made anew" ADVICE
 
 static struct watched_member *watched(struct other_clients *clients, uint64_t id)
@@ -171,9 +171,9 @@ static bool await_silence(struct mover *mover, struct watched_member *member, ui
     /* Count this failure as several tries, so that the cut-over is given up sooner. A client
      * with an open stream seldom leaves by itself. */
     mover->work.tries += MOVER_TRIES_MAX / 2;
-    return mover_fail(mover,
-                      mover->work.tries >= MOVER_TRIES_MAX ? MOVER_DROPS_WISH : MOVER_TRIES_AGAIN,
-                      STREAMS, streams, url, page.open_renewals);
+    return mover_fail(
+        mover, mover->work.tries >= MOVER_TRIES_MAX ? MOVER_DROPS_WISH : MOVER_TRIES_AGAIN, STREAMS,
+        url, streams > page.open_renewals ? streams - page.open_renewals : 0, page.open_renewals);
 }
 
 static bool await_all(struct mover *mover, uint64_t until_ms)
