@@ -2,6 +2,8 @@
 """scenes.py -- the list of scenes, for the host and the guest. A scene is a function of a module in inside/."""
 from typing import NamedTuple
 
+FILE_SYSTEMS = ["ext4", "xfs", "btrfs", "nfs"]
+
 
 class Scene(NamedTuple):
     module: str
@@ -10,19 +12,18 @@ class Scene(NamedTuple):
     claim: str
 
 
-def on_file_systems(name, function, kinds, claim):
-    return {f"{name}-{kind}": Scene("files", function, (kind,), claim) for kind in kinds}
+def on_each_file_system(name, function, claim):
+    return {f"{name}-{kind}": Scene("files", function, (kind,), claim) for kind in FILE_SYSTEMS}
 
 
 SCENES = {
-    **on_file_systems("space", "space_returns", ["btrfs"],
-                      "after a deletion and a compaction, df shows the space as free"),
-    **on_file_systems("full", "full_disk", ["btrfs"],
-                      "a full disk pauses the writes, and loses none"),
-    **on_file_systems("read-errors", "read_errors", ["xfs", "nfs"],
-                      "read errors give no wrong answer, and leave nothing behind"),
-    **on_file_systems("power-cut", "power_cut", ["ext4"],
-                      "a power cut loses no acknowledged write"),
+    **on_each_file_system("space", "space_returns", "after a deletion and a compaction, df shows the space as free"),
+    **on_each_file_system("full", "full_disk", "a full disk pauses the writes, and loses none"),
+    **on_each_file_system("read-errors", "read_errors", "read errors give no wrong answer, and leave nothing behind"),
+    **on_each_file_system("power-cut", "power_cut", "a power cut loses no acknowledged write"),
+    "memory-limit": Scene("limits", "memory_limit", (), "a member serves ten times as much data as its cgroup has memory"),
+    "memory-change": Scene("limits", "memory_change", (), "a running member follows a change of its cgroup's limit"),
+    "cpu-quota": Scene("limits", "cpu_quota", (), "a quota of half a core causes no election"),
     "restarts-decree": Scene("units", "restarts", ("decree",), "decree.service restarts after the statuses that ask for it"),
     "restarts-etcd": Scene("units", "restarts", ("etcd",), "so does etcd.service with decree's drop-in"),
 }

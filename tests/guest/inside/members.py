@@ -4,6 +4,7 @@ import contextlib
 import random
 import re
 import tempfile
+import urllib.request
 
 import rpc
 from host import show
@@ -71,6 +72,12 @@ def check(node, keys, size):
 
 def command(node, *words):
     return run(DECREE, *words, "--endpoints", node.endpoint, f"--timeout={SECONDS}s")
+
+
+def metric(node, name):
+    """Returns None if the member does not answer."""
+    with contextlib.suppress(OSError), urllib.request.urlopen(f"http://{node.endpoint}/metrics", timeout=SECONDS) as answer:
+        return float(re.search(rf"^{name}(?:{{.*}})? (\S+)$", answer.read().decode(), re.MULTILINE)[1])
 
 
 def warnings(node):

@@ -27,6 +27,9 @@ class Group:
     def limit(self, **limits):
         run("systemctl", "set-property", "--runtime", self.unit, *(f"{name}={value}" for name, value in limits.items()))
 
+    def counter(self, file, name):
+        return int(dict(line.split() for line in (self.folder / file).read_text().splitlines())[name])
+
     def drop_cache(self):
         """Unlike the kernel's drop_caches, this also drops the pages that a process has mapped."""
         try:
