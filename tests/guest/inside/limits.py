@@ -17,7 +17,7 @@ def check_survival(node, group):
 
 
 def memory_limit():
-    keys, group = [b"key/%d" % number for number in range(10 * LIMIT_BYTES // MIB)], Group("memory", MemoryMax=LIMIT_BYTES)
+    keys, group = [b"key/%d" % number for number in range(10 * LIMIT_BYTES // MIB)], Group("limit", MemoryMax=LIMIT_BYTES)
     with file_system("ext4", 2048 * MIB) as disk, members(disk, group=group) as cluster:
         node = cluster.nodes[0]
         assert metric(node, "decree_memory_limit_bytes") == LIMIT_BYTES, "the member has not found its limit"
@@ -54,7 +54,8 @@ def memory_change():
 
 
 def cpu_quota():
-    """The guest has one processor, so a single member of three would never get half of it. They share the quota instead."""
+    """The guest has one processor, so a single member of three would never get half of it. They share the quota instead,
+    with a busy loop that uses up whatever they leave."""
     group = Group("quota", CPUQuota="50%")
     with file_system("ext4", 1024 * MIB) as disk, members(disk, 3, group=group) as cluster:
         # The first configuration ends the first leader's ballot, so an election follows it.
@@ -62,9 +63,10 @@ def cpu_quota():
         leader = cluster.wait_for_leader(SECONDS)
         ballots = [node.ballots() for node in cluster.nodes]
         revision, throttled = leader.client.status().header.revision, group.counter("cpu.stat", "nr_throttled")
-        # The load is more than the members can take, so the verdict of `check perf` does not count.
-        subprocess.run([DECREE, "check", "perf", "--load=l", "--duration=30s", "--endpoints", cluster.endpoints],
-                       capture_output=True)
+        with subprocess.Popen([*group.prefix, "timeout", "30", "sh", "-c", "while :; do :; done"]):
+            # The load is more than the members can take, so the verdict of `check perf` does not count.
+            subprocess.run([DECREE, "check", "perf", "--load=l", "--duration=30s", "--endpoints", cluster.endpoints],
+                           capture_output=True)
         command(leader, "compact", "--all")
         writes = leader.client.status().header.revision - revision
         throttled = group.counter("cpu.stat", "nr_throttled") - throttled
