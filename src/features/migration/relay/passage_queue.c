@@ -5,7 +5,8 @@
 #include "grpc_parse.h"
 #include "passage_inside.h"
 
-/* A stream queues so many bytes for its client, and all streams together four times as many. */
+/* The limit for the bytes that one stream queues for its client. All streams together may queue
+ * four times as many. */
 #define QUEUED_BYTES_MAX ((size_t)8 << 20)
 
 void passage_on_end(void *owner, const struct relay_end *end)
