@@ -55,8 +55,10 @@ endforeach
 
 test('e2e-manual', e2e_python, suite: ['e2e', 'thorough'], timeout: 180, depends: [manual, decree_shared], env: e2e_environment,
   args: [pytest, files('test_manual.py')])
-test('e2e-file_errors', e2e_python, suite: ['e2e', 'processes', 'thorough'], timeout: 300, depends: [decree_exe, file_errors],
-  env: e2e_environment + {'FILE_ERRORS': file_errors.full_path()}, args: [pytest, files('test_file_errors.py')])
+test('e2e-file_errors', e2e_python, suite: ['e2e', 'processes', 'thorough'], timeout: 300,
+  depends: [decree_exe, failing_disk, file_errors],
+  env: e2e_environment + {'FAILING_DISK': failing_disk.full_path(), 'FILE_ERRORS': file_errors.full_path()},
+  args: [pytest, files('test_file_errors.py')])
 test('e2e-takeover_under_load', e2e_python, suite: 'slow', timeout: 300, depends: decree_exe, env: e2e_environment,
   args: [pytest, files('test_takeover_under_load.py')])
 test('e2e-slab_files', e2e_python, suite: 'slow', timeout: 600, depends: decree_exe, env: e2e_environment,

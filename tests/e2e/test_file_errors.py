@@ -153,14 +153,15 @@ def test_a_restore_succeeds_only_after_the_sync_of_each_slab_file(tmp_path):
     source.write_bytes(database(key=[put(2 + i, b"%d" % i, bytes(1 << 20), 2 + i, 1) for i in range(40)]))
     command = [DECREE, "snapshot", "restore", source, "--data", data]
     environment = dict(os.environ, LD_PRELOAD=os.environ["FILE_ERRORS"], FILES_FOLDER=str(data), FILES_LIST=str(listed),
-                       FILES_FAULT=str(fault), DECREE_MEMORY_LIMIT="128MiB")
+                       DECREE_MEMORY_LIMIT="128MiB")
 
-    fault.write_text(f"{errno.EIO} sync .slabs\n")
-    failed = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=120)
+    # Only the first file's sync fails, which the restore has postponed.
+    fault.write_text(str(errno.EIO))
+    failing = dict(environment, LD_PRELOAD=os.environ["FAILING_DISK"], DISK_TRIGGER=str(fault), DISK_FILES="00000001.slabs")
+    failed = subprocess.run(command, env=failing, capture_output=True, text=True, timeout=120)
     assert failed.returncode == 74 and os.strerror(errno.EIO) in failed.stderr and "damage" not in failed.stderr, failed.stderr
     assert os.listdir(data) == ["base.snapshot.part"]
 
-    fault.unlink()
     listed.touch()
     subprocess.run(command, env=environment, check=True, timeout=120)
     operations = listed.read_text().splitlines()
