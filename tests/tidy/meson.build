@@ -14,7 +14,7 @@ test('tidy-symbols-groups', tidy_python, suite: 'tidy', timeout: 60,
   args: [files('tidy.py'), 'symbols', root, sharing_pure_lib, base_lib, paxos_lib, register_lib, engine_lib])
 test('tidy-calls', tidy_python, suite: 'tidy', timeout: 60,
   args: [files('tidy.py'), 'calls', root, base_lib, paxos_lib, register_lib, broadcast_lib, log_lib, kv_lib, journal_lib,
-    calls_lib, etcd_lib, engine_lib, start_lib, loop_lib, api_lib])
+    calls_lib, etcd_lib, engine_lib, start_lib, loop_lib, rpc_lib, api_lib])
 test('tidy-exports', tidy_python, suite: 'tidy', timeout: 60,
   args: [files('tidy.py'), 'exports', root, decree_shared, decree_archive])
 test('tidy-finds', tidy_python, args: files('test_tidy.py'), suite: ['tidy', 'style', 'thorough'], timeout: 60)

@@ -13,7 +13,7 @@ rpc_call_sources = files(
   'http1/http1_answer.c', 'http1/http1_connection.c', 'http1/http1_parse.c',
   'http1/http1_server.c',
   'http2/http2_answer.c', 'http2/http2_connection.c', 'http2/http2_server.c', 'http2/http2_stream.c',
-  'http2/http2_flow.c', 'http2/http2_limits.c', 'http2/http2_pings.c',
+  'http2/http2_flow.c', 'http2/http2_limits.c', 'http2/http2_pings.c', 'http2/http2_turn.c',
   'http2/http2_web_answer.c', 'http2/http2_web_call.c', 'http2/http2_web_client.c',
   'http2/http2_web_head.c', 'http2/http2_reader.c', 'http2/http2_receive.c', 'http2/http2_send.c', 'http2/http2_writer.c',
   'json/json_number.c', 'json/protobuf_json_read.c', 'json/protobuf_json_write.c',

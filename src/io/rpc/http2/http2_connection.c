@@ -32,23 +32,6 @@ static struct http2_connection *http2_connection_of(void *handle)
 
 /* ---- passing requests to the handler ---- */
 
-/* Returns true if the connection may serve another request. It may not while the client, or all
- * clients together, have left too many bytes of answers unread. A connection without an unread
- * answer may always serve one. */
-static bool may_answer(const struct http2_connection *connection)
-{
-    const struct http2_server *server = connection->server;
-
-    return connection->answer_bytes == 0 ||
-           (connection->answer_bytes < server->limits.connection_answer_bytes_max &&
-            server->counters.answer_bytes < server->limits.answer_bytes_max);
-}
-
-bool http2_may_answer(const struct http2_stream *stream)
-{
-    return may_answer(stream->connection);
-}
-
 void http2_charge(struct http2_stream *stream, size_t bytes)
 {
     stream->connection->charged_bytes += bytes;
@@ -62,7 +45,8 @@ bool http2_turn_is_spent(const struct http2_stream *stream)
 /* Passes the ready requests to the handler. Returns false if the handler has no room for one. */
 static bool hand_on(struct http2_connection *connection)
 {
-    while (!list_alone(&connection->ready) && may_answer(connection) && !connection->failed) {
+    while (!list_alone(&connection->ready) && http2_connection_may_answer(connection) &&
+           !connection->failed) {
         struct http2_stream *stream = list_owner(connection->ready.next, struct http2_stream,
                                                  ready_link);
 
@@ -265,10 +249,41 @@ void http2_connection_flush(struct http2_connection *connection)
         http2_web_client_wake(connection->web_client);
     if (list_alone(&connection->ready))
         return;
-    if (room && may_answer(connection))
+    if (room && http2_connection_may_answer(connection))
         http2_server_note_dirty(connection->server, connection);
     else if (list_alone(&connection->turn_link))
         http2_server_note_stalled(connection->server, connection);
+}
+
+/* Closes the loop part of a closing server once its last connection is gone. Until then the part is
+ * needed for flushing, and its timer for ending the grace period. */
+void http2_server_close_without_connections(struct http2_server *server)
+{
+    if (server->closing && server->counters.connections == 0)
+        loop_part_close(&server->part, server->closed, server->closed_context);
+}
+
+static void http2_server_connection_gone(struct http2_server *server)
+{
+    assert(server->counters.connections > 0);
+    server->counters.connections--;
+    http2_server_close_without_connections(server);
+}
+
+static void http2_server_on_dropped(uv_handle_t *handle)
+{
+    struct http2_server *server = handle->data;
+
+    free(handle);
+    http2_server_connection_gone(server);
+}
+
+/* Closes a connection that the port has handed on, and that no protocol here can take. */
+void http2_server_drop(struct http2_server *server, struct channel *channel)
+{
+    server->counters.connections++;
+    channel->tcp.data = server;
+    channel_close(channel, http2_server_on_dropped);
 }
 
 static void http2_connection_on_closed(uv_handle_t *handle)

@@ -1,16 +1,20 @@
 /* SPDX-License-Identifier: MIT */
 /* http2_connection.h -- shared by the files of the HTTP/2 server, and included by no other.
  *
- *     http2_server.c      counts, pools streams, flushes once a turn, closes
+ * Each file calls only files that are below it in this list.
+ *
+ *     http2_server.c      opens, flushes once a turn, closes
  *     http2_connection.c  bytes between socket and frames; the hand-over of whole requests
  *     http2_receive.c     what a client's frames do to streams; http2_reader.h finds them in the bytes
- *     http2_send.c        which frames go next; http2_writer.h makes all but DATA
- *     http2_stream.c      opens, finds and closes streams
- *     http2_answer.c      answers, in one piece and in many
- *     http2_flow.c        bodies, and the windows that keep them within the budget
- *     http2_limits.c      limits on frames, headers and time
- *     http2_pings.c       pings to silent clients, and the limit on the pings of clients
  *     http2_web*.c        requests for the routes of HTTP/1.1, see http2_web.h
+ *     http2_answer.c      answers, in one piece and in many
+ *     http2_send.c        which frames go next; http2_writer.h makes all but DATA
+ *     http2_flow.c        bodies, and the windows that keep them within the budget
+ *     http2_pings.c       pings to silent clients, and the limit on the pings of clients
+ *     http2_stream.c      pools, opens, finds and closes streams
+ *     http2_web_head.c    collects the headers of a request for a route
+ *     http2_limits.c      limits on frames, headers and time
+ *     http2_turn.c        the lists of connections and streams that wait for the next flush
  *
  * A connection is never closed while its frames are read or collected. An error there sets failed or broken, and
  * the flush closes the connection.
@@ -155,15 +159,22 @@ struct http2_connection {
     struct http2_web_client *web_client; /* NULL until the first request for a route */
 };
 
-/* http2_server.c */
+/* Returns true if the connection may serve another request. It may not while the client, or all
+ * clients together, have left too many bytes of answers unread. A connection without an unread
+ * answer may always serve one. */
+static inline bool http2_connection_may_answer(const struct http2_connection *connection)
+{
+    const struct http2_server *server = connection->server;
+
+    return connection->answer_bytes == 0 ||
+           (connection->answer_bytes < server->limits.connection_answer_bytes_max &&
+            server->counters.answer_bytes < server->limits.answer_bytes_max);
+}
+
+/* http2_turn.c */
 void http2_server_note_dirty(struct http2_server *server, struct http2_connection *connection);
 void http2_server_note_gone(struct http2_server *server, struct http2_connection *connection);
 void http2_server_note_stalled(struct http2_server *server, struct http2_connection *connection);
-/* NULL if there is no room */
-struct http2_stream *http2_server_take_stream(struct http2_server *server);
-void http2_server_give_stream(struct http2_server *server, struct http2_stream *stream);
-void http2_server_drop(struct http2_server *server, struct channel *channel);
-void http2_server_connection_gone(struct http2_server *server);
 
 /* http2_connection.c */
 void http2_connection_adopt(struct http2_server *server, struct channel *channel,
@@ -171,6 +182,8 @@ void http2_connection_adopt(struct http2_server *server, struct channel *channel
 void http2_connection_flush(struct http2_connection *connection);
 void http2_connection_go_away(struct http2_connection *connection);
 void http2_connection_close(struct http2_connection *connection);
+void http2_server_drop(struct http2_server *server, struct channel *channel);
+void http2_server_close_without_connections(struct http2_server *server);
 
 /* http2_flow.c */
 size_t http2_flow_window_bytes(const struct http2_server *server); /* for a whole connection */
@@ -186,7 +199,6 @@ void http2_flow_renew_connection(struct http2_connection *connection);
 bool http2_flow_may_read(struct http2_connection *connection);
 size_t http2_flow_read_bytes(const struct http2_connection *connection);
 void http2_flow_check(struct http2_connection *connection); /* call it once a second */
-void http2_flow_free_spent(struct http2_server *server);
 
 /* http2_limits.c */
 void http2_limit_earn_frames(struct http2_connection *connection, size_t data_bytes);
@@ -222,5 +234,7 @@ void http2_stream_table_release(struct http2_connection *connection);
 void http2_stream_reset(struct http2_stream *stream, uint32_t code);
 void http2_stream_refuse(struct http2_stream *stream, const char *reason);
 void http2_stream_detach(struct http2_stream *stream);
+void http2_stream_free_spent(struct http2_server *server);
+void http2_stream_pool_release(struct http2_server *server);
 
 #endif

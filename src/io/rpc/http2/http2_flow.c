@@ -103,6 +103,13 @@ void http2_flow_pace(struct http2_stream *stream)
         flow_add_window(stream, stream->unconsumed);
 }
 
+void http2_pause(struct http2_stream *stream, bool paused)
+{
+    stream->paused = paused;
+    if (stream->connection != NULL)
+        http2_flow_pace(stream);
+}
+
 bool http2_flow_allows(const struct http2_stream *stream, size_t size)
 {
     int64_t window = flow_is_narrow(stream->connection) ? BUDGET_FREE_BYTES
@@ -196,31 +203,6 @@ bool http2_flow_keep(struct http2_stream *stream, const uint8_t *data, size_t si
         budget_account_is_over(&connection->account))
         flow_set_narrowed(connection, true);
     return true;
-}
-
-/* The buffer is freed only at the next flush, because the handler may still be reading the body
- * while it answers. */
-void http2_forget_request(struct http2_stream *stream)
-{
-    assert(stream->connection != NULL);
-    stream->in.size = 0;
-    if (budget_claim_is_empty(&stream->claim))
-        return;
-    budget_claim_release(&stream->claim);
-    if (stream->in.capacity > HTTP2_KEPT_BYTES_MAX && list_alone(&stream->spent_link))
-        list_append(&stream->connection->server->spent, &stream->spent_link);
-}
-
-void http2_flow_free_spent(struct http2_server *server)
-{
-    while (!list_alone(&server->spent)) {
-        struct http2_stream *stream = list_owner(server->spent.next, struct http2_stream,
-                                                 spent_link);
-
-        list_remove(&stream->spent_link);
-        if (stream->in.size == 0)
-            byte_buffer_release(&stream->in);
-    }
 }
 
 static void flow_on_room_to_inflate(struct budget_claim *claim)

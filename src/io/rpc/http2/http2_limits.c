@@ -22,6 +22,12 @@
 #define EARNING_BYTES 512u
 #define EARNED_FRAMES_MAX 262144u
 
+void http2_log_refused(struct http2_server *server, const struct channel_peer *peer,
+                       const char *reason)
+{
+    http_port_log_refused(&server->port, peer, reason);
+}
+
 void http2_connection_break(struct http2_connection *connection, uint32_t code, const char *reason)
 {
     if (connection->broken)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* http2_server.c -- shared by all connections: the port, limits, the pool of streams, the flush.
+/* http2_server.c -- shared by all connections: the port, the limits and the flush.
  *
  * A turn of the loop, and the place of the flush in it:
  *
@@ -21,8 +21,6 @@
 #include "prng.h"
 
 #define CLOSING_TIMER_MS 50u
-/* The pool keeps at most this many unused streams for reuse. */
-#define FREE_STREAMS_MAX 16384u
 
 static const struct http2_limits DEFAULTS = {
     .connections_max = 20000,
@@ -56,108 +54,7 @@ static void http2_fill_limits(struct http2_limits *limits)
     OR_DEFAULT(limits, request_ms);
 }
 
-/* ---- the pool of streams ---- */
-
-struct http2_stream *http2_server_take_stream(struct http2_server *server)
-{
-    struct http2_stream *stream = NULL;
-
-    if (server->counters.streams >= server->limits.streams_max)
-        return NULL;
-    if (!list_alone(&server->free_streams)) {
-        stream = list_owner(server->free_streams.previous, struct http2_stream, link);
-        list_remove(&stream->link);
-        server->free_stream_count--;
-    } else {
-        stream = calloc(1, server->handler->stream_bytes);
-        if (stream == NULL)
-            return NULL;
-        list_init(&stream->link);
-        list_init(&stream->arriving_link);
-        list_init(&stream->ready_link);
-        list_init(&stream->spent_link);
-        list_init(&stream->send_link);
-    }
-    server->counters.streams++;
-    stream->handler = server->handler;
-    stream->claimed = server->http1 == NULL;
-    stream->refs = 1;
-    stream->has_head = false;
-    stream->complete = false;
-    stream->answered = false;
-    stream->in_parts = false;
-    stream->paused = false;
-    stream->begun = false;
-    stream->is_bulk = false;
-    stream->has_no_body = false;
-    stream->is_sent = false;
-    stream->is_reset = false;
-    stream->wants_room = false;
-    stream->header_bytes = 0;
-    stream->header_count = 0;
-    stream->unconsumed = 0;
-    stream->send_credit = 0;
-    stream->expected_bytes = 0;
-    stream->body_bytes_max = 0;
-    stream->out_sent = 0;
-    return stream;
-}
-
-static void free_stream(struct http2_stream *stream)
-{
-    byte_buffer_release(&stream->in);
-    byte_buffer_release(&stream->out);
-    free(stream);
-}
-
-void http2_server_give_stream(struct http2_server *server, struct http2_stream *stream)
-{
-    assert(stream->connection == NULL);
-    assert(server->counters.streams > 0);
-    server->counters.streams--;
-    server->releases++;
-    list_remove(&stream->spent_link);
-    if (server->free_stream_count >= FREE_STREAMS_MAX) {
-        free_stream(stream);
-        return;
-    }
-    byte_buffer_reset(&stream->in, HTTP2_KEPT_BYTES_MAX);
-    byte_buffer_reset(&stream->out, HTTP2_KEPT_BYTES_MAX);
-    list_append(&server->free_streams, &stream->link);
-    server->free_stream_count++;
-}
-
 /* ---- the flush ---- */
-
-void http2_server_note_dirty(struct http2_server *server, struct http2_connection *connection)
-{
-    if (connection->closing)
-        return;
-    list_remove(&connection->turn_link);
-    if (list_alone(&server->dirty))
-        loop_part_stay_awake(&server->part, true);
-    list_append(&server->dirty, &connection->turn_link);
-}
-
-void http2_server_note_stalled(struct http2_server *server, struct http2_connection *connection)
-{
-    assert(!connection->closing);
-    list_remove(&connection->turn_link);
-    list_append(&server->stalled, &connection->turn_link);
-}
-
-/* Queues a connection whose client has gone, to be closed in a later turn. Ten thousand clients
- * may go at once, and closing them all in one turn would stall the loop. */
-void http2_server_note_gone(struct http2_server *server, struct http2_connection *connection)
-{
-    if (connection->closing)
-        return;
-    channel_read_stop(connection->channel);
-    connection->failed = true;
-    list_remove(&connection->turn_link);
-    list_append(&server->gone, &connection->turn_link);
-    loop_part_stay_awake(&server->part, true);
-}
 
 static void close_gone(struct http2_server *server)
 {
@@ -196,7 +93,7 @@ void http2_flush(struct http2_server *server)
     while (!list_alone(&turn))
         http2_connection_flush(list_owner(turn.next, struct http2_connection, turn_link));
     close_gone(server);
-    http2_flow_free_spent(server);
+    http2_stream_free_spent(server);
     request_budget_turn(&server->budget);
 }
 
@@ -225,22 +122,6 @@ static uint32_t http2_server_count_connections(void *context)
     uint32_t others = server->http1 != NULL ? http1_connections(server->http1) : 0;
 
     return server->counters.connections + others;
-}
-
-static void http2_server_on_dropped(uv_handle_t *handle)
-{
-    struct http2_server *server = handle->data;
-
-    free(handle);
-    http2_server_connection_gone(server);
-}
-
-/* Closes a connection that the port has handed on, and that no protocol here can take. */
-void http2_server_drop(struct http2_server *server, struct channel *channel)
-{
-    server->counters.connections++;
-    channel->tcp.data = server;
-    channel_close(channel, http2_server_on_dropped);
 }
 
 /* Refuses a client that speaks HTTP/1, or no HTTP at all, on a port that takes only HTTP/2. */
@@ -280,29 +161,8 @@ void http2_free(struct http2_server *server)
 {
     assert(server->part.holds == 0);
     assert(server->counters.streams == 0);
-    while (!list_alone(&server->free_streams)) {
-        struct http2_stream *stream = list_owner(server->free_streams.next, struct http2_stream,
-                                                 link);
-
-        list_remove(&stream->link);
-        free_stream(stream);
-    }
+    http2_stream_pool_release(server);
     free(server);
-}
-
-/* Closes the loop part of a closing server once its last connection is gone. Until then the part is
- * needed for flushing, and its timer for ending the grace period. */
-static void http2_server_close_without_connections(struct http2_server *server)
-{
-    if (server->closing && server->counters.connections == 0)
-        loop_part_close(&server->part, server->closed, server->closed_context);
-}
-
-void http2_server_connection_gone(struct http2_server *server)
-{
-    assert(server->counters.connections > 0);
-    server->counters.connections--;
-    http2_server_close_without_connections(server);
 }
 
 static void visit_all(struct list_link *connections,
@@ -404,12 +264,6 @@ void http2_close(struct http2_server *server, uint32_t grace_ms, void (*closed)(
     visit_all(&server->newcomers, http2_connection_go_away);
     visit_all(&server->connections, http2_connection_go_away);
     http2_server_close_without_connections(server);
-}
-
-void http2_log_refused(struct http2_server *server, const struct channel_peer *peer,
-                       const char *reason)
-{
-    http_port_log_refused(&server->port, peer, reason);
 }
 
 void http2_counters(const struct http2_server *server, struct http2_counters *ret_counters)

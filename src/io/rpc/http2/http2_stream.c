@@ -3,6 +3,92 @@
  * a stream's life. */
 #include "http2_connection.h"
 
+/* The pool keeps at most this many unused streams for reuse. */
+#define FREE_STREAMS_MAX 16384u
+
+/* ---- the pool of streams ---- */
+
+/* Returns NULL if there is no room for another stream. */
+static struct http2_stream *pool_take(struct http2_server *server)
+{
+    struct http2_stream *stream = NULL;
+
+    if (server->counters.streams >= server->limits.streams_max)
+        return NULL;
+    if (!list_alone(&server->free_streams)) {
+        stream = list_owner(server->free_streams.previous, struct http2_stream, link);
+        list_remove(&stream->link);
+        server->free_stream_count--;
+    } else {
+        stream = calloc(1, server->handler->stream_bytes);
+        if (stream == NULL)
+            return NULL;
+        list_init(&stream->link);
+        list_init(&stream->arriving_link);
+        list_init(&stream->ready_link);
+        list_init(&stream->spent_link);
+        list_init(&stream->send_link);
+    }
+    server->counters.streams++;
+    stream->handler = server->handler;
+    stream->claimed = server->http1 == NULL;
+    stream->refs = 1;
+    stream->has_head = false;
+    stream->complete = false;
+    stream->answered = false;
+    stream->in_parts = false;
+    stream->paused = false;
+    stream->begun = false;
+    stream->is_bulk = false;
+    stream->has_no_body = false;
+    stream->is_sent = false;
+    stream->is_reset = false;
+    stream->wants_room = false;
+    stream->header_bytes = 0;
+    stream->header_count = 0;
+    stream->unconsumed = 0;
+    stream->send_credit = 0;
+    stream->expected_bytes = 0;
+    stream->body_bytes_max = 0;
+    stream->out_sent = 0;
+    return stream;
+}
+
+static void free_stream(struct http2_stream *stream)
+{
+    byte_buffer_release(&stream->in);
+    byte_buffer_release(&stream->out);
+    free(stream);
+}
+
+static void pool_give(struct http2_server *server, struct http2_stream *stream)
+{
+    assert(stream->connection == NULL);
+    assert(server->counters.streams > 0);
+    server->counters.streams--;
+    server->releases++;
+    list_remove(&stream->spent_link);
+    if (server->free_stream_count >= FREE_STREAMS_MAX) {
+        free_stream(stream);
+        return;
+    }
+    byte_buffer_reset(&stream->in, HTTP2_KEPT_BYTES_MAX);
+    byte_buffer_reset(&stream->out, HTTP2_KEPT_BYTES_MAX);
+    list_append(&server->free_streams, &stream->link);
+    server->free_stream_count++;
+}
+
+void http2_stream_pool_release(struct http2_server *server)
+{
+    while (!list_alone(&server->free_streams)) {
+        struct http2_stream *stream = list_owner(server->free_streams.next, struct http2_stream,
+                                                 link);
+
+        list_remove(&stream->link);
+        free_stream(stream);
+    }
+}
+
 /* ---- the hash table of streams; its factor is secret, so clients cannot force collisions ---- */
 
 static struct http2_stream **bucket_of(const struct http2_connection *connection, int32_t id)
@@ -71,7 +157,7 @@ bool http2_stream_open(struct http2_connection *connection, int32_t id)
     struct http2_server *server = connection->server;
     struct http2_stream *stream;
 
-    if (server->closing || (stream = http2_server_take_stream(server)) == NULL)
+    if (server->closing || (stream = pool_take(server)) == NULL)
         return false;
     if (connection->stream_count >= connection->bucket_count / 2)
         table_grow(connection);
@@ -89,13 +175,39 @@ bool http2_stream_open(struct http2_connection *connection, int32_t id)
     return true;
 }
 
+/* The buffer is freed only at the next flush, because the handler may still be reading the body
+ * while it answers. */
+void http2_forget_request(struct http2_stream *stream)
+{
+    assert(stream->connection != NULL);
+    stream->in.size = 0;
+    if (budget_claim_is_empty(&stream->claim))
+        return;
+    budget_claim_release(&stream->claim);
+    if (stream->in.capacity > HTTP2_KEPT_BYTES_MAX && list_alone(&stream->spent_link))
+        list_append(&stream->connection->server->spent, &stream->spent_link);
+}
+
+void http2_stream_free_spent(struct http2_server *server)
+{
+    while (!list_alone(&server->spent)) {
+        struct http2_stream *stream = list_owner(server->spent.next, struct http2_stream,
+                                                 spent_link);
+
+        list_remove(&stream->spent_link);
+        if (stream->in.size == 0)
+            byte_buffer_release(&stream->in);
+    }
+}
+
 void http2_stream_reset(struct http2_stream *stream, uint32_t code)
 {
     if (stream->is_reset)
         return;
     stream->is_reset = true;
     http2_write_number(&stream->connection->writer, NGHTTP2_RST_STREAM, stream->id, code);
-    http2_send_note(stream);
+    list_remove(&stream->send_link);
+    list_append(&stream->connection->sending[HTTP2_SEND_ENDING], &stream->send_link);
     http2_server_note_dirty(stream->connection->server, stream->connection);
 }
 
@@ -119,21 +231,6 @@ void http2_take_parts(struct http2_stream *stream)
     assert(!stream->in_parts);
     stream->in_parts = true;
     http2_offer(stream);
-}
-
-void http2_offer(struct http2_stream *stream)
-{
-    assert(stream->connection != NULL);
-    if (list_alone(&stream->ready_link))
-        list_append(&stream->connection->ready, &stream->ready_link);
-    http2_server_note_dirty(stream->connection->server, stream->connection);
-}
-
-void http2_pause(struct http2_stream *stream, bool paused)
-{
-    stream->paused = paused;
-    if (stream->connection != NULL)
-        http2_flow_pace(stream);
 }
 
 /* Separates the stream from its connection. */
@@ -185,5 +282,5 @@ void http2_stream_unref(struct http2_stream *stream, struct http2_server *server
 {
     assert(stream->refs > 0);
     if (--stream->refs == 0)
-        http2_server_give_stream(server, stream);
+        pool_give(server, stream);
 }

@@ -73,16 +73,17 @@ void http2_web_head_add(struct http2_web_head *head, nghttp2_vec name, nghttp2_v
  * out, it sets call->head.failed. */
 const char *http2_web_head_finish(const struct http2_web_head *head, struct http2_web_call *call);
 void http2_web_head_release(struct http2_web_head *head);
+/* Wipes and frees the strings that http2_web_head_finish() has given to the call. */
+void http2_web_head_forget(struct http2_web_call *call);
 
 /* http2_web_call.c */
 extern const struct http2_handler http2_web_handler;
-void http2_web_call_free_if_unused(struct http2_web_call *call);
 void http2_web_limit_time(struct http2_server *server, uint64_t now_ms);
 
 /* http2_web_client.c */
 struct http2_web_client *http2_web_client_join(
     struct http2_connection *connection); /* NULL when out of memory */
-void http2_web_client_leave(struct http2_web_client *client, const struct http2_web_call *call);
+void http2_web_call_free_if_unused(struct http2_web_call *call);
 void http2_web_client_wake(struct http2_web_client *client);
 void http2_web_client_detach(struct http2_web_client *client);
 /* Starts the requests whose turn has come. Returns false if no client was ready. */

@@ -5,8 +5,6 @@
 
 #include <stdio.h>
 
-#include "wipe.h"
-
 /* If a request is refused while the client is still sending it, the stream is reset only after
  * this time. Some clients drop an answer that comes together with a reset. */
 #define LINGER_MS 1000u
@@ -34,22 +32,6 @@ static struct http2_web_call *web_call_new(struct http2_stream *stream)
     return call;
 }
 
-static void web_call_forget_head(struct http2_web_call *call)
-{
-    if (call->head.size > 0)
-        wipe(call->head.data, call->head.size); /* the headers may contain a token */
-    byte_buffer_release(&call->head);
-}
-
-void http2_web_call_free_if_unused(struct http2_web_call *call)
-{
-    if (call->stream != NULL || call->shared.kept > 0)
-        return;
-    http2_web_client_leave(call->client, call);
-    web_call_forget_head(call);
-    free(call);
-}
-
 /* Charges the call's headers to the memory budget, because a few compressed bytes can stand for
  * many. Returns false if they have no room. */
 static bool web_call_count_head(struct http2_web_call *call)
@@ -60,7 +42,7 @@ static bool web_call_count_head(struct http2_web_call *call)
         return true;
     http2_log_refused(connection->server, &connection->peer,
                       "the headers of open requests take too much memory");
-    web_call_forget_head(call);
+    http2_web_head_forget(call);
     return false;
 }
 

@@ -40,7 +40,7 @@ struct http2_web_client *http2_web_client_join(struct http2_connection *connecti
     return client;
 }
 
-void http2_web_client_leave(struct http2_web_client *client, const struct http2_web_call *call)
+static void client_leave(struct http2_web_client *client, const struct http2_web_call *call)
 {
     assert(client->call_count > 0);
     client->call_count--;
@@ -50,6 +50,15 @@ void http2_web_client_leave(struct http2_web_client *client, const struct http2_
         http2_web_client_wake(client);
     else if (client->call_count == 0)
         free(client);
+}
+
+void http2_web_call_free_if_unused(struct http2_web_call *call)
+{
+    if (call->stream != NULL || call->shared.kept > 0)
+        return;
+    client_leave(call->client, call);
+    http2_web_head_forget(call);
+    free(call);
 }
 
 void http2_web_client_detach(struct http2_web_client *client)

@@ -151,3 +151,10 @@ void http2_web_head_release(struct http2_web_head *head)
     head->method_size = 0;
     head->fault = NULL;
 }
+
+void http2_web_head_forget(struct http2_web_call *call)
+{
+    if (call->head.size > 0)
+        wipe(call->head.data, call->head.size); /* the headers may contain a token */
+    byte_buffer_release(&call->head);
+}
