@@ -8,6 +8,9 @@ test('rpc-http1_reader_roster', executable('test_rpc_http1_reader_roster', 'test
   '../../../src/io/rpc/http1/http1_reader.c', '../../../src/io/rpc/http1/http1_parser_roster.c', c_args: '-DROSTER_PARSER',
   include_directories: rpc_rooms, dependencies: cmocka_dep), suite: 'rpc', timeout: 60)
 
+test('rpc-http2_beside_nghttp2', executable('test_rpc_http2_beside_nghttp2', 'test_http2_beside_nghttp2.c', 'http2_pair.c',
+  dependencies: rpc_dep), suite: 'rpc', timeout: 60)
+
 test('rpc-client_socket', executable('test_rpc_client_socket', 'test_client_socket.c',
   dependencies: [rpc_dep, fake_host_dep, cmocka_dep]), suite: 'rpc', timeout: 60)
 

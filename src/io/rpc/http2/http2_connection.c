@@ -145,9 +145,6 @@ static void http2_connection_take_in(struct http2_connection *connection, const 
     uv_update_time(connection->server->loop);
     connection->pings.silent_ticks = 0;
     http2_receive(connection, bytes, size);
-    if (connection->has_wider_windows)
-        http2_send_unblock(connection);
-    connection->has_wider_windows = false;
     http2_flow_renew_connection(connection);
     /* Pass the requests to the handler now, and not only at the flush. The node can then propose
      * them and write them to its journal in this same turn. */
@@ -359,7 +356,7 @@ static struct http2_connection *new_connection(struct http2_server *server, stru
     connection->buckets = connection->first_buckets;
     connection->bucket_count = HTTP2_FIRST_BUCKETS;
     connection->send_window = NGHTTP2_INITIAL_CONNECTION_WINDOW_SIZE;
-    connection->first_send_window = NGHTTP2_INITIAL_WINDOW_SIZE;
+    connection->first_send_window = connection->announced_window = NGHTTP2_INITIAL_WINDOW_SIZE;
     budget_account_init(&connection->account, &server->budget);
     budget_claim_init(&connection->burst, &connection->account);
     connection->settings_unacked = 1;

@@ -118,6 +118,9 @@ struct http2_connection {
     /* The connection's flow-control window for sending, and the window with which each new
      * stream starts. */
     int64_t send_window, first_send_window;
+    /* This becomes first_send_window at the end of a SETTINGS frame. Until then, a later value in
+     * the same frame may replace it. */
+    int64_t announced_window;
     struct list_link sending[HTTP2_SEND_LISTS];
     struct list_link link;
     struct list_link turn_link; /* in the server's list dirty, stalled or gone */

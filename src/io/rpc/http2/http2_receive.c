@@ -204,8 +204,7 @@ static void on_setting(struct http2_connection *connection, const uint8_t *setti
     case NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE:
         if (value > HTTP2_NUMBER_MAX)
             http2_connection_break(connection, NGHTTP2_FLOW_CONTROL_ERROR, "a window is too large");
-        connection->has_wider_windows |= value > connection->first_send_window;
-        connection->first_send_window = value;
+        connection->announced_window = value;
         break;
     case NGHTTP2_SETTINGS_MAX_FRAME_SIZE:
         if (value < HTTP2_PAYLOAD_BYTES_MAX || value > CLIENT_FRAME_BYTES_MAX)
@@ -218,6 +217,8 @@ static void on_setting(struct http2_connection *connection, const uint8_t *setti
 
 static void on_settings_end(struct http2_connection *connection)
 {
+    connection->has_wider_windows |= connection->announced_window > connection->first_send_window;
+    connection->first_send_window = connection->announced_window;
     if ((connection->reader.frame.flags & NGHTTP2_FLAG_ACK) == 0)
         http2_write_frame(&connection->writer, NGHTTP2_SETTINGS, NGHTTP2_FLAG_ACK, 0, NULL, 0);
     else if (connection->settings_unacked == 0)
@@ -229,6 +230,11 @@ static void on_settings_end(struct http2_connection *connection)
         list_remove(&connection->link);
         list_append(&connection->server->connections, &connection->link);
     }
+}
+
+static bool has_too_large_window(const struct http2_stream *stream)
+{
+    return stream->connection->first_send_window + stream->send_credit > HTTP2_NUMBER_MAX;
 }
 
 static void on_window_update(struct http2_connection *connection, uint32_t bytes)
@@ -243,7 +249,7 @@ static void on_window_update(struct http2_connection *connection, uint32_t bytes
             http2_connection_break(connection, NGHTTP2_FLOW_CONTROL_ERROR, "a window is too large");
     } else if (stream != NULL) {
         stream->send_credit += bytes;
-        if (connection->first_send_window + stream->send_credit > HTTP2_NUMBER_MAX)
+        if (has_too_large_window(stream))
             stream_error(stream, NGHTTP2_FLOW_CONTROL_ERROR);
         else
             http2_send_note(stream);
@@ -293,6 +299,21 @@ static void on_frame(struct http2_connection *connection, const struct http2_fra
         http2_limit_control_frame(connection);
 }
 
+/* Applies SETTINGS that have enlarged the windows of all streams. This happens only once for each
+ * read, because a read can bring thousands of SETTINGS. */
+static void widen_windows(struct http2_connection *connection)
+{
+    connection->has_wider_windows = false;
+    for (struct list_link *link = connection->streams.next; link != &connection->streams;
+         link = link->next) {
+        const struct http2_stream *stream = list_owner(link, struct http2_stream, link);
+
+        if (!stream->is_reset && has_too_large_window(stream))
+            http2_connection_break(connection, NGHTTP2_FLOW_CONTROL_ERROR, "a window is too large");
+    }
+    http2_send_unblock(connection);
+}
+
 void http2_receive(struct http2_connection *connection, const uint8_t *bytes, size_t size)
 {
     struct http2_event event;
@@ -302,6 +323,8 @@ void http2_receive(struct http2_connection *connection, const uint8_t *bytes, si
     while (!connection->broken && !connection->failed) {
         switch (http2_reader_next(&connection->reader, &input, &event)) {
         case HTTP2_EVENT_NONE:
+            if (connection->has_wider_windows)
+                widen_windows(connection);
             return;
         case HTTP2_EVENT_FRAME:
             on_frame(connection, &connection->reader.frame);
