@@ -6,7 +6,7 @@ journal_lib = static_library('journal', journal_pure, 'appender.c', 'aside.c', '
   'format.c', 'frame.c', 'fs.c', 'fs_direct.c', 'fs_owner.c', 'fs_split.c',
   'fs_trial.c', 'fs_util.c', 'identity.c', 'journal_driver.c', 'journal_jobs.c',
   'journal_thread.c', 'members_file.c', 'record.c', 'recovery.c', 'salvage.c', 'salvage_read.c', 'segment.c',
-  'segment_scan.c', 'segment_table.c', 'slot_index.c', 'system_pages.c', 'disk_journal_small.c', 'thread_util.c',
+  'segment_scan.c', 'segment_table.c', 'slot_index.c', 'system_pages.c', 'disk_journal_small.c',
   dependencies: [base_dep, port_dep, paxos_dep, os_dep], kwargs: library_rules)
 # Only tests/tidy uses it, to check that the schedule asks the system for nothing but memory.
 journal_pure_lib = static_library('journal_pure', objects: journal_lib.extract_objects(journal_pure))

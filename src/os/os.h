@@ -166,18 +166,7 @@ void os_event_raise(const struct os_event *event);
 void os_event_clear(const struct os_event *event);
 void os_event_close(struct os_event *event);
 
-/* ---- threads and random numbers ---- */
-
-/* Like pthread_create(), with a stack of at least 1 MiB. The name has at most 15 bytes. */
-int os_thread_start(pthread_t *ret_thread, const char *name, void *(*run)(void *argument),
-                    void *argument);
-
-/* Initialises a condition variable for os_condition_wait(). */
-void os_condition_init(pthread_cond_t *condition);
-
-/* Waits for the condition until the deadline, which is in nanoseconds of CLOCK_MONOTONIC. Returns 0
- * or -ETIMEDOUT. */
-int os_condition_wait(pthread_cond_t *condition, pthread_mutex_t *mutex, uint64_t deadline_ns);
+/* ---- random numbers ---- */
 
 /* Returns false if the system gives no random number, as in some sandboxes. */
 bool os_random(uint64_t *ret_number);

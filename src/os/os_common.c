@@ -10,17 +10,9 @@
 #include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "os.h"
-
-#define NS_PER_S UINT64_C(1000000000)
-/* A thread gets at least this much stack. The default is only 128 KiB with musl, and 512 KiB on
- * macOS. */
-#define STACK_BYTES_MIN ((size_t)1 << 20)
-/* A deadline is limited to this, because time_t may have 32 bits. */
-#define WAIT_S_MAX UINT64_C(0x7fffffff)
 
 /* This uses flock() instead of fcntl(). A lock of fcntl() belongs to the whole process, so it
  * would not keep two nodes in one process from opening the same data directory. */
@@ -135,69 +127,3 @@ void os_event_close(struct os_event *event)
     (void)close(event->polled);
     *event = (struct os_event){-1, -1};
 }
-
-int os_thread_start(pthread_t *ret_thread, const char *name, void *(*run)(void *argument),
-                    void *argument)
-{
-    pthread_attr_t attributes;
-    size_t stack_bytes = 0;
-    int error = pthread_attr_init(&attributes);
-
-    if (error != 0)
-        return -error;
-    if (pthread_attr_getstacksize(&attributes, &stack_bytes) != 0 || stack_bytes < STACK_BYTES_MIN)
-        (void)pthread_attr_setstacksize(&attributes, STACK_BYTES_MIN);
-    error = pthread_create(ret_thread, &attributes, run, argument);
-    (void)pthread_attr_destroy(&attributes);
-#ifdef __linux__
-    if (error == 0)
-        (void)pthread_setname_np(*ret_thread, name);
-#else
-    (void)name;
-#endif
-    return -error;
-}
-
-static struct timespec timespec_of(uint64_t ns)
-{
-    uint64_t seconds = ns / NS_PER_S;
-
-    return (struct timespec){.tv_sec = (time_t)(seconds < WAIT_S_MAX ? seconds : WAIT_S_MAX),
-                             .tv_nsec = (long)(ns % NS_PER_S)};
-}
-
-#ifdef __APPLE__ /* macOS can wait only by the wall clock, or for a length of time */
-
-void os_condition_init(pthread_cond_t *condition)
-{
-    pthread_cond_init(condition, NULL);
-}
-
-int os_condition_wait(pthread_cond_t *condition, pthread_mutex_t *mutex, uint64_t deadline_ns)
-{
-    uint64_t now_ns = clock_gettime_nsec_np(CLOCK_MONOTONIC);
-    struct timespec length = timespec_of(deadline_ns > now_ns ? deadline_ns - now_ns : 0);
-
-    return -pthread_cond_timedwait_relative_np(condition, mutex, &length);
-}
-
-#else
-
-void os_condition_init(pthread_cond_t *condition)
-{
-    pthread_condattr_t attributes;
-
-    pthread_condattr_init(&attributes);
-    pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
-    pthread_cond_init(condition, &attributes);
-    pthread_condattr_destroy(&attributes);
-}
-
-int os_condition_wait(pthread_cond_t *condition, pthread_mutex_t *mutex, uint64_t deadline_ns)
-{
-    struct timespec deadline = timespec_of(deadline_ns);
-
-    return -pthread_cond_timedwait(condition, mutex, &deadline);
-}
-
-#endif

@@ -5,9 +5,8 @@
 
 #include <stdlib.h>
 
-#include <uv.h>
-
 #include "data_files.h"
+#include "thread_util.h"
 
 #define INTERVAL_NS UINT64_C(2000000000)
 
@@ -18,9 +17,9 @@
 struct space_meter {
     const char *directory;
     enum space_meter_pace pace;
-    uv_thread_t thread;
-    uv_cond_t wake;
-    uv_mutex_t mutex; /* guards the rest */
+    pthread_t thread;
+    pthread_cond_t wake;
+    pthread_mutex_t mutex; /* guards the rest */
     bool is_stopping;
     uint64_t asked, answered;     /* the requests that were made, and that are answered */
     void (*chore)(void *context); /* runs before the next measurement; may be NULL */
@@ -38,41 +37,38 @@ static uint64_t meter_measure(struct space_meter *meter)
     struct disk_space space;
 
     meter->chore = NULL;
-    uv_mutex_unlock(&meter->mutex);
+    pthread_mutex_unlock(&meter->mutex);
     if (chore != NULL)
         chore(context);
     space = data_files_space(meter->directory);
-    uv_mutex_lock(&meter->mutex);
+    pthread_mutex_lock(&meter->mutex);
     meter->space = space;
     meter->answered = asked;
     if (meter->pace == SPACE_METER_IS_ASKED)
         return UINT64_MAX;
-    return uv_hrtime() + (space.bytes != UINT64_MAX ? INTERVAL_NS : RETRY_NS);
+    return thread_now_ns() + (space.bytes != UINT64_MAX ? INTERVAL_NS : RETRY_NS);
 }
 
-static void meter_run(void *argument)
+static void *meter_run(void *argument)
 {
     struct space_meter *meter = argument;
     uint64_t due_ns = meter->pace == SPACE_METER_REPEATS ? 0 : UINT64_MAX;
 
-    uv_mutex_lock(&meter->mutex);
+    pthread_mutex_lock(&meter->mutex);
     while (!meter->is_stopping) {
-        uint64_t now_ns = uv_hrtime();
-
-        if (meter->asked != meter->answered || now_ns >= due_ns)
+        if (meter->asked != meter->answered || thread_now_ns() >= due_ns)
             due_ns = meter_measure(meter);
-        else if (due_ns == UINT64_MAX)
-            uv_cond_wait(&meter->wake, &meter->mutex);
         else
-            (void)uv_cond_timedwait(&meter->wake, &meter->mutex, due_ns - now_ns);
+            (void)thread_wait(&meter->wake, &meter->mutex, due_ns);
     }
-    uv_mutex_unlock(&meter->mutex);
+    pthread_mutex_unlock(&meter->mutex);
+    return NULL;
 }
 
 static void meter_destroy(struct space_meter *meter)
 {
-    uv_cond_destroy(&meter->wake);
-    uv_mutex_destroy(&meter->mutex);
+    pthread_cond_destroy(&meter->wake);
+    pthread_mutex_destroy(&meter->mutex);
     free(meter);
 }
 
@@ -85,9 +81,9 @@ struct space_meter *space_meter_start(const char *directory, enum space_meter_pa
     meter->directory = directory;
     meter->pace = pace;
     meter->space = (struct disk_space){UINT64_MAX, UINT64_MAX};
-    (void)uv_mutex_init(&meter->mutex);
-    (void)uv_cond_init(&meter->wake);
-    if (uv_thread_create(&meter->thread, meter_run, meter) == 0)
+    pthread_mutex_init(&meter->mutex, NULL);
+    thread_condition_init(&meter->wake);
+    if (thread_start(&meter->thread, "space_meter", meter_run, meter) == 0)
         return meter;
     meter_destroy(meter);
     return NULL;
@@ -102,12 +98,12 @@ void space_meter_ask_after(struct space_meter *meter, void (*chore)(void *contex
 {
     if (meter == NULL)
         return;
-    uv_mutex_lock(&meter->mutex);
+    pthread_mutex_lock(&meter->mutex);
     meter->asked++;
     meter->chore = chore;
     meter->chore_context = context;
-    uv_mutex_unlock(&meter->mutex);
-    uv_cond_signal(&meter->wake);
+    pthread_mutex_unlock(&meter->mutex);
+    pthread_cond_signal(&meter->wake);
 }
 
 bool space_meter_is_busy(struct space_meter *meter)
@@ -116,9 +112,9 @@ bool space_meter_is_busy(struct space_meter *meter)
 
     if (meter == NULL)
         return false;
-    uv_mutex_lock(&meter->mutex);
+    pthread_mutex_lock(&meter->mutex);
     is_busy = meter->asked != meter->answered;
-    uv_mutex_unlock(&meter->mutex);
+    pthread_mutex_unlock(&meter->mutex);
     return is_busy;
 }
 
@@ -128,9 +124,9 @@ bool space_meter_read(struct space_meter *meter, uint64_t *ret_bytes, uint64_t *
 
     if (meter == NULL)
         return false;
-    uv_mutex_lock(&meter->mutex);
+    pthread_mutex_lock(&meter->mutex);
     space = meter->space;
-    uv_mutex_unlock(&meter->mutex);
+    pthread_mutex_unlock(&meter->mutex);
     if (space.bytes == UINT64_MAX)
         return false;
     *ret_bytes = space.bytes;
@@ -142,10 +138,10 @@ void space_meter_free(struct space_meter *meter)
 {
     if (meter == NULL)
         return;
-    uv_mutex_lock(&meter->mutex);
+    pthread_mutex_lock(&meter->mutex);
     meter->is_stopping = true;
-    uv_mutex_unlock(&meter->mutex);
-    uv_cond_signal(&meter->wake);
-    (void)uv_thread_join(&meter->thread);
+    pthread_mutex_unlock(&meter->mutex);
+    pthread_cond_signal(&meter->wake);
+    (void)pthread_join(meter->thread, NULL);
     meter_destroy(meter);
 }

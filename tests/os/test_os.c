@@ -20,6 +20,7 @@
 #include <cmocka.h>
 
 #include "os.h"
+#include "thread_util.h"
 
 #define PATIENCE_MS 30000
 
@@ -152,7 +153,7 @@ static void test_a_thread_has_a_deep_stack(void **state)
     pthread_t thread;
     void *result = NULL;
 
-    assert_int_equal(os_thread_start(&thread, "deep", use_a_deep_stack, state), 0);
+    assert_int_equal(thread_start(&thread, "deep", use_a_deep_stack, state), 0);
     assert_int_equal(pthread_join(thread, &result), 0);
     assert_ptr_equal(result, state);
 }
@@ -170,16 +171,13 @@ static void test_a_wait_ends_at_its_deadline(void **state)
     pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
     uint64_t deadline_ns = now_ns() + 5000000;
     pthread_cond_t condition;
-    int result;
 
     (void)state;
-    os_condition_init(&condition);
+    thread_condition_init(&condition);
     pthread_mutex_lock(&mutex);
-    do
-        result = os_condition_wait(&condition, &mutex, deadline_ns);
-    while (result == 0);
+    while (thread_wait(&condition, &mutex, deadline_ns))
+        continue;
     pthread_mutex_unlock(&mutex);
-    assert_int_equal(result, -ETIMEDOUT);
     assert_true(now_ns() >= deadline_ns);
     pthread_cond_destroy(&condition);
 }

@@ -51,7 +51,7 @@ LAYERS = {
     "api": {*CORES, "groups", "io/groups", "machines/broadcast", "machines/log", "member", "member/start", "journal",
             "io/loop", "io/tls", "io/net", *HOSTS},
     "io/replicas": {"base", "base/port", "member", "member/start", "io/net", *WIRES, *HOSTS},
-    "io/slabs": {"base", "machines/kv", "journal", "io/system"},
+    "io/slabs": {"base", "os", "machines/kv", "journal", "io/system"},
     "proto": set(),
     "server": {"base", "os", "etcd", "proto", "machines/kv", "machines/log", "member", "member/start", *WIRES, *HOSTS, "api",
                "io/replicas", "io/slabs"},

@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,7 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include <uv.h>
+#include "thread_util.h"
 
 #define QUEUE_BYTES ((size_t)256 << 10)
 #define STACK_BYTES ((size_t)256 << 10)
@@ -30,9 +29,9 @@ struct log_output {
     enum output_kind kind;
     enum log_format format;
     const char *program;
-    uv_thread_t thread;
-    uv_mutex_t mutex;
-    uv_cond_t changed;
+    pthread_t thread;
+    pthread_mutex_t mutex;
+    pthread_cond_t changed;
     /* The mutex guards the following fields. */
     /* There are two queues. New lines go to this one, while the output's thread writes out the
      * other. */
@@ -136,34 +135,35 @@ static void output_write_queue(struct log_output *output, const char *queue, siz
         log_file_tidy(&output->file);
 }
 
-static void output_run(void *argument)
+static void *output_run(void *argument)
 {
     struct log_output *output = argument;
 
-    uv_mutex_lock(&output->mutex);
+    pthread_mutex_lock(&output->mutex);
     while (output->waiting_size > 0 || !output->is_closing) {
         const char *queue = output->waiting;
         size_t size = output->waiting_size;
         uint64_t dropped = output->dropped;
 
         if (size == 0) {
-            uv_cond_wait(&output->changed, &output->mutex);
+            pthread_cond_wait(&output->changed, &output->mutex);
             continue;
         }
         output->waiting = output->queues[queue == output->queues[0]];
         output->waiting_size = 0;
         output->dropped = 0;
         output->is_writing = true;
-        uv_mutex_unlock(&output->mutex);
+        pthread_mutex_unlock(&output->mutex);
         output_write_queue(output, queue, size, dropped);
-        uv_mutex_lock(&output->mutex);
+        pthread_mutex_lock(&output->mutex);
         output->is_writing = false;
         output->is_behind = output->is_behind && output->waiting_size > 0;
-        uv_cond_broadcast(&output->changed);
+        pthread_cond_broadcast(&output->changed);
     }
     output->has_ended = true;
-    uv_cond_broadcast(&output->changed);
-    uv_mutex_unlock(&output->mutex);
+    pthread_cond_broadcast(&output->changed);
+    pthread_mutex_unlock(&output->mutex);
+    return NULL;
 }
 
 /* ---- logging ---- */
@@ -172,10 +172,7 @@ static void output_run(void *argument)
  * up. */
 static bool output_wait(struct log_output *output, uint64_t until_ns)
 {
-    uint64_t now_ns = uv_hrtime();
-
-    return now_ns < until_ns &&
-           uv_cond_timedwait(&output->changed, &output->mutex, until_ns - now_ns) == 0;
+    return thread_now_ns() < until_ns && thread_wait(&output->changed, &output->mutex, until_ns);
 }
 
 /* Queues a line. For a line at the level ERROR, it also waits briefly until the line is written,
@@ -184,21 +181,21 @@ static bool output_wait(struct log_output *output, uint64_t until_ns)
 static void output_add(struct log_output *output, enum decree_log_level level, const char *line,
                        size_t size)
 {
-    uint64_t until_ns = uv_hrtime() + ERROR_WAIT_NS;
+    uint64_t until_ns = thread_now_ns() + ERROR_WAIT_NS;
 
-    uv_mutex_lock(&output->mutex);
+    pthread_mutex_lock(&output->mutex);
     if (1 + size > QUEUE_BYTES - output->waiting_size) {
         output->dropped++;
     } else {
         output->waiting[output->waiting_size] = (char)level;
         memcpy(output->waiting + output->waiting_size + 1, line, size);
         output->waiting_size += 1 + size;
-        uv_cond_broadcast(&output->changed);
+        pthread_cond_broadcast(&output->changed);
     }
     while (level == DECREE_LOG_ERROR && !output->is_behind &&
            (output->waiting_size > 0 || output->is_writing))
         output->is_behind = !output_wait(output, until_ns);
-    uv_mutex_unlock(&output->mutex);
+    pthread_mutex_unlock(&output->mutex);
 }
 
 static void outputs_write(void *context, enum decree_log_level level, const char *event,
@@ -256,18 +253,10 @@ static int output_open_place(struct log_output *output)
  * write. */
 static int output_start(struct log_output *output)
 {
-    const uv_thread_options_t small = {UV_THREAD_HAS_STACK_SIZE, STACK_BYTES};
-    sigset_t all, before;
-    int error;
-
-    if (uv_mutex_init(&output->mutex) != 0 || uv_cond_init(&output->changed) != 0)
-        abort(); /* Neither call can fail on Linux, where they allocate nothing. */
+    pthread_mutex_init(&output->mutex, NULL);
+    thread_condition_init(&output->changed);
     output->waiting = output->queues[0];
-    (void)sigfillset(&all);
-    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    error = uv_thread_create_ex(&output->thread, &small, output_run, output);
-    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
-    return error != 0 ? EAGAIN : 0;
+    return thread_start_with_stack(&output->thread, "log_output", STACK_BYTES, output_run, output);
 }
 
 static void output_free(struct log_output *output)
@@ -354,22 +343,22 @@ void log_outputs_open(struct log_outputs *outputs, const struct log_outputs_opti
  * freed. */
 static void output_close(struct log_output *output)
 {
-    uint64_t until_ns = uv_hrtime() + CLOSE_WAIT_NS;
+    uint64_t until_ns = thread_now_ns() + CLOSE_WAIT_NS;
     bool has_ended;
 
-    uv_mutex_lock(&output->mutex);
+    pthread_mutex_lock(&output->mutex);
     output->is_closing = true;
-    uv_cond_broadcast(&output->changed);
+    pthread_cond_broadcast(&output->changed);
     while (!output->has_ended && output_wait(output, until_ns)) {}
     has_ended = output->has_ended;
-    uv_mutex_unlock(&output->mutex);
+    pthread_mutex_unlock(&output->mutex);
     if (!has_ended) {
         (void)pthread_detach(output->thread);
         return;
     }
-    (void)uv_thread_join(&output->thread);
-    uv_cond_destroy(&output->changed);
-    uv_mutex_destroy(&output->mutex);
+    (void)pthread_join(output->thread, NULL);
+    pthread_cond_destroy(&output->changed);
+    pthread_mutex_destroy(&output->mutex);
     output_free(output);
 }
 

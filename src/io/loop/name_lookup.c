@@ -4,12 +4,11 @@
 
 #include <assert.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "os.h"
+#include "thread_util.h"
 
 struct name_lookup {
     uv_async_t ended;
@@ -64,21 +63,6 @@ static void name_lookup_on_ended(uv_async_t *ended)
     lookup->done(lookup->context, lookup->error, &lookup->found);
 }
 
-/* Starts the lookup on a thread that blocks all signals. If no thread can be started, it looks the
- * name up on the caller's thread. */
-static void name_lookup_begin(struct name_lookup *lookup)
-{
-    sigset_t all, before;
-
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    lookup->has_thread = os_thread_start(&lookup->thread, "name_lookup", name_lookup_run, lookup) ==
-                         0;
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
-    if (!lookup->has_thread)
-        (void)name_lookup_run(lookup);
-}
-
 struct name_lookup *name_lookup_start(uv_loop_t *loop, const char *host, uint16_t port,
                                       name_lookup_done *done, void *context)
 {
@@ -98,7 +82,9 @@ struct name_lookup *name_lookup_start(uv_loop_t *loop, const char *host, uint16_
     lookup->context = context;
     lookup->port = port;
     memcpy(lookup->host, host, size);
-    name_lookup_begin(lookup);
+    lookup->has_thread = thread_start(&lookup->thread, "name_lookup", name_lookup_run, lookup) == 0;
+    if (!lookup->has_thread)
+        (void)name_lookup_run(lookup);
     return lookup;
 }
 

@@ -3,9 +3,8 @@
 #include "side_work.h"
 
 #include <assert.h>
-#include <signal.h>
 
-#include "os.h"
+#include "thread_util.h"
 
 static void *side_work_run(void *argument)
 {
@@ -36,16 +35,12 @@ void side_work_start(struct side_work *work, uv_loop_t *loop, void (*run)(struct
                      void (*done)(struct side_work *work))
 {
     int error = uv_async_init(loop, &work->ended, side_work_ended);
-    sigset_t all, before;
 
     assert(error == 0); /* uv_async_init() needs no new descriptor */
     work->ended.data = work;
     work->run = run;
     work->done = done;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    work->has_thread = os_thread_start(&work->thread, "side_work", side_work_run, work) == 0;
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    work->has_thread = thread_start(&work->thread, "side_work", side_work_run, work) == 0;
     if (!work->has_thread)
         (void)side_work_run(work);
 }

@@ -4,11 +4,12 @@
 #include "auth_workers.h"
 
 #include <pthread.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <unistd.h>
+
+#include "thread_util.h"
 
 /* This nice value gives a worker a third of the loop's scheduling weight. With much less, logins
  * time out on a busy machine. */
@@ -47,7 +48,6 @@ static void *auth_thread_main(void *argument)
     bool is_abandoned;
 
     (void)setpriority(PRIO_PROCESS, self, getpriority(PRIO_PROCESS, self) + NICE_STEPS);
-    (void)pthread_setname_np(pthread_self(), "decree-auth");
     pthread_mutex_lock(&thread->mutex);
     while (!thread->stops) {
         void (*run)(void *data) = thread->run;
@@ -74,19 +74,13 @@ static void *auth_thread_main(void *argument)
 static struct auth_thread *auth_thread_new(uv_async_t *finished)
 {
     struct auth_thread *thread = calloc(1, sizeof(*thread));
-    sigset_t all, before;
-    int error;
 
     if (thread == NULL)
         return NULL;
     thread->finished = finished;
     pthread_cond_init(&thread->changed, NULL);
     pthread_mutex_init(&thread->mutex, NULL);
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    error = pthread_create(&thread->id, NULL, auth_thread_main, thread);
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
-    if (error == 0)
+    if (thread_start(&thread->id, "decree-auth", auth_thread_main, thread) == 0)
         return thread;
     auth_thread_free(thread);
     return NULL;

@@ -14,6 +14,7 @@
 
 #include "chronicle_events.h"
 #include "data_files.h"
+#include "thread_util.h"
 
 /* The thread pauses this long between two writes. */
 #define PAUSE_NS UINT64_C(50000000)
@@ -31,9 +32,9 @@ struct chronicle_file {
     int descriptor;
     bool has_failed;
     bool has_thread;
-    uv_thread_t thread;
-    uv_cond_t changed, written;
-    uv_mutex_t mutex; /* guards the following fields */
+    pthread_t thread;
+    pthread_cond_t changed, written;
+    pthread_mutex_t mutex; /* guards the following fields */
     bool is_stopping, is_writing;
     char name[ROSTER_NAME_BYTES]; /* the member's name, once it has started */
     struct chronicle chronicle;
@@ -51,7 +52,7 @@ static struct chronicle *file_lock(void *context)
 {
     struct chronicle_file *file = context;
 
-    uv_mutex_lock(&file->mutex);
+    pthread_mutex_lock(&file->mutex);
     return &file->chronicle;
 }
 
@@ -60,8 +61,8 @@ static void file_unlock(void *context)
     struct chronicle_file *file = context;
 
     if (file->chronicle.is_due)
-        uv_cond_signal(&file->changed);
-    uv_mutex_unlock(&file->mutex);
+        pthread_cond_signal(&file->changed);
+    pthread_mutex_unlock(&file->mutex);
 }
 
 void chronicle_file_fill_port(struct chronicle_file *file, struct insight_port *port)
@@ -121,49 +122,49 @@ static bool file_write_pages(struct chronicle_file *file)
             continue;
         chronicle->changed_pages &= ~(UINT64_C(1) << page);
         chronicle_write_page(chronicle, page, bytes);
-        uv_mutex_unlock(&file->mutex);
+        pthread_mutex_unlock(&file->mutex);
         error = page_store(file, page, bytes);
         if (error != 0 && !file->has_failed)
             log_warn(file->tap.inner, "events_not_stored",
                      "path=\"%.700s\" reason=\"%s\" effect=\"a restart loses the latest events\"",
                      file->path, uv_strerror(uv_translate_sys_error(error)));
         file->has_failed = error != 0;
-        uv_mutex_lock(&file->mutex);
+        pthread_mutex_lock(&file->mutex);
         chronicle->changed_pages |= (uint64_t)(error != 0) << page;
     }
     chronicle->is_due = chronicle->is_due || error != 0;
     file->is_writing = false;
-    uv_cond_broadcast(&file->written);
+    pthread_cond_broadcast(&file->written);
     return error == 0;
 }
 
-static void file_run(void *argument)
+static void *file_run(void *argument)
 {
     struct chronicle_file *file = argument;
     uint64_t next_ns = 0;
 
-    uv_mutex_lock(&file->mutex);
+    pthread_mutex_lock(&file->mutex);
     while (!file->is_stopping) {
-        uint64_t now_ns = uv_hrtime();
+        uint64_t now_ns = thread_now_ns();
 
         if (!file->chronicle.is_due)
-            uv_cond_wait(&file->changed, &file->mutex);
+            pthread_cond_wait(&file->changed, &file->mutex);
         else if (now_ns < next_ns)
-            (void)uv_cond_timedwait(&file->changed, &file->mutex, next_ns - now_ns);
+            (void)thread_wait(&file->changed, &file->mutex, next_ns);
         else
             next_ns = now_ns + (file_write_pages(file) ? PAUSE_NS : RETRY_NS);
     }
     (void)file_write_pages(file);
-    uv_mutex_unlock(&file->mutex);
+    pthread_mutex_unlock(&file->mutex);
+    return NULL;
 }
 
 void chronicle_file_begin(struct chronicle_file *file)
 {
-    uv_thread_options_t options = {.flags = UV_THREAD_HAS_STACK_SIZE, .stack_size = STACK_BYTES};
-
     if (file->has_thread)
         return;
-    file->has_thread = uv_thread_create_ex(&file->thread, &options, file_run, file) == 0;
+    file->has_thread = thread_start_with_stack(&file->thread, "events", STACK_BYTES, file_run,
+                                               file) == 0;
     if (!file->has_thread)
         log_warn(file->tap.inner, "events_not_stored", "reason=\"cannot start a thread\"");
 }
@@ -198,9 +199,9 @@ struct chronicle_file *chronicle_file_open(const char *directory, const struct l
     file->descriptor = -1;
     if (snprintf(file->path, sizeof(file->path), "%s/events", directory) >= (int)sizeof(file->path))
         file->path[0] = '\0'; /* The journal refuses such a long path anyway. */
-    (void)uv_mutex_init(&file->mutex);
-    (void)uv_cond_init(&file->changed);
-    (void)uv_cond_init(&file->written);
+    pthread_mutex_init(&file->mutex, NULL);
+    thread_condition_init(&file->changed);
+    thread_condition_init(&file->written);
     file_load(file);
     return file;
 }
@@ -215,30 +216,30 @@ static void record_stop(struct chronicle_file *file, const char *reason)
     chronicle_add(&file->chronicle, wall_ms(),
                   &(struct chronicle_news){reason != NULL ? DECREE_LOG_ERROR : DECREE_LOG_INFO,
                                            "stopped", reason != NULL ? "failure" : "", text});
-    uv_cond_signal(&file->changed);
+    pthread_cond_signal(&file->changed);
 }
 
 void chronicle_file_note_end(struct chronicle_file *file, const char *reason)
 {
-    uv_mutex_lock(&file->mutex);
+    pthread_mutex_lock(&file->mutex);
     record_stop(file, reason);
     for (int waits = 0; waits < 2 && (file->chronicle.is_due || file->is_writing); waits++)
-        (void)uv_cond_timedwait(&file->written, &file->mutex, END_NS / 2);
-    uv_mutex_unlock(&file->mutex);
+        (void)thread_wait(&file->written, &file->mutex, thread_now_ns() + END_NS / 2);
+    pthread_mutex_unlock(&file->mutex);
 }
 
 void chronicle_file_close(struct chronicle_file *file, const char *reason)
 {
-    uv_mutex_lock(&file->mutex);
+    pthread_mutex_lock(&file->mutex);
     record_stop(file, reason);
     file->is_stopping = true;
-    uv_mutex_unlock(&file->mutex);
+    pthread_mutex_unlock(&file->mutex);
     if (file->has_thread)
-        (void)uv_thread_join(&file->thread);
+        (void)pthread_join(file->thread, NULL);
     if (file->descriptor >= 0)
         close(file->descriptor);
-    uv_cond_destroy(&file->changed);
-    uv_cond_destroy(&file->written);
-    uv_mutex_destroy(&file->mutex);
+    pthread_cond_destroy(&file->changed);
+    pthread_cond_destroy(&file->written);
+    pthread_mutex_destroy(&file->mutex);
     free(file);
 }

@@ -3,11 +3,11 @@
 #include "mover_thread.h"
 
 #include <pthread.h>
-#include <signal.h>
 
 #include "etcd_link.h"
 #include "kv_propose.h"
 #include "memory_budget.h"
+#include "thread_util.h"
 
 #define STACK_BYTES ((size_t)1 << 20)
 #define FULL_RETRY_MS 5u
@@ -192,23 +192,6 @@ static void on_errand(uv_async_t *call)
     }
 }
 
-static int start_quietly(struct mover_thread *thread)
-{
-    pthread_attr_t attributes;
-    sigset_t all, before;
-    int error = pthread_attr_init(&attributes);
-
-    if (error != 0)
-        return error;
-    (void)pthread_attr_setstacksize(&attributes, STACK_BYTES);
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    error = pthread_create(&thread->id, &attributes, thread_main, thread);
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
-    (void)pthread_attr_destroy(&attributes);
-    return error;
-}
-
 struct mover_thread *mover_thread_start(const struct mover_thread_options *options)
 {
     struct mover_thread *thread = calloc(1, sizeof(*thread));
@@ -228,7 +211,7 @@ struct mover_thread *mover_thread_start(const struct mover_thread_options *optio
     }
     thread->call.data = thread;
     loop_part_hold(options->owner);
-    if (start_quietly(thread) == 0)
+    if (thread_start_with_stack(&thread->id, "decree-mover", STACK_BYTES, thread_main, thread) == 0)
         return thread;
     uv_close((uv_handle_t *)&thread->call, on_call_closed);
     return NULL;

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* thread_util.h -- what the threads of the journal share: a clock, waits with a deadline, threads
- * that receive no signals. */
-#ifndef DECREE_STORE_THREAD_UTIL_H
-#define DECREE_STORE_THREAD_UTIL_H
+/* thread_util.h -- starts threads that receive no signals, and lets them wait with a deadline. */
+#ifndef DECREE_OS_THREAD_UTIL_H
+#define DECREE_OS_THREAD_UTIL_H
 
 #include <pthread.h>
 #include <stdbool.h>
@@ -18,7 +17,13 @@ void thread_condition_init(pthread_cond_t *condition);
  * deadline. */
 bool thread_wait(pthread_cond_t *condition, pthread_mutex_t *mutex, uint64_t deadline_ns);
 
-/* Starts a thread to which no signal is delivered. Returns 0 or an errno. */
+/* Starts a thread to which no signal is delivered, with a stack of at least 1 MiB. The name has at
+ * most 15 bytes. Returns 0 or an errno. */
 int thread_start(pthread_t *thread, const char *name, void *(*run)(void *argument), void *argument);
+
+/* Works like thread_start(), but with a stack of this size, unless that is 0. A small stack leaves
+ * more room under a limit on the address space. */
+int thread_start_with_stack(pthread_t *thread, const char *name, size_t stack_bytes,
+                            void *(*run)(void *argument), void *argument);
 
 #endif
