@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "array.h"
 #include "fs_util.h"
 
 void aside_name(const struct aside *aside, char *name)
@@ -42,15 +43,8 @@ static int aside_note(void *context, const char *name)
 
     if (!aside_parse(name, &aside))
         return 0;
-    if (list->count == list->capacity) {
-        size_t capacity = 2 * list->capacity + 4;
-        struct aside *files = realloc(list->files, capacity * sizeof(*files));
-
-        if (files == NULL)
-            return -ENOMEM;
-        list->files = files;
-        list->capacity = capacity;
-    }
+    if (!ARRAY_RESERVE(list->files, list->capacity, list->count + 1, 4))
+        return -ENOMEM;
     list->files[list->count++] = aside;
     return 0;
 }

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "array.h"
 #include "member_event.h"
 #include "value.h"
 
@@ -122,21 +123,6 @@ static void lack_memory(struct journal_driver *driver)
     driver_unlock(driver);
 }
 
-/* Makes room in driver->held for `count` more values. Returns false without memory. */
-static bool held_reserve(struct journal_driver *driver, uint32_t count)
-{
-    size_t capacity = 2 * (driver->held_count + count);
-    struct held_value *held;
-
-    if (driver->held_count + count <= driver->held_capacity)
-        return true;
-    if ((held = realloc(driver->held, capacity * sizeof(*held))) == NULL)
-        return false;
-    driver->held = held;
-    driver->held_capacity = capacity;
-    return true;
-}
-
 static void held_release(struct journal_driver *driver, decree_lsn up_to)
 {
     size_t count = 0;
@@ -160,7 +146,7 @@ static void port_append(struct journal *journal, const struct decree_record *rec
 
     if (count == 0 && sync_lsn <= driver->delivered)
         return;
-    if (!held_reserve(driver, count)) {
+    if (!ARRAY_RESERVE(driver->held, driver->held_capacity, driver->held_count + count, 2)) {
         lack_memory(driver);
         return;
     }

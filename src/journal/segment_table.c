@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "array.h"
 #include "format.h"
 
 void segment_table_release(struct segment_table *table)
@@ -17,19 +18,9 @@ void segment_table_release(struct segment_table *table)
 bool segment_table_reserve(struct segment_table *table, uint64_t number)
 {
     uint64_t needed = table->count == 0 ? 1 : number - table->first + 1;
-    uint32_t capacity = table->capacity == 0 ? 16 : table->capacity;
-    struct segment_entry *entries;
 
-    if (needed <= table->capacity)
-        return true;
-    while (capacity < needed)
-        capacity *= 2;
-    entries = realloc(table->entries, capacity * sizeof(*entries));
-    if (entries == NULL)
-        return false;
-    table->entries = entries;
-    table->capacity = capacity;
-    return true;
+    return needed <= UINT32_MAX &&
+           ARRAY_RESERVE(table->entries, table->capacity, (size_t)needed, 16);
 }
 
 void segment_table_add(struct segment_table *table, uint64_t number, decree_lsn first_lsn,

@@ -16,6 +16,7 @@
 
 #include <uv.h>
 
+#include "array.h"
 #include "client.h"
 
 #define TEXT_BYTES 32u
@@ -68,21 +69,6 @@ static void demo_load_fail(struct demo_load *load, const char *what, const char 
     load->progress.has_failed = true;
     snprintf(load->progress.reason, sizeof(load->progress.reason), "%s: %s", what, reason);
     uv_mutex_unlock(&load->mutex);
-}
-
-static bool grow(struct demo_load *load)
-{
-    size_t room = load->room == 0 ? 4096 : load->room * 2;
-    struct entry *book;
-
-    if (load->count < load->room)
-        return true;
-    book = realloc(load->book, room * sizeof(*book));
-    if (book == NULL)
-        return false;
-    load->book = book;
-    load->room = room;
-    return true;
 }
 
 static void note_write(struct demo_load *load, int64_t revision, bool was_repeated)
@@ -170,7 +156,7 @@ static void demo_load_run(void *argument)
         return;
     }
     while (!must_stop(load)) {
-        if (!grow(load)) {
+        if (!ARRAY_RESERVE(load->book, load->room, load->count + 1, 4096)) {
             demo_load_fail(load, "cannot record the writes", "out of memory");
             break;
         }

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "array.h"
 #include "commands.h"
 
 /* ---- cells ---- */
@@ -109,27 +110,13 @@ static void release(struct table *table)
     *table = (struct table){0};
 }
 
-static bool table_make_room(struct table *table)
-{
-    size_t room = table->room > 0 ? table->room * 2 : 64;
-    char **cells;
-
-    if (table->count < table->room)
-        return true;
-    cells = realloc(table->cells, room * sizeof(*cells));
-    if (cells == NULL)
-        return false;
-    table->cells = cells;
-    table->room = room;
-    return true;
-}
-
 void table_add(struct table *table, const char *format, ...)
 {
     va_list arguments;
 
     va_start(arguments, format);
-    if (!table_make_room(table) || vasprintf(&table->cells[table->count], format, arguments) < 0)
+    if (!ARRAY_RESERVE(table->cells, table->room, table->count + 1, 64) ||
+        vasprintf(&table->cells[table->count], format, arguments) < 0)
         table->failed = true;
     else
         table->count++;

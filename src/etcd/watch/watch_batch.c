@@ -5,6 +5,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "array.h"
+
 #define CHANGES_MAX 4096u
 #define HITS_MAX (64u * 1024)
 /* A batch ends after this many bytes of events. But while few watchers get them, it may have as
@@ -33,22 +35,6 @@ static void reset(struct watch_batch *batch)
     batch->touched_end = &batch->touched;
 }
 
-/* Makes room for one more element. Returns false without memory. */
-static bool grow(void **array, size_t count, size_t *capacity, size_t element_size)
-{
-    size_t more = *capacity == 0 ? 64 : 2 * *capacity;
-    void *grown;
-
-    if (count < *capacity)
-        return true;
-    grown = realloc(*array, more * element_size);
-    if (grown == NULL)
-        return false;
-    *array = grown;
-    *capacity = more;
-    return true;
-}
-
 struct concern {
     struct watch_batch *batch;
     const struct kv_change *change;
@@ -56,11 +42,9 @@ struct concern {
 
 static bool add_event(struct watch_batch *batch, const struct kv_change *change)
 {
-    void *events = batch->events;
     bool room = batch->event_count < UINT32_MAX - 1 &&
-                grow(&events, batch->event_count, &batch->event_capacity, sizeof(*batch->events));
+                ARRAY_RESERVE(batch->events, batch->event_capacity, batch->event_count + 1, 64);
 
-    batch->events = events;
     if (!room)
         return false;
     batch->event = (uint32_t)batch->event_count;
@@ -71,14 +55,12 @@ static bool add_event(struct watch_batch *batch, const struct kv_change *change)
 
 static bool add_hit(struct watch_batch *batch, struct watcher *watcher)
 {
-    void *hits = batch->hits;
     bool room = batch->hit_count < UINT32_MAX &&
                 (batch->hit_count < HITS_MAX || watcher == batch->touched) &&
-                grow(&hits, batch->hit_count, &batch->hit_capacity, sizeof(*batch->hits));
+                ARRAY_RESERVE(batch->hits, batch->hit_capacity, batch->hit_count + 1, 64);
     uint32_t hit = (uint32_t)batch->hit_count;
     const struct kv_pair *pair = &batch->events[batch->event].change.pair;
 
-    batch->hits = hits;
     if (!room)
         return false;
     batch->hit_bytes += pair->key.size + pair->value.size;

@@ -8,6 +8,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "array.h"
 #include "bytes.h"
 #include "checksum.h"
 #include "codec_fields.h"
@@ -40,16 +41,7 @@ void encoder_release(struct encoder *encoder)
 
 static bool encoder_reserve(struct encoder *encoder, size_t size)
 {
-    uint8_t *fields;
-
-    if (size <= encoder->fields_size_max)
-        return true;
-    fields = realloc(encoder->fields, size);
-    if (fields == NULL)
-        return false;
-    encoder->fields = fields;
-    encoder->fields_size_max = size;
-    return true;
+    return ARRAY_RESERVE(encoder->fields, encoder->fields_size_max, size, 0);
 }
 
 static bool ballots_equal(struct decree_ballot a, struct decree_ballot b)

@@ -8,6 +8,7 @@
 
 #include <assert.h>
 
+#include "array.h"
 #include "base64.h"
 #include "protobuf_json.h"
 
@@ -63,15 +64,9 @@ void json_pieces_begin(struct json_pieces *pieces, const ProtobufCMessageDescrip
                        size_t size, struct byte_buffer *out)
 {
     assert(size > 0);
-    if (pieces->depth == pieces->level_capacity) {
-        struct json_level *levels = realloc(pieces->levels, (pieces->depth + 8) * sizeof(*levels));
-
-        if (levels == NULL) {
-            pieces->failed = out->failed = true;
-            return;
-        }
-        pieces->levels = levels;
-        pieces->level_capacity += 8;
+    if (!ARRAY_RESERVE(pieces->levels, pieces->level_capacity, pieces->depth + 1, 8)) {
+        pieces->failed = out->failed = true;
+        return;
     }
     pieces->levels[pieces->depth++] = (struct json_level){.descriptor = descriptor, .left = size};
     pieces_put(out, "{");

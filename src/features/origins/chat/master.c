@@ -22,6 +22,7 @@
 
 #include <decree/paxos.h>
 
+#include "array.h"
 #include "commands.h"
 #include "master_script.h"
 #include "output_finish.h"
@@ -574,15 +575,8 @@ static void master_conclude(struct master *master)
 
 static bool keep_child(struct master *master, struct child *child)
 {
-    if (master->all_count == master->all_room) {
-        size_t room = 2 * master->all_room + 16;
-        struct child **grown = realloc(master->all, room * sizeof(struct child *));
-
-        if (grown == NULL)
-            abort();
-        master->all = grown;
-        master->all_room = room;
-    }
+    if (!ARRAY_RESERVE(master->all, master->all_room, master->all_count + 1, 16))
+        abort();
     master->all[master->all_count++] = child;
     master->children[child->id] = child;
     return true;

@@ -11,6 +11,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "array.h"
+
 #define FRAME_BYTES_MAX (1u << 30)
 #define READ_BYTES 65536u
 #define ROOM_FIRST 4096u
@@ -65,20 +67,13 @@ void child_signal(struct child *child, int number)
 static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *ret_buffer)
 {
     struct child *child = handle->data;
-    size_t room = child->room == 0 ? ROOM_FIRST : child->room;
-    char *grown;
 
     (void)suggested;
-    while (room - child->used < READ_BYTES)
-        room *= 2;
-    grown = room == child->room ? child->buffer : realloc(child->buffer, room);
-    if (grown == NULL) {
+    if (ARRAY_RESERVE(child->buffer, child->room, child->used + READ_BYTES, ROOM_FIRST))
+        *ret_buffer = uv_buf_init(child->buffer + child->used,
+                                  (unsigned)(child->room - child->used - 1));
+    else
         *ret_buffer = uv_buf_init(NULL, 0);
-        return;
-    }
-    child->buffer = grown;
-    child->room = room;
-    *ret_buffer = uv_buf_init(grown + child->used, (unsigned)(room - child->used - 1));
 }
 
 /* One "LENGTH-text" at the front: its size with the head, and where the text begins; 0: it is not

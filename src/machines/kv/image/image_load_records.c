@@ -7,6 +7,7 @@
  */
 #include <stdlib.h>
 
+#include "array.h"
 #include "image_load_inside.h"
 #include "store_files.h"
 
@@ -66,17 +67,8 @@ static bool note_leased(struct image_records *records, uint32_t offset)
 {
     struct image_leased *leased = leased_of(records, records->kv->store.slab_count - 1);
 
-    if (leased == NULL)
+    if (leased == NULL || !ARRAY_RESERVE(leased->offsets, leased->capacity, leased->count + 1, 16))
         return false;
-    if (leased->count == leased->capacity) {
-        uint32_t capacity = leased->capacity == 0 ? 16 : 2 * leased->capacity;
-        uint32_t *offsets = realloc(leased->offsets, capacity * sizeof(*offsets));
-
-        if (offsets == NULL)
-            return false;
-        leased->offsets = offsets;
-        leased->capacity = capacity;
-    }
     leased->offsets[leased->count++] = offset;
     records->leased_count++;
     return true;
