@@ -170,7 +170,7 @@ static int machines_save_next(void *context, void *save, uint8_t *data, size_t s
 
 /* ---- loading ---- */
 
-enum load_phase { LOAD_HEAD = 1, LOAD_BYTE, LOAD_PORTION, LOAD_SUM, LOAD_DONE };
+enum load_phase { LOAD_HEAD = 1, LOAD_BYTE, LOAD_PORTION, LOAD_SUM };
 
 struct machines_load {
     struct machines *machines;
@@ -178,7 +178,6 @@ struct machines_load {
     struct state_reader state;
     enum load_phase phase;
     unsigned byte;
-    int error; /* After an error, no more bytes are taken. */
 };
 
 static void *machines_load_begin(void *context)
@@ -256,7 +255,6 @@ static int load_portion(struct machines_load *load, struct reader *input)
 static int load_element(void *context, struct reader *input)
 {
     struct machines_load *load = context;
-    int error;
 
     switch (load->phase) {
     case LOAD_HEAD:
@@ -266,14 +264,9 @@ static int load_element(void *context, struct reader *input)
     case LOAD_PORTION:
         return load_portion(load, input);
     case LOAD_SUM:
-        error = state_take_sum(&load->state, input);
-        if (error == 0)
-            load->phase = LOAD_DONE;
-        return error;
-    case LOAD_DONE:
         break;
     }
-    return DECREE_CORRUPT;
+    return state_take_sum(&load->state, input);
 }
 
 static int machines_load_next(void *context, void *load, const uint8_t *data, size_t size)
@@ -281,16 +274,14 @@ static int machines_load_next(void *context, void *load, const uint8_t *data, si
     struct machines_load *loading = load;
 
     assert(context == loading->machines);
-    if (loading->error == 0)
-        loading->error = state_read(&loading->state, data, size, load_element, loading);
-    return loading->error;
+    return state_read(&loading->state, data, size, load_element, loading);
 }
 
 static int machines_load_end(void *context, void *load, bool accept)
 {
     struct machines *machines = context;
     struct machines_load *loading = load;
-    bool complete = loading->error == 0 && loading->phase == LOAD_DONE;
+    bool complete = state_is_whole(&loading->state);
     int error = accept && !complete ? DECREE_CORRUPT : 0;
 
     for (unsigned byte = 0; byte < 256; byte++) {

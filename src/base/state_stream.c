@@ -67,8 +67,8 @@ bool state_write(struct state_writer *state, struct writer *output)
 
 /* ---- reading ---- */
 
-int state_read(struct state_reader *state, const uint8_t *data, size_t size, state_take *take,
-               void *context)
+static int read_elements(struct state_reader *state, const uint8_t *data, size_t size,
+                         state_take *take, void *context)
 {
     struct reader input;
     int error = 0;
@@ -83,13 +83,21 @@ int state_read(struct state_reader *state, const uint8_t *data, size_t size, sta
         struct reader element = input;
 
         state->wanted = 0;
-        error = take(context, &element);
+        error = state->has_ended ? DECREE_CORRUPT : take(context, &element);
         if (error == 0)
             input = element;
     }
     state->bytes.size = reader_left(&input);
     memmove(state->bytes.data, input.at, state->bytes.size);
     return error == STATE_MORE ? 0 : error;
+}
+
+int state_read(struct state_reader *state, const uint8_t *data, size_t size, state_take *take,
+               void *context)
+{
+    if (state->error == 0)
+        state->error = read_elements(state, data, size, take, context);
+    return state->error;
 }
 
 int state_incomplete(size_t available)
@@ -107,7 +115,8 @@ int state_take_sum(struct state_reader *state, struct reader *input)
 {
     if (reader_left(input) < STATE_SUM_BYTES)
         return STATE_MORE;
-    return read_u64(input) == state->sum ? 0 : DECREE_CORRUPT;
+    state->has_ended = read_u64(input) == state->sum;
+    return state->has_ended ? 0 : DECREE_CORRUPT;
 }
 
 void state_reader_release(struct state_reader *state)

@@ -48,6 +48,8 @@ struct state_reader {         /* initialise it with zeros */
     struct byte_buffer bytes; /* input that no element has consumed yet */
     size_t wanted;            /* bytes that the next element needs, if known */
     uint64_t sum;
+    bool has_ended; /* The sum was read, and is right. */
+    int error;      /* After an error, no more bytes are taken. */
 };
 
 #define STATE_MORE 1 /* A state_take function returns this if its element is not complete yet. */
@@ -56,10 +58,16 @@ struct state_reader {         /* initialise it with zeros */
  * error such as CORRUPT. */
 typedef int state_take(void *context, struct reader *input);
 
-/* Adds a portion of input, and calls `take` for each element that is complete. Errors: NOMEM, and
- * those of `take`. */
+/* Adds a portion of input, and calls `take` for each element that is complete. Errors: NOMEM;
+ * CORRUPT: bytes follow the sum; and those of `take`. Later calls repeat the first error. */
 int state_read(struct state_reader *state, const uint8_t *data, size_t size, state_take *take,
                void *context);
+
+/* Returns true if the input so far is one whole state, with the right sum. */
+static inline bool state_is_whole(const struct state_reader *state)
+{
+    return state->has_ended && state->error == 0;
+}
 
 /* A state_take function calls this if it could not read a number of a head. `available` is the
  * number of input bytes from the beginning of the element. Returns STATE_MORE if that is so few

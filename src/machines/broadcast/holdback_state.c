@@ -135,7 +135,7 @@ void holdback_save_free(struct holdback_save *save)
 
 /* ---- loading ---- */
 
-enum load_phase { LOAD_HEAD = 1, LOAD_ORIGIN, LOAD_HELD, LOAD_SUM, LOAD_DONE };
+enum load_phase { LOAD_HEAD = 1, LOAD_ORIGIN, LOAD_HELD, LOAD_SUM };
 
 struct holdback_load {
     struct state_reader state;
@@ -143,7 +143,6 @@ struct holdback_load {
     enum load_phase phase;
     decree_node_id origin;
     uint64_t distance; /* the last message's sequence minus its origin's `next` */
-    int error;         /* after an error, no more bytes are accepted */
 };
 
 struct holdback_load *holdback_load_new(void)
@@ -233,7 +232,6 @@ static int load_held(struct holdback_load *load, struct reader *input)
 static int load_element(void *context, struct reader *input)
 {
     struct holdback_load *load = context;
-    int error;
 
     switch (load->phase) {
     case LOAD_HEAD:
@@ -243,27 +241,20 @@ static int load_element(void *context, struct reader *input)
     case LOAD_HELD:
         return load_held(load, input);
     case LOAD_SUM:
-        error = state_take_sum(&load->state, input);
-        if (error == 0)
-            load->phase = LOAD_DONE;
-        return error;
-    case LOAD_DONE:
         break;
     }
-    return DECREE_CORRUPT; /* bytes after the end */
+    return state_take_sum(&load->state, input);
 }
 
 int holdback_load_next(struct holdback_load *load, const uint8_t *data, size_t size)
 {
-    if (load->error == 0)
-        load->error = state_read(&load->state, data, size, load_element, load);
-    return load->error;
+    return state_read(&load->state, data, size, load_element, load);
 }
 
 int holdback_load_apply(struct holdback_load *load, struct holdback *holdback)
 {
     assert(holdback->current == 0);
-    if (load->error != 0 || load->phase != LOAD_DONE)
+    if (!state_is_whole(&load->state))
         return DECREE_CORRUPT;
     holdback_release(holdback);
     *holdback = load->holdback;

@@ -143,14 +143,13 @@ void log_save_free(struct log_save *save)
 
 /* ---- loading ---- */
 
-enum load_phase { LOAD_HEAD = 1, LOAD_DROPPED, LOAD_ITEMS, LOAD_SUM, LOAD_DONE };
+enum load_phase { LOAD_HEAD = 1, LOAD_DROPPED, LOAD_ITEMS, LOAD_SUM };
 
 struct log_load {
     struct state_reader state;
     struct ordered_log *log;
     enum load_phase phase;
     uint64_t first, last, next;
-    int error; /* after an error, no more bytes are accepted */
 };
 
 struct log_load *log_load_new(void)
@@ -257,7 +256,7 @@ static int load_item(struct log_load *load, struct reader *input)
 static int load_element(void *context, struct reader *input)
 {
     struct log_load *load = context;
-    int error = DECREE_CORRUPT; /* the result for bytes after the end */
+    int error = DECREE_CORRUPT;
 
     switch (load->phase) {
     case LOAD_HEAD:
@@ -270,12 +269,7 @@ static int load_element(void *context, struct reader *input)
         error = load_item(load, input);
         break;
     case LOAD_SUM:
-        error = state_take_sum(&load->state, input);
-        if (error == 0)
-            load->phase = LOAD_DONE;
-        return error;
-    case LOAD_DONE:
-        break;
+        return state_take_sum(&load->state, input);
     }
     if (error == 0)
         advance(load);
@@ -284,16 +278,14 @@ static int load_element(void *context, struct reader *input)
 
 int log_load_next(struct log_load *load, const uint8_t *data, size_t size)
 {
-    if (load->error == 0)
-        load->error = state_read(&load->state, data, size, load_element, load);
-    return load->error;
+    return state_read(&load->state, data, size, load_element, load);
 }
 
 struct ordered_log *log_load_take(struct log_load *load)
 {
     struct ordered_log *log = load->log;
 
-    if (load->error != 0 || load->phase != LOAD_DONE)
+    if (!state_is_whole(&load->state))
         return NULL;
     load->log = NULL;
     return log;

@@ -190,13 +190,12 @@ int register_backup_read(struct register_backup *backup, uint8_t *data, size_t s
 
 /* ---- reading ---- */
 
-enum seeding_phase { SEEDING_HEAD = 1, SEEDING_KEYS, SEEDING_SUM, SEEDING_DONE };
+enum seeding_phase { SEEDING_HEAD = 1, SEEDING_KEYS, SEEDING_SUM };
 
 struct register_seeding {
     struct decree_registers *core;
     struct state_reader state;
     enum seeding_phase phase;
-    int error;
     struct register_totals totals;
     uint8_t key[DECREE_REGISTER_KEY_BYTES_MAX];
     uint32_t key_size; /* 0: before the first key */
@@ -333,8 +332,6 @@ static int seeding_take_head(struct register_seeding *seeding, struct reader *in
 static int seeding_take(void *context, struct reader *input)
 {
     struct register_seeding *seeding = context;
-    /* This error remains if bytes follow the end of the backup. */
-    int error = DECREE_CORRUPT;
 
     switch (seeding->phase) {
     case SEEDING_HEAD:
@@ -342,25 +339,19 @@ static int seeding_take(void *context, struct reader *input)
     case SEEDING_KEYS:
         return seeding_take_entry(seeding, input);
     case SEEDING_SUM:
-        error = state_take_sum(&seeding->state, input);
-        seeding->phase = error == 0 ? SEEDING_DONE : SEEDING_SUM;
-        break;
-    case SEEDING_DONE:
         break;
     }
-    return error;
+    return state_take_sum(&seeding->state, input);
 }
 
 int register_seeding_add(struct register_seeding *seeding, const uint8_t *data, size_t size)
 {
-    if (seeding->error == 0)
-        seeding->error = state_read(&seeding->state, data, size, seeding_take, seeding);
-    return seeding->error;
+    return state_read(&seeding->state, data, size, seeding_take, seeding);
 }
 
 bool register_seeding_end(const struct register_seeding *seeding,
                           struct register_totals *ret_totals)
 {
     *ret_totals = seeding->totals;
-    return seeding->error == 0 && seeding->phase == SEEDING_DONE;
+    return state_is_whole(&seeding->state);
 }

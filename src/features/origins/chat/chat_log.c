@@ -171,8 +171,7 @@ struct chat_load {
     struct state_reader state;
     struct chat_log *log;
     uint64_t left; /* the number of texts still to read */
-    bool began, done;
-    int error; /* After an error, no more bytes are taken. */
+    bool began;
 };
 
 static void *load_begin(void *context)
@@ -235,17 +234,12 @@ static int load_text(struct chat_load *load, struct reader *input)
 static int load_element(void *context, struct reader *input)
 {
     struct chat_load *load = context;
-    int error;
 
-    if (load->done)
-        return DECREE_CORRUPT; /* The state has bytes after its last text. */
     if (!load->began)
         return load_head(load, input);
     if (load->left > 0)
         return load_text(load, input);
-    error = state_take_sum(&load->state, input);
-    load->done = error == 0;
-    return error;
+    return state_take_sum(&load->state, input);
 }
 
 static int load_next(void *context, void *load, const uint8_t *data, size_t size)
@@ -253,16 +247,14 @@ static int load_next(void *context, void *load, const uint8_t *data, size_t size
     struct chat_load *loading = load;
 
     assert(context != NULL);
-    if (loading->error == 0)
-        loading->error = state_read(&loading->state, data, size, load_element, loading);
-    return loading->error;
+    return state_read(&loading->state, data, size, load_element, loading);
 }
 
 static int load_end(void *context, void *load, bool accept)
 {
     struct chat_log *log = context, old = *log;
     struct chat_load *loading = load;
-    bool complete = loading->error == 0 && loading->done;
+    bool complete = state_is_whole(&loading->state);
 
     if (accept && complete) {
         *log = *loading->log;
