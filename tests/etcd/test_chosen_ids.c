@@ -28,7 +28,7 @@ static int64_t lease_id(uint64_t number)
 
 static void test_leases(void **state)
 {
-    struct lease_table table = {.seed = 5};
+    struct id_table table = {.seed = 5};
 
     (void)state;
     for (uint64_t i = 1; i <= IDS; i++)
@@ -36,7 +36,7 @@ static void test_leases(void **state)
     for (size_t i = 0; i < table.bucket_count; i++) {
         size_t chain = 0;
 
-        for (struct lease_entry *entry = table.buckets[i]; entry != NULL; entry = entry->next)
+        for (struct id_link *entry = table.buckets[i]; entry != NULL; entry = entry->next)
             chain++;
         assert_in_range(chain, 0, CHAIN_MAX);
     }
@@ -64,8 +64,7 @@ static void test_watches(void **state)
     for (size_t i = 0; i < stream.ids.bucket_count; i++) {
         size_t chain = 0;
 
-        for (struct watcher *watcher = stream.ids.buckets[i]; watcher != NULL;
-             watcher = watcher->next_of_bucket)
+        for (struct id_link *entry = stream.ids.buckets[i]; entry != NULL; entry = entry->next)
             chain++;
         assert_in_range(chain, 0, CHAIN_MAX);
     }

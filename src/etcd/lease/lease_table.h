@@ -11,13 +11,13 @@
 #include <stdint.h>
 
 #include "deadline_wheel.h"
+#include "id_table.h"
 
 struct lease_entry {
-    struct lease_entry *next; /* in the same bucket */
+    struct id_link by_id; /* must be the first field */
     /* The time at which the lease is checked next. It is linked into the timer wheel or, once the
      * lease has ended, into the list of ended leases. */
     struct deadline deadline;
-    int64_t id;
     uint64_t ends_ms;
     /* The value of lessor.event_count after the last command about this lease. */
     uint64_t last_event;
@@ -28,22 +28,25 @@ struct lease_entry {
     bool is_revoked; /* The command that revokes the ended lease was proposed. */
 };
 
-struct lease_table { /* empty if all but the seed is zero */
-    uint64_t seed;   /* the seed of the hash (random_seed.h); set it before the first entry */
-    struct lease_entry **buckets;
-    size_t bucket_count, count; /* bucket_count is a power of two, or 0 */
-};
+/* Returns the entry that has this link, or NULL for NULL. */
+static inline struct lease_entry *lease_entry_of(struct id_link *link)
+{
+    return (struct lease_entry *)link;
+}
 
 /* Returns the entry of a lease, or NULL if it has none. */
-struct lease_entry *lease_table_find(const struct lease_table *table, int64_t id);
+static inline struct lease_entry *lease_table_find(const struct id_table *table, int64_t id)
+{
+    return lease_entry_of(id_table_find(table, id));
+}
 
 /* Adds an entry for an id that has none. Returns NULL when out of memory. */
-struct lease_entry *lease_table_add(struct lease_table *table, int64_t id);
+struct lease_entry *lease_table_add(struct id_table *table, int64_t id);
 
 /* Removes and frees an entry. Its deadline must not be armed. */
-void lease_table_remove(struct lease_table *table, struct lease_entry *entry);
+void lease_table_remove(struct id_table *table, struct lease_entry *entry);
 
 /* Frees all entries, also those with armed deadlines. */
-void lease_table_release(struct lease_table *table);
+void lease_table_release(struct id_table *table);
 
 #endif

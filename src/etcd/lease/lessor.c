@@ -112,7 +112,7 @@ static void arm_lease(struct lessor *lessor, struct lease_entry *entry)
 {
     struct kv_lease lease;
 
-    if (kv_lease(lessor_kv(lessor), entry->id, &lease)) {
+    if (kv_lease(lessor_kv(lessor), entry->by_id.id, &lease)) {
         lessor_set_deadline(lessor, entry, &lease, LESSOR_PROOF_MS_MAX,
                             lessor_first_check_ms(lessor) +
                                 lessor_checkpoint_delay_ms(lessor->next_bucket));
@@ -128,9 +128,10 @@ static void arm_some_leases(struct lessor *lessor)
 
     for (; lessor->next_bucket < lessor->table.bucket_count && lessor->next_bucket < end;
          lessor->next_bucket++)
-        for (struct lease_entry *entry = lessor->table.buckets[lessor->next_bucket], *next;
+        for (struct lease_entry *entry = lease_entry_of(lessor->table.buckets[lessor->next_bucket]),
+                                *next;
              entry != NULL; entry = next) {
-            next = entry->next;
+            next = lease_entry_of(entry->by_id.next);
             arm_lease(lessor, entry);
         }
     if (lessor->next_bucket < lessor->table.bucket_count)
@@ -197,7 +198,7 @@ static void checkpoint_lease(struct lessor *lessor, struct lease_entry *entry)
 {
     uint64_t check_ms;
 
-    if (lessor_want_checkpoint(lessor, entry->id))
+    if (lessor_want_checkpoint(lessor, entry->by_id.id))
         check_ms = lessor_next_check_ms(lessor, entry->ends_ms, lessor_first_check_ms(lessor));
     else
         check_ms = lessor->now_ms + LESSOR_TICK_MS +
@@ -251,7 +252,7 @@ static void expire_ended(struct lessor *lessor)
                                                deadline.link);
         const struct command command = {
             .op = COMMAND_LEASE_EXPIRE,
-            .u.lease_expire = {entry->id, kv_lease_stamp(lessor_kv(lessor))}};
+            .u.lease_expire = {entry->by_id.id, kv_lease_stamp(lessor_kv(lessor))}};
 
         if (kv_offer(lessor->backend, &command, on_expired, lessor) != 0) {
             tasks_poll(lessor->tasks, &lessor->room);

@@ -144,9 +144,10 @@ static bool propose_checkpoint(struct lessor *lessor, const struct command_lease
 static bool read_remaining(const struct lessor *lessor, const struct lease_entry *entry,
                            struct kv_lease *ret_lease, struct command_lease_grant *ret_left)
 {
-    if (entry == NULL || entry->is_revoked || !kv_lease(lessor_kv(lessor), entry->id, ret_lease))
+    if (entry == NULL || entry->is_revoked ||
+        !kv_lease(lessor_kv(lessor), entry->by_id.id, ret_lease))
         return false;
-    *ret_left = (struct command_lease_grant){entry->id,
+    *ret_left = (struct command_lease_grant){entry->by_id.id,
                                              (uint64_t)lessor_seconds_left(lessor, ret_lease) + 1};
     return true;
 }
@@ -203,9 +204,10 @@ static void add_some_of_all(struct lessor *lessor)
 
     for (; lessor->next_bucket < lessor->table.bucket_count && lessor->next_bucket < end;
          lessor->next_bucket++)
-        for (const struct lease_entry *entry = lessor->table.buckets[lessor->next_bucket];
-             entry != NULL; entry = entry->next)
-            if (needs_checkpoint(lessor, entry) && !lessor_want_checkpoint(lessor, entry->id))
+        for (const struct lease_entry *entry =
+                 lease_entry_of(lessor->table.buckets[lessor->next_bucket]);
+             entry != NULL; entry = lease_entry_of(entry->by_id.next))
+            if (needs_checkpoint(lessor, entry) && !lessor_want_checkpoint(lessor, entry->by_id.id))
                 return;
     lessor->checkpointing_all = lessor->next_bucket < lessor->table.bucket_count;
     if (lessor->checkpointing_all)

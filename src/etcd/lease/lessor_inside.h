@@ -65,7 +65,7 @@ struct lessor {
     uint64_t store_changes; /* the backend's store_changes that the lessor has seen */
 
     /* ---- leases ---- */
-    struct lease_table table;
+    struct id_table table;
     struct deadline_wheel wheel; /* The timers of the leases. Only a leader advances them. */
     struct list_link ended;      /* entries whose time is up, the oldest first */
     /* The commands that revoke expired leases, and are proposed but not applied yet. */

@@ -272,7 +272,7 @@ static int send_watcher_events(struct watch_hub *hub, struct watcher *watcher)
         int error;
 
         byte_buffer_reset(&hub->out, KEPT_BYTES);
-        watch_events_begin(&hub->out, &hub->head, watcher->id);
+        watch_events_begin(&hub->out, &hub->head, watcher->by_id.id);
         hit = append_events(hub, watcher, hit, &spool);
         if (hit != 0)
             watch_response_fragment(&hub->out);
@@ -417,7 +417,7 @@ void watch_hub_turn(struct watch_hub *hub)
 static void cancel_compacted(struct watcher *watcher, int64_t compacted)
 {
     struct watch_response response = {
-        .id = watcher->id, .cancelled = true, .compact_revision = compacted};
+        .id = watcher->by_id.id, .cancelled = true, .compact_revision = compacted};
     int error;
 
     response.header = hub_header(watcher->stream->hub, 0);
@@ -491,7 +491,7 @@ static void continue_history(struct task *task)
 static bool send_progress(struct watch_hub *hub, struct watcher *watcher)
 {
     struct watch_response response = {.header = hub_header(hub, hub_revision(hub)),
-                                      .id = watcher->id};
+                                      .id = watcher->by_id.id};
     int error = 0;
 
     if (!watcher->had_events && hub_is_current(hub, watcher))

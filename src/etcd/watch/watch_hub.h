@@ -55,7 +55,7 @@ struct watch_stream { /* the owner provides this memory */
     struct list_link hub_link;
     struct list_link watchers; /* all its watchers, linked by stream_link */
     struct list_link blocked;  /* its blocked watchers, linked by place_link */
-    struct watcher_ids ids;
+    struct id_table ids;
     int64_t next_id;
     bool request_waits; /* The last request has returned FULL. */
 };

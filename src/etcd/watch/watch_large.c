@@ -126,7 +126,7 @@ static void begin_response(struct watch_hub *hub, const struct watcher *watcher)
     spool_release(&hub->large.spool);
     byte_buffer_reset(&hub->large.out, 0);
     byte_buffer_append(&hub->large.out, room, sizeof(room));
-    watch_events_begin(&hub->large.out, &head, watcher->id);
+    watch_events_begin(&hub->large.out, &head, watcher->by_id.id);
     hub->large.out.failed = hub->large.out.failed || head.failed;
     hub->large.event_count = 0;
     byte_buffer_release(&head);

@@ -2,9 +2,6 @@
 /* watcher.c -- see watcher.h. */
 #include "watcher.h"
 
-#include "byte_order.h"
-#include "checksum.h"
-
 #define FIRST_BUCKETS 8u
 
 struct watcher *watcher_new(struct watch_stream *stream, const struct watch_request *request,
@@ -19,7 +16,7 @@ struct watcher *watcher_new(struct watch_stream *stream, const struct watch_requ
         return NULL;
     *watcher = (struct watcher){
         .stream = stream,
-        .id = id,
+        .by_id.id = id,
         .next = next,
         .key_size = (uint32_t)request->key.size,
         .range_end_size = (uint32_t)request->range_end.size,
@@ -38,78 +35,21 @@ struct watcher *watcher_new(struct watch_stream *stream, const struct watch_requ
     return watcher;
 }
 
-static struct watcher **bucket_of(const struct watcher_ids *ids, int64_t id)
+struct watcher *watcher_ids_find(const struct id_table *ids, int64_t id)
 {
-    assert(ids->bucket_count > 0);
-    return &ids->buckets[checksum(&(uint64_t){little_endian((uint64_t)id)}, sizeof(uint64_t),
-                                  ids->seed) &
-                         (ids->bucket_count - 1)];
+    struct id_link *link = id_table_find(ids, id);
+
+    return link != NULL ? list_owner(link, struct watcher, by_id) : NULL;
 }
 
-struct watcher *watcher_ids_find(const struct watcher_ids *ids, int64_t id)
+bool watcher_ids_add(struct id_table *ids, struct watcher *watcher)
 {
-    struct watcher *watcher;
-
-    if (ids->bucket_count == 0)
-        return NULL;
-    watcher = *bucket_of(ids, id);
-    while (watcher != NULL && watcher->id != id)
-        watcher = watcher->next_of_bucket;
-    return watcher;
+    return id_table_add(ids, &watcher->by_id, FIRST_BUCKETS);
 }
 
-static void put_into_bucket(struct watcher_ids *ids, struct watcher *watcher)
+void watcher_ids_remove(struct id_table *ids, const struct watcher *watcher)
 {
-    struct watcher **bucket = bucket_of(ids, watcher->id);
-
-    watcher->next_of_bucket = *bucket;
-    *bucket = watcher;
-}
-
-static bool grow(struct watcher_ids *ids)
-{
-    size_t old_count = ids->bucket_count;
-    struct watcher **old = ids->buckets;
-    size_t count = old_count == 0 ? FIRST_BUCKETS : 2 * old_count;
-    struct watcher **buckets = calloc(count, sizeof(struct watcher *));
-
-    if (buckets == NULL)
-        return false;
-    ids->buckets = buckets;
-    ids->bucket_count = count;
-    for (size_t i = 0; i < old_count; i++) {
-        while (old[i] != NULL) {
-            struct watcher *watcher = old[i];
-
-            old[i] = watcher->next_of_bucket;
-            put_into_bucket(ids, watcher);
-        }
-    }
-    free(old);
-    return true;
-}
-
-bool watcher_ids_add(struct watcher_ids *ids, struct watcher *watcher)
-{
-    assert(watcher_ids_find(ids, watcher->id) == NULL);
-    if (ids->count == ids->bucket_count && !grow(ids))
-        return false;
-    put_into_bucket(ids, watcher);
-    ids->count++;
-    return true;
-}
-
-void watcher_ids_remove(struct watcher_ids *ids, const struct watcher *watcher)
-{
-    struct watcher **at = bucket_of(ids, watcher->id);
-
-    while (*at != watcher) {
-        assert(*at != NULL);
-        at = &(*at)->next_of_bucket;
-    }
-    *at = watcher->next_of_bucket;
-    if (--ids->count > 0)
-        return;
-    free(ids->buckets);
-    *ids = (struct watcher_ids){.seed = ids->seed};
+    id_table_remove(ids, &watcher->by_id);
+    if (ids->count == 0)
+        id_table_release(ids);
 }

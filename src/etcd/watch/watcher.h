@@ -3,6 +3,7 @@
 #ifndef DECREE_ETCD_WATCHER_H
 #define DECREE_ETCD_WATCHER_H
 
+#include "id_table.h"
 #include "linked_list.h"
 #include "watch.h"
 #include "watch_messages.h"
@@ -22,9 +23,8 @@ struct watcher {
     struct watch_stream *stream;
     struct list_link stream_link; /* all watchers of the stream */
     struct list_link place_link;  /* all in the same place; if blocked: in stream->blocked */
-    struct watcher *next_of_bucket;
+    struct id_link by_id;         /* in stream->ids */
     struct watcher *touched_next;
-    int64_t id;
     /* The watcher gets no change before the revision <next, next_sub>. */
     int64_t next, next_sub;
     uint32_t first_hit, last_hit; /* its events in the batch under way */
@@ -62,15 +62,9 @@ static inline bool watcher_wants(const struct watcher *watcher, const struct kv_
     return change->deleted ? !watcher->no_delete : !watcher->no_put;
 }
 
-/* The watchers of a stream by their ids. Empty if all but the seed is zero. */
-struct watcher_ids {
-    uint64_t seed; /* of the hash: set before the first one */
-    struct watcher **buckets;
-    size_t bucket_count, count;
-};
-
-struct watcher *watcher_ids_find(const struct watcher_ids *ids, int64_t id);
-bool watcher_ids_add(struct watcher_ids *ids, struct watcher *watcher); /* false: no memory */
-void watcher_ids_remove(struct watcher_ids *ids, const struct watcher *watcher);
+/* The watchers of a stream by their ids. An empty table holds no memory. */
+struct watcher *watcher_ids_find(const struct id_table *ids, int64_t id);
+bool watcher_ids_add(struct id_table *ids, struct watcher *watcher); /* false: no memory */
+void watcher_ids_remove(struct id_table *ids, const struct watcher *watcher);
 
 #endif
