@@ -5,7 +5,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#define MS_NS UINT64_C(1000000)
+#include "time_units.h"
+
 /* A timeout of more than a year counts as no timeout. */
 #define TIMEOUT_MS_MAX (UINT64_C(1000) * 86400 * 365)
 

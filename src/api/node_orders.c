@@ -7,9 +7,9 @@
 
 #include "engine_machine.h"
 #include "sentence.h"
+#include "time_units.h"
 
 #define ORDERS_MAX 32u
-#define MS_NS UINT64_C(1000000)
 #define ORDER_WAITS 1
 
 struct node_order {

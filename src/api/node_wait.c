@@ -19,8 +19,8 @@
 
 #include "node_inside.h"
 #include "node_members.h"
+#include "time_units.h"
 
-#define MS_NS UINT64_C(1000000)
 /* A single uv_cond_timedwait() lasts at most this long. libuv adds the present time to the
  * timeout, and the sum must not overflow. */
 #define WAIT_NS_MAX (3600000 * MS_NS)

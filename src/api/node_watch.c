@@ -9,8 +9,8 @@
 #include "host_carrier.h"
 #include "host_metrics.h"
 #include "sized.h"
+#include "time_units.h"
 
-#define MS_NS UINT64_C(1000000)
 /* A node warns after two election timeouts without a leader, but no sooner than this. */
 #define PATIENCE_MS_MIN 2000u
 /* A node without a leader repeats its warning at this interval. */

@@ -10,9 +10,8 @@
 
 #include "array.h"
 #include "member_event.h"
+#include "time_units.h"
 #include "value.h"
-
-#define MS_NS UINT64_C(1000000)
 
 static uint64_t driver_now_ns(struct journal_driver *driver)
 {

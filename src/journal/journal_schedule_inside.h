@@ -4,9 +4,9 @@
 #define DECREE_STORE_JOURNAL_SCHEDULE_INSIDE_H
 
 #include "journal_schedule.h"
+#include "time_units.h"
 
 #define NEVER SCHEDULE_NEVER
-#define MS_NS UINT64_C(1000000)
 
 /* A worker that makes segments or checkpoints pauses for at most this long after a step. */
 #define REST_MAX_NS (20 * MS_NS)

@@ -8,11 +8,11 @@
 
 #include "journal_driver.h"
 #include "thread_util.h"
+#include "time_units.h"
 
 /* This many bytes of segments are kept for reuse. A sustained load writes less than that between
  * two checkpoints. */
 #define SPARE_BYTES (4 * CHECKPOINT_DUE_BYTES)
-#define SECOND_NS UINT64_C(1000000000)
 /* With has_no_threads, one call of journal_thread_work() does at most this many jobs of the
  * writer. It does only one job of each other worker, because those take longer. */
 #define WRITER_JOBS_MAX 8u

@@ -10,8 +10,7 @@
 #include "memory_budget.h"
 #include "slab_folder.h"
 #include "spare_file.h"
-
-#define MS_NS UINT64_C(1000000)
+#include "time_units.h"
 
 /* The disks are measured again when the member has received another LOOK_BYTES. If it has
  * received less, but not nothing, they are measured after LOOK_MS. */

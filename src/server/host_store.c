@@ -21,6 +21,7 @@
 #include "shown.h"
 #include "snapshot_file.h"
 #include "start.h"
+#include "time_units.h"
 
 #define MIB (UINT64_C(1) << 20)
 /* Up to this many bytes of slabs stay in memory before they are written to files. A restart
@@ -32,7 +33,6 @@
 #define SMALL_BYTES (4 * MIB)
 #define SLACK_BYTES (32 * MIB)
 #define KIND_BYTES 32u /* room for the name of a file system */
-#define MS_NS UINT64_C(1000000)
 
 /* ---- memory and files ---- */
 

@@ -8,8 +8,7 @@
 #include "kv_digest.h"
 #include "kv_propose.h"
 #include "rights.h"
-
-#define MS_NS UINT64_C(1000000)
+#include "time_units.h"
 
 static uint64_t checks_digest(void *context)
 {

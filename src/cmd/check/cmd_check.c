@@ -20,6 +20,7 @@
 #include "each_endpoint.h"
 #include "http_get.h"
 #include "range_arguments.h"
+#include "time_units.h"
 
 /* ---- the load ---- */
 
@@ -37,8 +38,6 @@ struct check_load {
     uint64_t duration_ms, writes;
 };
 
-#define MS_NS UINT64_C(1000000)
-#define SECOND_NS UINT64_C(1000000000)
 #define FAILURES_IN_A_ROW_MAX 3u
 /* A write's number is multiplied by this to make its key. The factor is odd, so different numbers
  * give different keys. */

@@ -21,6 +21,7 @@
 #include "rights.h"
 #include "roster.h"
 #include "rpc.pb-c.h"
+#include "time_units.h"
 
 /* ---- peer URLs ----
  *
@@ -192,7 +193,6 @@ static void cluster_listing_init(struct cluster_listing *listing, struct backend
 #define LEADER_STEPS_MAX 30u
 /* A change times out this long before its call, so that the reason still reaches the client. */
 #define ANSWER_MARGIN_MS 100u
-#define MS_NS UINT64_C(1000000)
 
 /* Answers with the list of members. The responses to remove, update and promote have the same
  * fields, so they use this too. */

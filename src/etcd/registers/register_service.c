@@ -17,8 +17,7 @@
 #include "register_load.h"
 #include "rights.h"
 #include "services.h"
-
-#define MS_NS UINT64_C(1000000)
+#include "time_units.h"
 
 /* Bounds the memory for clients that do not read: if too many responses before this one are unread,
  * this one is dropped, and read again when its turn comes. The request's bytes stay until the call

@@ -5,8 +5,7 @@
 #include <assert.h>
 
 #include "sentence.h"
-
-#define MS_NS UINT64_C(1000000)
+#include "time_units.h"
 
 int host_common_init(struct host_common *common, uv_loop_t *loop, void (*free_owner)(void *owner),
                      void *owner, char *sentence)

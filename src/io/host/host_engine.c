@@ -6,9 +6,9 @@
 #include "host_inside.h"
 #include "random_seed.h"
 #include "spinner.h"
+#include "time_units.h"
 #include "user_transport.h"
 
-#define MS_NS UINT64_C(1000000)
 /* A node without a disk keeps this much of the log, because its peers can catch up only from
  * its memory. */
 #define VOLATILE_LOG_BYTES_MAX (64u << 20)

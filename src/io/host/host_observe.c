@@ -9,8 +9,7 @@
 #include "give_way.h"
 #include "host_inside.h"
 #include "member_event.h"
-
-#define MS_NS UINT64_C(1000000)
+#include "time_units.h"
 
 static void log_leader(struct host *host, const struct decree_trace *trace)
 {

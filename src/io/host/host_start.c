@@ -14,9 +14,9 @@
 #include "member_event.h"
 #include "roster_fetch.h"
 #include "spill_heap.h"
+#include "time_units.h"
 #include "versions.h"
 
-#define MS_NS UINT64_C(1000000)
 #define REPORT_EVERY_NS UINT64_C(1000000000)
 /* While the journal is read, the clock is checked once for this many records. */
 #define RECORDS_PER_CHECK 16384u

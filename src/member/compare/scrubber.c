@@ -2,7 +2,8 @@
 /* scrubber.c -- sets the pace of the machine's scrub; see scrubber.h. */
 #include "scrubber.h"
 
-#define MS_NS UINT64_C(1000000)
+#include "time_units.h"
+
 /* A quiet node scrubs this many bytes in a millisecond. Each command allows WORK_PER_COMMAND more
  * bytes. */
 #define WORK_PER_MS 8192u

@@ -8,8 +8,8 @@
 
 #include "arithmetic.h"
 #include "thread_util.h"
+#include "time_units.h"
 
-#define MS_NS UINT64_C(1000000)
 /* During a long series of turns, the lead thread flushes the network and the journal at this
  * interval. */
 #define FLUSH_NS (MS_NS / 2)

@@ -14,9 +14,8 @@
 #include "os.h"
 #include "random_seed.h"
 #include "shared_replay.h"
+#include "time_units.h"
 
-#define MS_NS UINT64_C(1000000)
-#define SECOND_NS (1000 * MS_NS)
 #define KIB (UINT64_C(1) << 10)
 #define MIB (UINT64_C(1) << 20)
 /* Distant timers are rounded to multiples of grid_ns (crew.h). grid_ns is the heartbeat interval

@@ -15,9 +15,9 @@
 #include "host_common.h"
 #include "random_seed.h"
 #include "synod_journal.h"
+#include "time_units.h"
 #include "value_source.h"
 
-#define MS_NS UINT64_C(1000000)
 /* A node asks the others for the decision at growing intervals, up to this one. */
 #define ASK_AGAIN_MAX_NS (2000 * MS_NS)
 

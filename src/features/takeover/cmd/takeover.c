@@ -15,8 +15,8 @@
 #include "notify.h"
 #include "start_report.h"
 #include "takeover_inside.h"
+#include "time_units.h"
 
-#define SECOND_NS UINT64_C(1000000000)
 /* After this time without word from any other member, takeover_decide() is called with
  * is_alone_for_long set. */
 #define ALONE_NS (10 * SECOND_NS)
