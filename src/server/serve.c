@@ -158,7 +158,7 @@ static int init_loop(struct member *member, char *error_text)
     if (uv_loop_init(&member->loop) != 0)
         return sentence_fail(error_text, DECREE_IO, "cannot set up an event loop");
     spinner_start(&member->spinner, &member->loop);
-    spinner_set_limit(&member->spinner, member->options->settings.spin_us * UINT64_C(1000));
+    spinner_set_limit(&member->spinner, serve_spin_ns(member->options));
     for (size_t i = 0; i < 2; i++) {
         uv_signal_init(&member->loop, &member->signals[i]);
         member->signals[i].data = member;
@@ -294,7 +294,7 @@ static int member_open_node(struct member *member, char *error_text)
         .journal_bytes = (uint64_t)options->settings.journal_bytes,
         .segment_bytes_max = host_store_segment_bytes_max(&member->store),
         .announces_promptly = true, /* so other members' watches get events soon */
-        .peers_poll = options->settings.spin_us > 0,
+        .peers_poll = serve_spin_ns(options) > 0,
         .cached_writes = options->settings.cached_writes,
         .journal_failed = on_journal_failed,
         .journal_failed_context = member->features,

@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: MIT */
-/* serve_limit.c -- lets a running member follow its limit of memory, which systemd and Kubernetes
- * can change at any time.
+/* serve_limit.c -- lets a running member follow its limit of memory and its CPU quota, which
+ * systemd and Kubernetes can change at any time.
  *
- * The kernel sends no notice of such a change, so the member reads the limit again and again. The
+ * The kernel sends no notice of such a change, so the member reads them again and again. The
  * buffers keep the sizes that they got at the start. If they do not fit a lower limit, the member
  * closes all its parts and opens them again, as it does for a repair.
  */
 #include <inttypes.h>
 #include <string.h>
 
+#include "cpu_quota.h"
 #include "serve_parts.h"
 
 #define LOOK_INTERVAL_MS 2000u
@@ -25,15 +26,30 @@ static bool is_time_to_look(struct member *member)
     return true;
 }
 
-void serve_follow_limit(struct member *member)
+/* A member with fewer than two CPUs polls only if a flag asks for it. Polling would use up a small
+ * quota, and the kernel would then throttle the member until the quota's next period. */
+uint64_t serve_spin_ns(const struct serve_options *options)
+{
+    if (!options->is_spin_given && (uv_available_parallelism() < 2 || cpu_quota_percent("") < 200))
+        return 0;
+    return options->settings.spin_us * UINT64_C(1000);
+}
+
+static void follow_cpu_quota(struct member *member)
+{
+    uint64_t spin_ns = serve_spin_ns(member->options);
+
+    if (spin_ns == member->spinner.limit_ns)
+        return;
+    spinner_set_limit(&member->spinner, spin_ns);
+    log_info(member->options->logger, "cpu_limit_changed", "spin_us=%" PRIu64, spin_ns / 1000);
+}
+
+static void follow_memory_limit(struct member *member, struct memory_limit limit)
 {
     const struct memory_limit *first = &member->options->memory_limit;
-    struct memory_limit limit;
 
-    if (member->stopping || member->store.host == NULL || !is_time_to_look(member))
-        return;
-    limit = memory_limit_find("", first->option_bytes);
-    if (limit.is_in_doubt || limit.bytes == member->memory.limit.bytes)
+    if (limit.bytes == member->memory.limit.bytes)
         return;
     /* Ignore a change of the machine's total memory. In a virtual machine it may change all the
      * time. */
@@ -53,4 +69,17 @@ void serve_follow_limit(struct member *member)
              limit.bytes, memory_source_name(limit.source));
     member->outgrows_limit = true;
     serve_stop(member);
+}
+
+void serve_follow_limit(struct member *member)
+{
+    struct memory_limit limit;
+
+    if (member->stopping || member->store.host == NULL || !is_time_to_look(member))
+        return;
+    limit = memory_limit_find("", member->options->memory_limit.option_bytes);
+    if (limit.is_in_doubt) /* The files of the quota cannot be read now either. */
+        return;
+    follow_cpu_quota(member);
+    follow_memory_limit(member, limit);
 }

@@ -66,6 +66,7 @@ struct serve_options { /* borrowed until serve_run() returns */
     struct serve_addresses peers;      /* at most one */
     struct serve_addresses more_peers; /* further addresses for peers */
     struct memory_limit memory_limit;  /* see memory_limit_find() */
+    bool is_spin_given;                /* settings.spin_us holds whatever the CPU quota is. */
     /* The loopback address of the port that arms failpoints, or NULL for no failpoints. */
     const char *failpoints_host;
     uint16_t failpoints_port;   /* 0 picks a free port */

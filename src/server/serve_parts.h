@@ -4,7 +4,7 @@
  *
  *     serve.c          opens the parts in their order, and runs the loop
  *     serve_stop.c     closes them
- *     serve_limit.c    follows the limit of memory
+ *     serve_limit.c    follows the limit of memory and the CPU quota
  *     serve_ready.c    prints the line that says where the member serves
  */
 #ifndef DECREE_SERVER_SERVE_PARTS_H
@@ -81,8 +81,11 @@ void serve_notify_manager(const struct member *member, const char *state);
 
 /* ---- serve_limit.c ---- */
 
-/* Checks whether the memory limit has changed. Call this after each turn. It stops the member if
- * that must start again to fit a lower limit. */
+/* Returns how long the member may poll before it sleeps, with the CPUs that it has now. */
+uint64_t serve_spin_ns(const struct serve_options *options);
+
+/* Checks whether the memory limit or the CPU quota has changed. Call this after each turn. It
+ * stops the member if that must start again to fit a lower limit. */
 void serve_follow_limit(struct member *member);
 
 /* ---- serve_ready.c ---- */

@@ -1,15 +1,28 @@
 # SPDX-License-Identifier: MIT
-"""test_changing_limit.py -- the limit of memory changes while a member runs."""
+"""test_changing_limit.py -- the limit of memory or the CPU quota changes while a member runs."""
+import os
+import re
+
+import pytest
+
 from etcd_operator import metric
 from registers import Registers
 from wait import wait_until
 
 
+def mock_cgroups(node, folder):
+    """The member gets a mount namespace of its own, where a plain folder replaces the cgroups."""
+    node.prefix = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /sys/fs/cgroup && exec "$@"', folder]
+
+
+def replace(path, value):
+    path.with_name("next").write_text(f"{value}\n")
+    path.with_name("next").rename(path)
+
+
 def test_a_running_member_follows_the_limit_of_its_cgroup(make_cluster, sandbox, tmp_path):
-    """A member follows a change of memory.max. It runs in its own mount namespace, where a plain folder replaces the cgroups."""
     def set_limit(size):
-        (tmp_path / "next").write_text(f"{size}\n")
-        (tmp_path / "next").rename(tmp_path / "memory.max")
+        replace(tmp_path / "memory.max", size)
 
     def follow(size):
         set_limit(size)
@@ -18,7 +31,7 @@ def test_a_running_member_follows_the_limit_of_its_cgroup(make_cluster, sandbox,
 
     cluster = make_cluster(1)
     node = cluster.nodes[0]
-    node.prefix = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /sys/fs/cgroup && exec "$@"', tmp_path]
+    mock_cgroups(node, tmp_path)
     set_limit(400 << 20)
     cluster.started()
     first = metric(node, "decree_memory_state_limit_bytes")
@@ -43,3 +56,22 @@ def test_a_running_member_follows_the_limit_of_its_cgroup(make_cluster, sandbox,
     cluster.wait_for_leader()
     assert node.client.range(b"k").kvs[0].value == b"v"
     assert node.terminate() == 0
+
+
+@pytest.mark.skipif(len(os.sched_getaffinity(0)) < 2, reason="a member with one core does not poll under any quota")
+@pytest.mark.parametrize("flags, changes", [([], ["500", "0"]), (["--spin-us=300"], [])])
+def test_polling_follows_the_cpu_quota_unless_a_flag_sets_it(make_cluster, sandbox, tmp_path, flags, changes):
+    cluster = make_cluster(1)
+    cluster.arguments = flags
+    node = cluster.nodes[0]
+    mock_cgroups(node, tmp_path)
+    replace(tmp_path / "cpu.max", "50000 100000")
+    replace(tmp_path / "memory.max", 400 << 20)
+    cluster.started()
+    for mebibytes, quota in enumerate([200000, "max", 199000], 401):
+        replace(tmp_path / "cpu.max", f"{quota} 100000")
+        replace(tmp_path / "memory.max", mebibytes << 20)  # Its metric shows that the member has read both files.
+        wait_until(lambda: metric(node, "decree_memory_limit_bytes{.*}") == mebibytes << 20, 60, "the member looks", pause=0.1)
+    assert node.terminate() == 0
+    assert re.findall(r"cpu_limit_changed .*spin_us=(\d+)", node.text_of_log()) == changes
+    assert " restarting " not in node.text_of_log()

@@ -11,7 +11,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "cpu_quota.h"
 #include "data_folder.h"
 #include "embedded_pages.h"
 #include "etcd_urls.h"
@@ -390,14 +389,9 @@ static int read_memory_limit(struct reading *reading)
     return 0;
 }
 
-/* Turns busy polling off if there are fewer than two CPUs, unless a flag asks for it. Polling
- * would use up a small CPU quota, and the kernel would then throttle the member until the
- * quota's next period. */
 static int read_spin(struct reading *reading)
 {
-    if (!HAS_OWN(reading, spin_us) &&
-        (uv_available_parallelism() < 2 || cpu_quota_percent("") < 200))
-        reading->values->spin_us = 0;
+    reading->options->is_spin_given = HAS_OWN(reading, spin_us);
     return 0;
 }
 
