@@ -321,6 +321,12 @@ def test_the_values_of_other_charts():
     assert service["metadata"]["labels"]["a"] == "b" and service["metadata"]["annotations"] == {"c": "d"}
 
 
+def test_a_deleted_member_serves_until_it_has_left_the_service():
+    """The scene kubelet-upgrade of `make guest` has failed writes without this pause."""
+    container, = objects_of(helm_template("replicas=3"))["StatefulSet", "db"]["spec"]["template"]["spec"]["containers"]
+    assert container["lifecycle"]["preStop"]["exec"]["command"] == ["sleep", "5"]
+
+
 def test_members_may_have_no_resources():
     assert objects_of(helm_template("resources=null"))["StatefulSet", "db"]
 

@@ -46,10 +46,10 @@ spec:
         - name: decree
           {{- include "decree.container" . | nindent 10 }}
           resources: {{ toJson .Values.resources }}
-          # A member sizes its buffers and chooses its polling when it starts.
+          # A member sizes its buffers when it starts.
           resizePolicy:
             - {resourceName: memory, restartPolicy: RestartContainer}
-            - {resourceName: cpu, restartPolicy: {{ if ((.Values.resources).limits).cpu }}RestartContainer{{ else }}NotRequired{{ end }}}
+            - {resourceName: cpu, restartPolicy: NotRequired}
           command:
             - decree
             - serve
@@ -102,6 +102,10 @@ spec:
             failureThreshold: 3
             # Older controllers ignore minReadySeconds when they update parallel pods, so the probe makes that pause too.
             successThreshold: 3
+          # The Service sends new connections to a deleted pod until each node has learnt of the deletion. The member serves them.
+          lifecycle:
+            preStop:
+              exec: {command: [sleep, "5"]}
           terminationMessagePolicy: FallbackToLogsOnError
           volumeMounts:
             - {name: data, mountPath: /var/lib/decree}
