@@ -195,7 +195,7 @@ deb-check:
 	scripts/bare-debian bookworm tests/packages/check
 	scripts/bare-debian trixie tests/packages/check
 
-# Real file systems, limits and systemd, under Debian's kernel in a guest. SCENES names some of the scenes, and
+# Real file systems, limits, systemd and a kubelet, under Debian's kernel in a guest. SCENES names some of the scenes, and
 # PACKAGES a folder with packages that were built before.
 guest:
 	scripts/install-deps guest

@@ -68,10 +68,15 @@ class Host:
 
 
 class Kubernetes:
-    def __init__(self, network):
-        self.hosts = [Host(network, f"cp{number}") for number in range(3)]
+    def __init__(self, network, count=3):
+        self.hosts = [Host(network, f"cp{number}") for number in range(count)]
         self.first = self.hosts[0]
         self.pki, self.config = self.first.folder("/etc/kubernetes/pki"), self.first.root / "etc/kubernetes/super-admin.conf"
+        self.write_manifests()
+        self.tls = ssl.create_default_context(cafile=self.pki / "ca.crt")
+        self.tls.load_cert_chain(self.pki / "apiserver-kubelet-client.crt", self.pki / "apiserver-kubelet-client.key")
+
+    def write_manifests(self):
         etcd = {"imageTag": etcd_version() + "-0",
                 "extraArgs": [{"name": "initial-cluster",
                                "value": ",".join(f"{host.name}=https://{host.address}:2380" for host in self.hosts)}]}
@@ -81,8 +86,6 @@ class Kubernetes:
                 shutil.copy(self.pki / "etcd" / name, host.folder("/etc/kubernetes/pki/etcd"))
             host.kubeadm(etcd, "certs etcd-server", "certs etcd-peer", "certs etcd-healthcheck-client", "etcd local")
         self.etcd = etcd
-        self.tls = ssl.create_default_context(cafile=self.pki / "ca.crt")
-        self.tls.load_cert_chain(self.pki / "apiserver-kubelet-client.crt", self.pki / "apiserver-kubelet-client.key")
 
     def sync(self):
         for host in self.hosts:

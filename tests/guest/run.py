@@ -10,10 +10,13 @@ The guest plays the scenes of its plan in their order. Its lines are printed, ex
 | @note TEXT | the scene wants to get this text after a power cut |
 | @cut | the power is to be cut. The next boot plays the same scene again, with its notes |
 
+If the guest is a node of Kubernetes, outside/play.py plays the scenes and writes the lines.
+
 The exit status is 0 only if all chosen scenes have passed.
 """
 import argparse
 import fnmatch
+import itertools
 import pathlib
 import queue
 import subprocess
@@ -21,15 +24,17 @@ import sys
 import tempfile
 import time
 
+from director import Director
 from machine import SOURCES, Machine
 from scenes import SCENES
 
-SCENE_SECONDS_MAX = 1200
+SCENE_SECONDS_MAX = 1800
 
 
 class Run:
     def __init__(self, names):
         self.waiting = list(names)
+        self.planned = []  # the scenes of this boot
         self.failures = {}
         self.notes = None  # a list in the boot after a power cut
         self.began = time.monotonic()
@@ -61,17 +66,25 @@ class Run:
                 print(line, flush=True)
         if is_cut:
             self.notes = notes
-        elif self.waiting:
+        elif self.planned[-1] in self.waiting:
             print(machine.console.read_text(errors="replace")[-3000:])
             if has_begun:
                 self.end_scene("the guest has ended in the middle of the scene")
         return has_begun
 
+    def boot(self, system, scratch, package):
+        """One boot plays the next scenes of the same kind."""
+        is_outside, names = next(itertools.groupby(self.waiting, lambda name: SCENES[name].is_outside))
+        self.planned = list(names)
+        if is_outside:
+            return Director(system, scratch, package, self.planned)
+        return Machine(system, scratch, package, {"scenes": self.planned, "notes": self.notes})
+
     def play(self, system, package):
         with tempfile.TemporaryDirectory(dir=system) as scratch:
             can_go_on = True
             while self.waiting and can_go_on:
-                machine = Machine(system, pathlib.Path(scratch), package, {"scenes": self.waiting, "notes": self.notes})
+                machine = self.boot(system, pathlib.Path(scratch), package)
                 try:
                     can_go_on = self.follow(machine)
                 except queue.Empty:

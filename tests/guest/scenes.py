@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: MIT
-"""scenes.py -- the list of scenes, for the host and the guest. A scene is a function of a module in inside/."""
+"""scenes.py -- the list of scenes, for the host and the guest.
+
+A scene is a function of a module in inside/. If it needs the guest as a node of Kubernetes, its module is in outside/.
+"""
 from typing import NamedTuple
 
 FILE_SYSTEMS = ["ext4", "xfs", "btrfs", "nfs"]
@@ -10,10 +13,15 @@ class Scene(NamedTuple):
     function: str
     arguments: tuple
     claim: str
+    is_outside: bool = False
 
 
 def on_each_file_system(name, function, claim):
     return {f"{name}-{kind}": Scene("files", function, (kind,), claim) for kind in FILE_SYSTEMS}
+
+
+def with_kubelet(module, function, claim):
+    return Scene(module, function, (), claim, is_outside=True)
 
 
 SCENES = {
@@ -26,4 +34,8 @@ SCENES = {
     "cpu-quota": Scene("limits", "cpu_quota", (), "a quota of half a core causes no election"),
     "restarts-decree": Scene("units", "restarts", ("decree",), "decree.service restarts after the statuses that ask for it"),
     "restarts-etcd": Scene("units", "restarts", ("etcd",), "so does etcd.service with decree's drop-in"),
+    "kubelet-etcd": with_kubelet("static_pod", "as_etcd", "kubeadm's static pod serves Kubernetes, also after a restore"),
+    "kubelet-losses": with_kubelet("chart_scenes", "losses", "the chart's cluster outlasts deleted pods and lost volumes"),
+    "kubelet-upgrade": with_kubelet("chart_scenes", "upgrade", "no write fails while helm replaces the image"),
+    "kubelet-restore": with_kubelet("chart_scenes", "restore", "the chart's backup brings back a store that has lost all"),
 }

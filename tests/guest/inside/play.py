@@ -1,10 +1,14 @@
 # SPDX-License-Identifier: MIT
-"""play.py -- installs decree's package in the guest, and plays the scenes of the plan until one fails."""
+"""play.py -- installs decree's package in the guest, and plays the scenes of the plan until one fails.
+
+If the plan makes the guest a node of Kubernetes, the scenes are played outside.
+"""
 import importlib
 import os
 import termios
 import traceback
 
+import node
 from host import plan, say, show
 from scenes import SCENES
 from system import run
@@ -25,6 +29,8 @@ def play(name):
 
 
 def main():
+    if "node" in plan:
+        node.serve(**plan["node"])
     run("dpkg", "--install", "/srv/decree.deb")
     say(f"The guest runs Linux {os.uname().release} and decree {run('dpkg-query', '-W', '-f', '${Version}', 'decree')}.")
     all(play(name) for name in plan["scenes"])
