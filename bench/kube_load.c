@@ -47,8 +47,8 @@ static const char USAGE[] =
     "  compact=SECONDS  the same, in a step that lasts at least so long\n"
     "  every=SECONDS  compacts so often from now on; 0: never\n"
     "  list, backup   reads all objects in pages, or a snapshot\n"
-    "  clients=N      for the next three: each client calls again at once (default 1)\n"
-    "  puts=SECONDS, gets=SECONDS, txns=SECONDS\n"
+    "  clients=N      for the next four: each client calls again at once (default 1)\n"
+    "  puts=SECONDS, gets=SECONDS, txns=SECONDS, lists=SECONDS\n"
     "  total          prints the figures since the last rate= instead\n"
     "For example:\n"
     "  kube_load -k pods:100000:10000:1000 127.0.0.1:2379 fill every=5 rate=1 wait=20 stop";
@@ -335,6 +335,11 @@ static void step_gets(double seconds)
     call_in_circles(KUBE_GET, seconds);
 }
 
+static void step_lists(double seconds)
+{
+    call_in_circles(KUBE_LIST, seconds);
+}
+
 static void step_txns(double seconds)
 {
     call_in_circles(KUBE_UPDATE, seconds);
@@ -348,9 +353,9 @@ static void run_step(const char *text)
     } STEPS[] = {{"fill", step_fill},        {"history=", step_history}, {"rate=", step_rate},
                  {"stop", step_stop},        {"wait=", step_wait},       {"probe=", step_probe},
                  {"compact=", step_compact}, {"compact", step_compact},  {"every=", step_every},
-                 {"list", step_list},        {"backup", step_backup},    {"clients=", step_clients},
-                 {"puts=", step_puts},       {"gets=", step_gets},       {"txns=", step_txns},
-                 {"total", step_wait}};
+                 {"lists=", step_lists},     {"list", step_list},        {"backup", step_backup},
+                 {"clients=", step_clients}, {"puts=", step_puts},       {"gets=", step_gets},
+                 {"txns=", step_txns},       {"total", step_wait}};
 
     for (size_t i = 0; i < sizeof(STEPS) / sizeof(STEPS[0]); i++) {
         size_t size = strlen(STEPS[i].name);

@@ -93,6 +93,10 @@ static void send_call(struct kube_call *call)
     case KUBE_GET:
         path = RANGE, end = kube_put_key(end, call->kind, call->places[0]);
         break;
+    case KUBE_LIST:
+        end = raw_put_bytes(end, 1, call->kind->prefix, call->kind->prefix_size);
+        path = RANGE, end = kube_put_range_end(end, call->kind);
+        break;
     case KUBE_PUT:
         path = PUT, end = kube_put_pair(end, call->kind, call->places[0], call->due_ns);
         break;
@@ -391,6 +395,10 @@ static void on_message(struct raw_stream *stream, const uint8_t *message, size_t
             raw_find_field(raw_find_field(answer, 2), 5).value !=
                 kube_value_bytes(call->kind, call->places[0]))
             raw_die("a get has not returned its value");
+        break;
+    case KUBE_LIST:
+        if (size < raw_find_field(answer, 4).value * kube_key_bytes(call->kind))
+            raw_die("a list is too short for its count");
         break;
     case KUBE_PUT:
     case KUBE_BULK:

@@ -25,6 +25,7 @@
 
 enum kube_purpose {
     KUBE_GET = 1,
+    KUBE_LIST, /* one Range of all objects of a kind */
     KUBE_PUT,
     /* KUBE_UPDATE and KUBE_DELETE are the guarded writes: txns that first compare the key's
      * revision. KUBE_UPDATE creates the object if it does not exist. */
@@ -70,7 +71,7 @@ void kube_turn(uint64_t until_ns);
 /* A random kind, in the proportion of the rates. */
 struct kube_kind *kube_any_kind(void);
 
-/* Begins a get, a put, or a guarded write. Of 20 guarded writes, one deletes and one creates.
+/* Begins a get, a list, a put, or a guarded write. Of 20 guarded writes, one deletes and one creates.
  * Returns false if every object of the kind is being written. */
 bool kube_begin(enum kube_purpose purpose, struct kube_kind *kind, uint32_t server,
                 uint64_t due_ns);

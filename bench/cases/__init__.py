@@ -3,8 +3,8 @@
 from collections.abc import Callable
 from typing import NamedTuple
 
-from cases import (calls, distance, failover, files, floods, groups, growth, keys, kubernetes, library, memory, migration,
-                   ordinary, registers, size, watches)
+from cases import (calls, ceiling, distance, failover, files, floods, groups, growth, keys, kubernetes, library, memory, migration,
+                   neighbours, ordinary, registers, size, watches)
 from harness.bench import Bench, Options
 
 
@@ -36,6 +36,7 @@ CASES = {
     "size": Case(size.size, True, "one member with --store-gb: bytes written, memory, disk, restart", 10, per_gb_s=40),
     "idle": Case(size.idle, True, "writes, CPU time and memory of an idle member", 3, lastings=0.65),
     "ordinary": Case(ordinary.ordinary, True, "CPU time at 100 to 10,000 guarded puts a second", 20, 24),
+    "neighbours": Case(neighbours.neighbours, True, "the p99 of 200 writes a second beside greedy clients", 60, 110),
     "puts": Case(calls.puts, False, "puts of 1, 100 and 1000 clients", 4, 7),
     "gets": Case(calls.gets, False, "linearizable gets of 1, 100 and 1000 clients", 4, 7),
     "txns": Case(calls.txns, True, "compare and put, by 1, 100 and 1000 clients", 4, 7),
@@ -65,6 +66,8 @@ CASES = {
     "floods": Case(floods.floods, False, "the longest put during floods of handshakes and logins", 0, 32),
     "tls_cost": Case(calls.tls_cost, False, "puts of one client with and without TLS", 2, 4),
     "library_rate": Case(library.library_rate, False, "64 bytes at fixed rates; the highest at a p99 of 5 ms", 1, 30),
+    "library_busy": Case(library.library_busy, False, "single commands of the library while other programs use all cores", 1, 60),
+    "ceiling": Case(ceiling.ceiling, False, "the CPU time of the leader's loop for each kind of call, with TLS", 20, 18),
     "log": Case(library.log, False, "the ordered log, by library and by lines, beside libraft", 3, 20),
     "groups": Case(groups.groups, False, "1,000 idle groups in a process; 100 busy ones beside one", 80),
     "register_gaps": Case(registers.register_gaps, False, "the gap in sets while other members fail in turn", 2, 46),

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """The library and the ordered log beside libraft: three processes, commands of 256 bytes, one command for each call."""
 import json
+import os
 import socket
 import statistics
 from functools import partial
@@ -38,6 +39,16 @@ def library(bench: Bench) -> None:
             bench.compare("library with polling, 1 outstanding",
                           {"decree": program_turn(bench, "node_bench_polling", 1, 1, times=times),
                            "libraft": turns["libraft"]})
+
+
+def library_busy(bench: Bench) -> None:
+    """Measures single commands beside one, and then two, programs for each core that compute without a pause."""
+    turns = {name: program_turn(bench, program, 1, 1, times=ONE_COMMAND_TIMES)
+             for name, program in (("decree", "node_bench"), ("libraft", "raft_bench"))}
+    for load in (1, 2):
+        for _ in os.sched_getaffinity(0):
+            bench.workspace.spawn("sh", "-c", "while :; do :; done")  # It ends with the workspace.
+        bench.compare(f"library on a host with {load} busy threads for each core", turns, close_rounds(bench))
 
 
 def rate_turn(bench: Bench, system: str, thousands: int, turns: list[Values]) -> list[Figure]:
