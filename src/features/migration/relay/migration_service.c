@@ -96,8 +96,9 @@ static void reply_report(struct grpc_call *call)
     report.progress = decree__v1__migration_progress__unpack(NULL, migration->note.size,
                                                              migration->note.data);
     /* A write may have waited at this member for longer than the pause that the mover has measured.
-     * Report the longer time. */
-    if (report.progress != NULL && report.progress->paused_ms < call_relay(call)->paused_ms)
+     * Report the longer time, unless the end of the migration has erased the mover's. */
+    if (report.progress != NULL && migration->note.size > 0 &&
+        report.progress->paused_ms < call_relay(call)->paused_ms)
         report.progress->paused_ms = call_relay(call)->paused_ms;
     if (port->context != NULL && !migration_serves(migration))
         report.relay_trouble = loose(port->trouble(port->context));
