@@ -74,6 +74,14 @@ void tasks_add(struct tasks *tasks, struct task *task)
     tasks_insert(tasks, &tasks->due, &tasks->due, task);
 }
 
+void tasks_add_first(struct tasks *tasks, struct task *task)
+{
+    if (!tasks_accept(tasks, task))
+        return;
+    task->at_ms = 0;
+    tasks_insert(tasks, &tasks->timed, tasks->timed.next, task);
+}
+
 void tasks_add_later(struct tasks *tasks, struct task *task)
 {
     if (tasks_accept(tasks, task))
@@ -189,13 +197,18 @@ void tasks_turn(struct tasks *tasks)
     tasks->has_bulk = false;
 }
 
-void tasks_note_bulk(struct tasks *tasks, uint64_t writes)
+bool tasks_note_writes(struct tasks *tasks, uint64_t writes)
 {
-    assert(tasks->is_turning);
     if (writes != tasks->writes)
         tasks->writes_end_ms = tasks_now_ms(tasks) + WRITES_MS;
     tasks->writes = writes;
-    tasks->has_bulk = tasks_now_ms(tasks) < tasks->writes_end_ms;
+    return tasks_now_ms(tasks) < tasks->writes_end_ms;
+}
+
+void tasks_note_bulk(struct tasks *tasks, uint64_t writes)
+{
+    assert(tasks->is_turning);
+    tasks->has_bulk = tasks_note_writes(tasks, writes);
 }
 
 uint32_t tasks_bulk_slices(const struct tasks *tasks, uint32_t most)

@@ -2,6 +2,7 @@
 /* tasks.h -- one queue for all work that is done later or in slices, with one budget for a turn.
  *
  *     tasks_add()         in the next round, which comes at once
+ *     tasks_add_first()   at the start of the next turn, which comes at once
  *     tasks_add_later()   in the next turn that comes for another reason
  *     tasks_poll()        after 10 ms at most, together with all others that poll
  *     tasks_add_in()      after a given time
@@ -65,7 +66,7 @@ struct tasks {
     uint64_t bulk_ended_ns; /* when the last turn with bulk work ended */
     /* Bulk work that is not urgent rests until this time; see tasks_rest_ms(). */
     uint64_t rested_ns;
-    /* The last `writes` that tasks_note_bulk() got, and the time until which clients count as
+    /* The last `writes` that tasks_note_writes() got, and the time until which clients count as
      * writing. */
     uint64_t writes, writes_end_ms;
     bool is_turning, is_stopped, has_bulk;
@@ -83,6 +84,7 @@ void task_init(struct task *task, void (*run)(struct task *task), void (*drop)(s
  * each call replaces an earlier one. But tasks_add() leaves a task that is already due in its
  * place. */
 void tasks_add(struct tasks *tasks, struct task *task);
+void tasks_add_first(struct tasks *tasks, struct task *task);
 void tasks_add_later(struct tasks *tasks, struct task *task);
 void tasks_poll(struct tasks *tasks, struct task *task);
 void tasks_add_in(struct tasks *tasks, struct task *task, uint64_t delay_ms);
@@ -105,9 +107,11 @@ void tasks_turn(struct tasks *tasks);
  * false if the turn's budget is used up. */
 bool tasks_spend(struct tasks *tasks);
 
+/* Returns true if clients have written lately. `writes` is a counter that changes with each write. */
+bool tasks_note_writes(struct tasks *tasks, uint64_t writes);
+
 /* Marks the running task as bulk work, that is, work with much to send. Such work is slowed down
- * while clients write. To detect writes, the caller passes a counter that changes with each
- * write. */
+ * while clients write. `writes` is the counter of tasks_note_writes(). */
 void tasks_note_bulk(struct tasks *tasks, uint64_t writes);
 
 /* Returns how many slices of 0.1 ms a bulk task may use in this turn, at most `most`. Call it

@@ -6,6 +6,7 @@
 
 #include <decree/error.h>
 
+#include "arithmetic.h"
 #include "wipe.h"
 
 #define MESSAGE_BYTES_MAX (2u * 1024 * 1024)
@@ -46,6 +47,9 @@ void grpc_call_finish(struct grpc_call *call, enum grpc_status status)
     call->is_over = true;
     grpc_count_handled(call, status);
     deadline_disarm(&call->server->wheel, &call->deadline);
+    if (call->turn.ticket.waits_in != NULL)
+        fair_ticket_close(&call->turn.ticket, call->turn.ticket.waits_in,
+                          tasks_now_ms(call->server->tasks));
 }
 
 void grpc_call_close(struct grpc_call *call)
@@ -170,10 +174,20 @@ void grpc_restore_own_deadline(struct grpc_call *call)
         grpc_deadline_arm_own(call);
 }
 
-static bool grpc_queue_moves(const struct grpc_server *server)
+static bool grpc_queue_moves(const struct grpc_server *server, uint64_t moved_ms)
 {
-    return server->moved_ms != 0 &&
-           tasks_now_ms(server->tasks) - server->moved_ms < server->options.request_timeout_ms;
+    return moved_ms != 0 &&
+           tasks_now_ms(server->tasks) - moved_ms < server->options.request_timeout_ms;
+}
+
+static bool grpc_waits_in_moving_queue(const struct grpc_call *call)
+{
+    const struct fair_queue *queue = call->turn.ticket.waits_in;
+
+    if (queue != NULL)
+        return grpc_queue_moves(call->server, max_u64(queue->moved_ms, call->server->moved_ms));
+    return !call->is_taken && call->method->stream == NULL && grpc_may_answer(call) &&
+           grpc_queue_moves(call->server, call->server->moved_ms);
 }
 
 static void grpc_deadline_expired(void *context, struct deadline *deadline)
@@ -186,13 +200,12 @@ static void grpc_deadline_expired(void *context, struct deadline *deadline)
         grpc_fail(call, GRPC_DEADLINE_EXCEEDED, "context deadline exceeded");
     } else if (call->is_once_only) {
         grpc_fail_unknown(call, "the request timed out");
-    } else if (!call->is_taken && call->method->stream == NULL && grpc_may_answer(call) &&
-               grpc_queue_moves(call->server)) {
+    } else if (grpc_waits_in_moving_queue(call)) {
         grpc_deadline_arm_own(call);
         if (call->has_timeout && call->ends_ms < call->deadline.at_ms)
             grpc_lift_own_deadline(call);
     } else {
-        if (call->was_full && !call->is_taken)
+        if ((call->was_full && !call->is_taken) || call->turn.ticket.waits_in != NULL)
             grpc_log_refused(call, "the queue of requests has not moved; nothing was done");
         grpc_fail(call, GRPC_UNAVAILABLE, "etcdserver: request timed out");
     }
@@ -212,7 +225,7 @@ int grpc_handle_message(struct grpc_call *call, const uint8_t *message, size_t s
     struct grpc_server *server = call->server;
     int error;
 
-    if (!call->is_taken && grpc_queue_moves(server)) {
+    if (!call->is_taken && grpc_queue_moves(server, server->moved_ms)) {
         grpc_lift_own_deadline(call);
         grpc_restore_own_deadline(call);
     }
@@ -225,6 +238,20 @@ int grpc_handle_message(struct grpc_call *call, const uint8_t *message, size_t s
     else if (call->was_full && !call->is_over)
         server->moved_ms = tasks_now_ms(server->tasks);
     return error;
+}
+
+int grpc_handle_again(struct grpc_call *call)
+{
+    size_t prefix_bytes = call->is_local ? 0 : GRPC_PREFIX_BYTES;
+
+    assert(!call->is_over && call->method->stream == NULL);
+    if (grpc_waits_in_moving_queue(call)) {
+        grpc_lift_own_deadline(call);
+        grpc_restore_own_deadline(call);
+    }
+    if (!call->server->options.admit(call))
+        return 0;
+    return grpc_handle_message(call, call->in->data + prefix_bytes, call->in->size - prefix_bytes);
 }
 
 /* ---- errors ---- */

@@ -26,6 +26,7 @@
 #include "byte_buffer.h"
 #include "channel_peer.h"
 #include "deadline_wheel.h"
+#include "fair_queue.h"
 #include "grpc_status.h"
 #include "tasks.h"
 
@@ -41,6 +42,15 @@ struct grpc_method;
 struct grpc_token;
 struct grpc_wire;
 
+/* The services use this to let a call wait for its turn. A waiting call need not be kept: it leaves
+ * the queue when it ends. The server's own deadline does not end it while the queue moves. */
+struct grpc_turn {
+    struct fair_ticket ticket;
+    void (*then)(void); /* the service's continuation, cast to this type */
+    uint64_t began_ns;  /* when a heavy write was proposed */
+    bool is_heavy;
+};
+
 struct grpc_call {
     const struct grpc_wire *wire; /* carries the call: HTTP/2, or a call inside the process */
     struct grpc_server *server;
@@ -49,6 +59,7 @@ struct grpc_call {
     const struct grpc_method *method; /* NULL if no method has this path */
     size_t method_index;              /* set when the call is counted as started */
     struct deadline deadline;
+    struct grpc_turn turn;
     /* The function that sends the answer once the client has read enough of the earlier ones. It is
      * NULL if no answer waits for that. */
     void (*answer)(struct grpc_call *call);
@@ -200,6 +211,10 @@ const struct channel_peer *grpc_call_peer(const struct grpc_call *call);
 /* Queues a call to pass admit() and reach its handler again, in a later turn. Call it after
  * grpc_resume() has returned true, and not for an open stream. */
 void grpc_offer_again(struct grpc_call *call);
+
+/* Passes a unary call that waits for its turn through admit() and to its handler again, at once.
+ * Returns 0, or the handler's FULL. */
+int grpc_handle_again(struct grpc_call *call);
 
 /* Returns true if the call's method is a stream, and not one that answers once. */
 bool grpc_is_stream(const struct grpc_call *call);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* backend.c -- derives 64-bit ids from names, so that all members compute the same ones. It also
- * finds members, and the leases that a command affects.
+ * finds members, encodes commands, and finds the leases that a command affects.
  */
 #include "backend.h"
 
@@ -9,6 +9,7 @@
 
 #include "bytes.h"
 #include "checksum.h"
+#include "value.h"
 
 static uint64_t not_zero(uint64_t hash)
 {
@@ -82,6 +83,11 @@ void backend_report_leases(struct backend *backend, const uint8_t *data, size_t 
 {
     struct command command;
 
+    backend->commands++;
+    backend->command_bytes += size;
+    if (result->error != KV_OK && command_decode(data, size, &command) &&
+        command.op == COMMAND_LEASE_REVOKE && command.u.lease_revoke == 0)
+        backend->pleas++;
     if (result->error == KV_OK && backend->on_command != NULL)
         backend->on_command(backend->command_context, size, result);
     if (result->error != KV_OK || size < 2 || data[1] < COMMAND_LEASE_GRANT ||
@@ -106,4 +112,16 @@ void backend_report_leases(struct backend *backend, const uint8_t *data, size_t 
         report_many(backend, &command);
     else if (command.op == COMMAND_LEASE_CHECKPOINT)
         report_checkpoint(backend, &command.u.checkpoint);
+}
+
+/* Encodes the command into a new value, whose struct and bytes are one allocation. */
+struct decree_value *command_value(const struct command *command)
+{
+    size_t size = command_size(command);
+    struct decree_value *value = value_new(size);
+
+    assert(size <= COMMAND_BYTES_MAX);
+    if (value != NULL)
+        command_encode(command, value_room(value), size);
+    return value;
 }

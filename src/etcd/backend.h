@@ -66,6 +66,8 @@ struct backend {
     /* Counts how often the store was replaced by one with a later revision. Services that keep
      * revisions or leases between turns check this number for a change. */
     uint64_t store_changes;
+    /* These count the applied commands, their bytes, and the pleas among them (write_shares.h). */
+    uint64_t commands, command_bytes, pleas;
     /* These count leases. One that has expired also counts as revoked. */
     uint64_t leases_granted, leases_revoked, leases_expired;
     /* The source from which a snapshot reads the member's ordered log and registers. It is NULL
@@ -193,7 +195,10 @@ struct backend_ops {
                           uint64_t timeout_ns, engine_changed *done, void *argument);
 };
 
-/* Updates the counters of leases after a command, and calls the on_ hooks of struct backend. Each
+/* Returns the encoded command, with one reference; NULL when out of memory. */
+struct decree_value *command_value(const struct command *command);
+
+/* Updates the counters after a command, and calls the on_ hooks of struct backend. Each
  * implementation of the backend calls this after each command. */
 void backend_report_leases(struct backend *backend, const uint8_t *data, size_t size,
                            const struct kv_result *result);

@@ -15,11 +15,13 @@
 #include "lock_contender.h"
 #include "members_service.h"
 #include "publisher.h"
+#include "read_shares.h"
 #include "register_load.h"
 #include "rights.h"
 #include "services.h"
 #include "snapshot_service.h"
 #include "watch_hub.h"
+#include "write_shares.h"
 
 #define LEASE_SECONDS_MIN 2u
 /* This default is etcd's: 5 s plus two election timeouts of one second. */
@@ -45,6 +47,8 @@ struct etcd {
     struct snapshot_pump snapshots;
     struct members_observers members_observers;
     struct register_load register_load;
+    struct read_shares read_shares;
+    struct write_shares write_shares;
     struct publisher publisher;
     struct auto_compactor compactor;
     struct task leader_check;
@@ -181,6 +185,8 @@ static void fill_services(struct etcd *etcd)
         .large_answers = &etcd->large_answers,
         .members_observers = &etcd->members_observers,
         .register_load = &etcd->register_load,
+        .read_shares = &etcd->read_shares,
+        .write_shares = &etcd->write_shares,
         .shared_flags = options->shared_flags,
         .lease_seconds_min = options->lease_seconds_min > 0 ? options->lease_seconds_min
                                                             : LEASE_SECONDS_MIN,
@@ -198,6 +204,9 @@ static int make_parts(struct etcd *etcd)
     int error;
 
     list_init(&etcd->contenders.all);
+    large_answers_init(&etcd->large_answers, services);
+    read_shares_init(&etcd->read_shares, services, options->read_turn_ns);
+    write_shares_init(&etcd->write_shares, services, options->light_bytes);
     rights_barrier_init(&etcd->rights.barrier, &etcd->tasks, options->backend);
     snapshot_pump_init(&etcd->snapshots, services, options->snapshot_timeout_ms);
     etcd->auth.backend = options->backend;
@@ -350,6 +359,8 @@ void etcd_follow(struct etcd *etcd)
 void etcd_turn(struct etcd *etcd)
 {
     etcd_follow(etcd);
+    read_shares_turn(&etcd->read_shares);
+    write_shares_turn(&etcd->write_shares);
     tasks_turn(&etcd->tasks);
     if (etcd->is_draining && !etcd_has_stopped(etcd))
         stop_if_lessor_is_closed(etcd);
@@ -405,6 +416,9 @@ void etcd_free(struct etcd *etcd)
             service_features[i]->free(etcd->services.features[i]);
     watch_hub_free(etcd->services.watch_hub);
     lessor_free(etcd->services.lessor);
+    large_answers_release(&etcd->large_answers);
+    read_shares_release(&etcd->read_shares);
+    write_shares_release(&etcd->write_shares);
     auth_state_release(&etcd->auth);
     free(etcd);
 }

@@ -41,7 +41,7 @@ enum kept_call_state kept_call_settle(struct grpc_call *call, int error)
 
 int kept_call_offered(struct grpc_call *call, int error)
 {
-    if (error == KEPT_CALL_UNPERMITTED)
+    if (error == KEPT_CALL_NOT_OFFERED)
         return 0;
     switch (kept_call_settle(call, error)) {
     case KEPT_CALL_WAITS:

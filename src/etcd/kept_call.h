@@ -12,10 +12,10 @@
 
 #include "etcd_errors.h"
 
-/* kv_ask() returns this in place of a backend's error if the user lacks a right. The operation
- * has not reached the backend, and the call was not kept for it. The handler need not answer the
- * call. */
-#define KEPT_CALL_UNPERMITTED 2
+/* kv_ask() returns this in place of a backend's error if the user lacks a right, or if the call
+ * waits for its turn. The operation has not reached the backend, and the call was not kept for it.
+ * The handler need not answer the call. */
+#define KEPT_CALL_NOT_OFFERED 2
 
 /* Says how the backend has responded to the operation of a kept call. */
 enum kept_call_state {

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 # etcd's services without I/O, for the server and for the simulator.
-etcd_rooms = [include_directories('.', 'about', 'files', 'keys', 'lease', 'lock', 'login', 'maintenance', 'registers', 'rights', 'store',
-  'watch'), features_services_rooms]
+etcd_rooms = [include_directories('.', 'about', 'files', 'keys', 'lease', 'lock', 'login', 'maintenance', 'registers', 'rights', 'shares',
+  'store', 'watch'), features_services_rooms]
 etcd_needs = [base_dep, kv_dep, proto_dep, calls_dep, engine_dep]
 etcd_lib = static_library('etcd',
   'backend.c', 'etcd.c', 'etcd_errors.c', 'kept_call.c', 'memory_budget.c', 'service_feature.c', 'services.c', 'shown.c', 'spool.c',
@@ -19,6 +19,7 @@ etcd_lib = static_library('etcd',
   'registers/register_errors.c', 'registers/register_load.c', 'registers/register_service.c',
   'rights/auth_state.c', 'rights/auth_tokens.c', 'rights/caller.c', 'rights/login_cache.c', 'rights/password_hash.c',
   'rights/rights.c', 'rights/rights_barrier.c', 'rights/simple_token.c', 'rights/token_table.c',
+  'shares/call_share.c', 'shares/read_shares.c', 'shares/write_shares.c', 'shares/write_window.c',
   'store/compaction_pace.c', 'store/kv_backend.c', 'store/kv_quota.c', 'store/kv_stores.c',
   'store/joint_exchange.c', 'store/kv_exchange.c', 'store/kv_losses.c', 'store/kv_mending.c',
   'store/disk_guard.c', 'store/write_pace.c',

@@ -19,6 +19,8 @@ struct snapshot_pump;
 struct lock_contenders;
 struct large_answers;
 struct members_observers;
+struct read_shares;
+struct write_shares;
 
 struct services {
     struct backend *backend;
@@ -33,6 +35,8 @@ struct services {
     struct lock_contenders *contenders;
     struct large_answers *large_answers;
     struct members_observers *members_observers;
+    struct read_shares *read_shares;
+    struct write_shares *write_shares;
     struct service_hooks hooks;
     /* The state of each feature; see service_feature.h. */
     void *features[SERVICE_FEATURES_MAX];

@@ -13,7 +13,7 @@ endforeach
 foreach table, program : {'applier': test_sim_applier, 'delta': delta_test, 'groups': test_groups_sim, 'leases': lessor_pair,
     'migration': test_mover,
     'offers': test_engine_offers, 'reuse': test_journal_reuse, 'slab_files': slab_files_test,
-    'relay': test_relay_rights, 'replicas': test_replica_plan, 'shortage': test_shortage,
+    'relay': test_relay_rights, 'replicas': test_replica_plan, 'shares': test_shares, 'shortage': test_shortage,
     'owner': test_owner_plan, 'streams': test_engine_streams, 'synod': test_synod, 'users': auth_stories, 'versions': test_sim_versions}
   test('mutants-' + table, mutants_python, suite: ['mutants', 'thorough'], timeout: 600, depends: program,
     args: [files('run_test.py'), mutants_folders, files(table + '.txt'), program.full_path().replace(mutants_folders[0] + '/', '')])

@@ -13,6 +13,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "call_share.h"
 #include "kept_call.h"
 #include "kv_propose.h"
 #include "memory_budget.h"
@@ -614,13 +615,6 @@ static void answer_later(struct answer *answer)
 
 /* ---- waiting for room ---- */
 
-/* A kept call that waits until there is room for its answer. */
-struct late_answer {
-    struct deferred_call deferred;
-    void (*again)(struct grpc_call *call);
-    bool has_parts;
-};
-
 /* Returns true if new large answers must wait until a compaction has finished. Each large answer
  * pins the store, which delays the compaction. Without this wait, a steady flow of large answers
  * would delay it for ever. */
@@ -636,51 +630,79 @@ static bool compaction_is_first(struct large_answers *answers, const struct kv *
     return answers->compaction_first;
 }
 
-/* Returns true if there is room for the call's answer now. A read without room has to wait, so
+/* Returns true if the member has room for one more answer. A read without room has to wait, so
  * that the spooled answers of slow clients do not fill the disk. */
+static bool member_has_room(struct large_answers *answers, bool has_parts)
+{
+    struct backend *backend = answers->services->backend;
+    uint64_t now_ms = tasks_now_ms(answers->services->tasks);
+
+    if (backend->memory != NULL && answers->spooled_bytes > backend->memory->budget.spools / 2)
+        return false;
+    return !has_parts || (!compaction_is_first(answers, backend->ops->kv(backend), now_ms) &&
+                          answers->count < LARGE_ANSWERS_MAX);
+}
+
+/* Returns true if the call may be answered now. A large answer does not pass those that wait. */
 static bool has_room(struct grpc_call *call, bool has_parts)
 {
     struct large_answers *answers = call_services(call)->large_answers;
-    const struct member_memory *memory = call_backend(call)->memory;
 
-    if (memory != NULL && answers->spooled_bytes > memory->budget.spools / 2)
-        return false;
-    if (!has_parts)
-        return grpc_may_answer(call);
-    return !compaction_is_first(answers, call_kv(call), tasks_now_ms(call_tasks(call))) &&
-           answers->count < LARGE_ANSWERS_MAX && grpc_may_answer(call);
+    return member_has_room(answers, has_parts) && grpc_may_answer(call) &&
+           (!has_parts || answers->is_serving || fair_queue_is_empty(&answers->late));
 }
 
-static enum deferred_state late_answer_step(struct deferred_call *deferred, bool stop)
+/* Lets one waiting call start over, if there is room. The clients take turns, answer by answer. */
+static void serve_late_answer(struct task *task)
 {
-    struct late_answer *late = list_owner(deferred, struct late_answer, deferred);
+    struct large_answers *answers = list_owner(task, struct large_answers, serving);
+    struct tasks *tasks = answers->services->tasks;
+    struct grpc_call *call;
 
-    if (!stop && !has_room(deferred->call, late->has_parts))
-        return DEFERRED_WAITS;
-    if (deferred_call_resume(deferred, stop))
-        late->again(deferred->call);
-    free(late);
-    return DEFERRED_DONE;
+    if (fair_queue_is_empty(&answers->late))
+        return;
+    if (!member_has_room(answers, true)) {
+        tasks_poll(tasks, task);
+        return;
+    }
+    call = call_of_ticket(fair_queue_next(&answers->late));
+    fair_queue_charge(&answers->late, call->turn.ticket.share, 1);
+    fair_ticket_close(&call->turn.ticket, &answers->late, tasks_now_ms(tasks));
+    answers->is_serving = true;
+    grpc_answer_in_turn(call, (void (*)(struct grpc_call *))call->turn.then);
+    answers->is_serving = false;
+    tasks_add(tasks, task);
 }
 
 static void answer_again(struct answer *answer, void (*again)(struct grpc_call *call))
 {
     struct grpc_call *call = answer->call;
-    struct late_answer *late = calloc(1, sizeof(*late));
-    bool has_parts = answer->part_count > 0;
+    struct large_answers *answers = call_services(call)->large_answers;
+    struct fair_share *share = call_share(call, &answers->late);
 
     release(answer, call_kv(call));
     byte_buffer_reset(answer->out, 0);
-    if (late == NULL) {
+    if (share == NULL) {
         etcd_fail(call, ETCD_NO_MEMORY);
         return;
     }
-    *late = (struct late_answer){.deferred = {.call = call, .step = late_answer_step},
-                                 .again = again,
-                                 .has_parts = has_parts};
-    grpc_keep(call);
     grpc_lift_own_deadline(call);
-    deferred_call_add(&late->deferred);
+    call->turn.then = (void (*)(void))again;
+    fair_ticket_open(&call->turn.ticket, share, 1);
+    fair_ticket_wait(&call->turn.ticket, &answers->late);
+    tasks_add(call_tasks(call), &answers->serving);
+}
+
+void large_answers_init(struct large_answers *answers, const struct services *services)
+{
+    *answers = (struct large_answers){.services = services};
+    fair_queue_init(&answers->late, 1);
+    task_init(&answers->serving, serve_late_answer, NULL);
+}
+
+void large_answers_release(struct large_answers *answers)
+{
+    fair_queue_release(&answers->late);
 }
 
 void answer_end(struct answer *answer, void (*again)(struct grpc_call *call))

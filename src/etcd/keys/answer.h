@@ -20,7 +20,10 @@
 
 struct answer_part;
 
-struct large_answers {      /* one for each member; all zero at first */
+struct services;
+
+struct large_answers { /* one for each member */
+    const struct services *services;
     unsigned count;         /* the large answers that are being written now */
     uint64_t spooled_bytes; /* the spooled bytes of answers that clients are reading */
     uint32_t pins;          /* the number of pins that answers hold on the store */
@@ -29,7 +32,13 @@ struct large_answers {      /* one for each member; all zero at first */
     /* A compaction has waited too long for large answers, so new ones must wait for it. */
     bool compaction_first;
     struct page_counts page_counts;
+    struct fair_queue late; /* the calls that wait for room for their answers */
+    struct task serving;
+    bool is_serving; /* The present call has had its turn in `late`. */
 };
+
+void large_answers_init(struct large_answers *answers, const struct services *services);
+void large_answers_release(struct large_answers *answers);
 
 /* The length prefix of a nested message that contains ranges which are written later. It has five
  * bytes, which are filled in at the end. */

@@ -3,29 +3,15 @@
  * kv_propose.h. */
 #include "kv_propose.h"
 
-#include <assert.h>
-
 #include "kept_call.h"
 #include "kv_files.h"
 #include "memory_budget.h"
 #include "rights.h"
-#include "value.h"
+#include "write_shares.h"
 
 /* A fully compacted store accepts a put of at most this size even if it is full; see
  * lets_compaction_go_on(). */
 #define SMALL_PUT_BYTES 256u
-
-/* Encodes the command into a new value, whose struct and bytes are one allocation. */
-struct decree_value *command_value(const struct command *command)
-{
-    size_t size = command_size(command);
-    struct decree_value *value = value_new(size);
-
-    assert(size <= COMMAND_BYTES_MAX);
-    if (value != NULL)
-        command_encode(command, value_room(value), size);
-    return value;
-}
 
 static bool takes_room(const struct command *command);
 
@@ -116,19 +102,16 @@ struct decree_value *command_value_of_call(const struct grpc_call *call,
     return command_value(&named);
 }
 
-/* Keeps the call and proposes its command. has_proposed is set first, because a backend may answer
- * at once. */
+/* Keeps the call and proposes its command. */
 static int offer_for_call(struct grpc_call *call, const struct command *command,
                           struct decree_value *value, decree_done *done)
 {
-    bool had_proposed = call->has_proposed;
     int error;
 
     grpc_keep(call);
-    call->has_proposed = true;
     error = offer_value(call_backend(call), command, value, done, call);
-    if (error != 0)
-        call->has_proposed = had_proposed;
+    if (error == 0)
+        call->has_proposed = true;
     return error;
 }
 
@@ -141,16 +124,36 @@ static int ask_for_user(struct grpc_call *call, const struct command *command, d
 
     if (!rights_pass(call, etcd_error_of_kv(verdict))) {
         decree_value_unref(value);
-        return KEPT_CALL_UNPERMITTED;
+        return KEPT_CALL_NOT_OFFERED;
     }
     return offer_for_call(call, command, value, done);
 }
 
+static void kv_on_asked(void *argument, int error, decree_slot slot, void *result)
+{
+    struct grpc_call *call = argument;
+
+    write_shares_done(call);
+    ((decree_done *)call->turn.then)(call, error, slot, result);
+}
+
 int kv_ask(struct grpc_call *call, const struct command *command, decree_done *done)
 {
+    int error;
+
+    if (!write_shares_admit(call, command))
+        return KEPT_CALL_NOT_OFFERED;
+    call->turn.then = (void (*)(void))done;
     if (kv_auth_is_enabled(call_kv(call)))
-        return ask_for_user(call, command, done);
-    return offer_for_call(call, command, command_value(command), done);
+        error = ask_for_user(call, command, kv_on_asked);
+    else
+        error = offer_for_call(call, command, command_value(command), kv_on_asked);
+    if (error == DECREE_FULL && write_shares_hold(call)) {
+        (void)kept_call_settle(call, error);
+        return KEPT_CALL_NOT_OFFERED;
+    }
+    write_shares_offered(call, error == 0);
+    return error;
 }
 
 static void kv_on_applied(void *argument, int error, decree_slot slot, void *result)

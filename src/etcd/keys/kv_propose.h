@@ -9,9 +9,6 @@
 #include "rpc.pb-c.h"
 #include "services.h"
 
-/* Returns the encoded command, with one reference; NULL when out of memory. */
-struct decree_value *command_value(const struct command *command);
-
 /* Encodes a command like command_value(), with the call's user as its caller. */
 struct decree_value *command_value_of_call(const struct grpc_call *call,
                                            const struct command *command);
@@ -22,7 +19,8 @@ int kv_offer(struct backend *backend, const struct command *command, decree_done
              void *argument);
 
 /* Checks the user's rights, keeps the call, and proposes the command. The check comes first, so a
- * refused command reaches neither the journal nor the quota. The handler passes the result on to
+ * refused command reaches neither the journal nor the quota. A greedy client's call may first wait
+ * for its turn (write_shares.h). The handler passes the result on to
  * kept_call_offered(). */
 int kv_ask(struct grpc_call *call, const struct command *command, decree_done *done);
 

@@ -18,6 +18,7 @@
 #include "kv_messages.h"
 #include "kv_propose.h"
 #include "range_stream.h"
+#include "read_shares.h"
 #include "rights.h"
 
 /* ---- Put and DeleteRange ---- */
@@ -137,7 +138,7 @@ static void reply_range(struct grpc_call *call)
 
 static void range_done(struct grpc_call *call)
 {
-    grpc_answer_in_turn(call, reply_range);
+    read_shares_answer(call, reply_range);
 }
 
 /* Decodes and checks the request. Returns false if the call is refused. */
@@ -160,7 +161,7 @@ int kv_range_call(struct grpc_call *call, const uint8_t *message, size_t size)
     if (!range_take_request(call, message, size))
         return 0;
     if (range_of(call)->serializable) {
-        reply_range(call);
+        range_done(call);
         return 0;
     }
     return learner_gate_refuses(call) ? 0 : kept_call_read(call, range_done);
@@ -174,7 +175,7 @@ static void reply_range_stream(struct grpc_call *call)
 
 static void range_stream_done(struct grpc_call *call)
 {
-    grpc_answer_in_turn(call, reply_range_stream);
+    read_shares_answer(call, reply_range_stream);
 }
 
 int kv_range_stream_call(struct grpc_call *call, const uint8_t *message, size_t size)
@@ -187,7 +188,7 @@ int kv_range_stream_call(struct grpc_call *call, const uint8_t *message, size_t 
     if (refusal != NULL)
         grpc_fail(call, GRPC_UNIMPLEMENTED, refusal);
     else if (range_of(call)->serializable)
-        reply_range_stream(call);
+        range_stream_done(call);
     else if (!learner_gate_refuses(call))
         return kept_call_read(call, range_stream_done);
     return 0;

@@ -15,6 +15,7 @@
 #include "kv_propose.h"
 #include "method_table.h"
 #include "range_sort.h"
+#include "read_shares.h"
 #include "rights.h"
 #include "txn_request.h"
 
@@ -244,7 +245,7 @@ static struct request *request_of(struct grpc_call *call)
     return (struct request *)(void *)call->state;
 }
 
-/* Answers a read-only txn after its linearizable read. The call has kept only the encoded
+/* Answers a read-only txn when it is its turn. The call has kept only the encoded
  * request, so this decodes it again. The request was already found valid. */
 static void answer_query(struct grpc_call *call)
 {
@@ -267,14 +268,14 @@ static void answer_query(struct grpc_call *call)
 
 static void read_done(struct grpc_call *call)
 {
-    grpc_answer_in_turn(call, answer_query);
+    read_shares_answer(call, answer_query);
 }
 
 static int ask_query(struct grpc_call *call, const struct txn_request *txn)
 {
     if (!txn->serializable)
         return kept_call_read(call, read_done);
-    txn_query(call, txn);
+    read_done(call);
     return 0;
 }
 

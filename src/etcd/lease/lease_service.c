@@ -11,6 +11,7 @@
 #include "method_table.h"
 #include "rights.h"
 #include "rpc.pb-c.h"
+#include "write_shares.h"
 
 /* ---- LeaseGrant ---- */
 
@@ -493,6 +494,7 @@ static int keep_alive_message(struct grpc_call *call, const uint8_t *message, si
     list_init(&keep_alive->link);
     list_append(&stream->under_way, &keep_alive->link);
     stream->count++;
+    write_shares_note_neighbour(call);
     lessor_renew(call_services(call)->lessor, &keep_alive->renewal);
     return 0;
 }

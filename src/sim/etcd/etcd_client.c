@@ -288,6 +288,7 @@ static struct grpc_local_request client_request(struct etcd_client *client, cons
                                        .message = client->clients->out.data,
                                        .size = client->clients->out.size,
                                        .token = client->token[0] != '\0' ? client->token : NULL,
+                                       .peer = &client->peer,
                                        .requires_leader = client_one_in(client, 8),
                                        .context = client};
 }
@@ -660,6 +661,8 @@ void etcd_clients_add(struct etcd_clients *clients, const struct etcd_role *role
     clients->user_count += !role->is_operator;
     *client = (struct etcd_client){.clients = clients, .role = role, .id = clients->count};
     prng_init(&client->prng, world_seed(clients->checks->world, "etcd client", client->id));
+    (void)snprintf(client->peer.address, sizeof(client->peer.address), "host%u:%u", client->id % 3,
+                   client->id);
     if (role == &etcd_keeper)
         client->caller = clients->all[client->id - 2]->caller;
     else if (role != &etcd_administrator && !role->is_operator)

@@ -92,6 +92,7 @@ struct etcd_client {
     const struct etcd_role *role;
     unsigned id, node;
     struct prng prng;
+    struct channel_peer peer; /* Every third client has the same host. */
     struct model_caller caller;
     char token[ETCD_TOKEN_BYTES];
     bool needs_login, lies; /* `lies` says that its login has a wrong password. */

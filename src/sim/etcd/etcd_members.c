@@ -549,6 +549,16 @@ static struct etcd_options member_options(struct etcd_member *member)
     return options;
 }
 
+/* In one run of four, the limits of the fair shares are so small that most calls wait for their
+ * turn. The checker "liveness" then shows that no client starves. */
+static void draw_shares(struct etcd_member *member, struct etcd_options *options)
+{
+    if (world_seed(member->members->cluster->world, "shares", 0) % 4 != 0)
+        return;
+    options->light_bytes = (uint32_t)random_magnitude(&member->prng, 4, 1024);
+    options->read_turn_ns = (uint32_t)random_magnitude(&member->prng, 64, 1024);
+}
+
 static void guest_start(void *context, struct sim_node *node)
 {
     struct etcd_members *members = context;
@@ -580,6 +590,7 @@ static void guest_start(void *context, struct sim_node *node)
     member->ops.read = read_in_view;
     member->backend.base.ops = &member->ops;
     options = member_options(member);
+    draw_shares(member, &options);
     error = etcd_new(&member->etcd, &options);
     assert(error == 0);
 }

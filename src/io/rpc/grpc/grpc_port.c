@@ -605,6 +605,8 @@ static void answer_now(struct grpc_call *call)
 
     call->answer = NULL;
     answer(call);
+    if (call->is_over) /* Otherwise all waiting answers of a connection would be made in one turn. */
+        http2_charge(stream_of(call), call->out->size);
     arena_reset(&call->server->arena);
 }
 

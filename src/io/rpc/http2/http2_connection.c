@@ -118,6 +118,8 @@ static void send_frames(struct http2_connection *connection)
         if (size >= BULK_BYTES)
             connection->bulk_ms = uv_now(connection->server->loop);
         http2_connection_write_out(connection, connection->server->write_bytes, size);
+        if (http2_send_can_wait(connection))
+            break;
     }
     if (connection->writing == NULL)
         http2_server_note_dirty(connection->server, connection);

@@ -228,6 +228,9 @@ void http2_receive(struct http2_connection *connection, const uint8_t *bytes, si
 void http2_send_note(struct http2_stream *stream);
 void http2_send_unblock(struct http2_connection *connection);
 bool http2_send_has_frames(const struct http2_connection *connection);
+/* Returns true if the next frame belongs to a large answer that is complete. Such an answer can wait
+ * for the next turn. The events of a watch cannot, because they must keep up with the writes. */
+bool http2_send_can_wait(const struct http2_connection *connection);
 size_t http2_send_collect(struct http2_connection *connection, uint8_t *target, size_t room);
 
 /* http2_stream.c */

@@ -72,6 +72,14 @@ bool http2_send_has_frames(const struct http2_connection *connection)
     return !http2_writer_is_empty(&connection->writer) || next_stream(connection) != NULL;
 }
 
+bool http2_send_can_wait(const struct http2_connection *connection)
+{
+    const struct http2_stream *stream = next_stream(connection);
+
+    return http2_writer_is_empty(&connection->writer) && stream != NULL && stream->is_bulk &&
+           stream->answered;
+}
+
 /* Writes the end of an answer, and closes the stream if possible. A client that is still sending
  * its request must also be stopped with an RST_STREAM. If the answer ends with a HEADERS frame,
  * that reset follows at once. If it ends with DATA, http2_web_call.c sends the reset after a

@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: MIT */
+/* fair_queue.h -- a queue of calls in which all clients get equal shares, by cost.
+ *
+ *     the queue --+-- a client --+-- a connection -- ticket, ticket, ...
+ *                 |              +-- a connection -- ticket
+ *                 +-- a client ----- a connection -- ticket, ticket
+ *
+ * Clients take turns, and so do the connections of one client. So a client gains nothing by more
+ * connections. The tickets of one connection stay in their order.
+ *
+ * The method is deficit round robin (Shreedhar and Varghese, 1995). Each round gives a share the same
+ * credit, and the share is served while it has some left. A call is charged after it was served,
+ * because the cost of a read is not known before. A large call leaves a debt for the next rounds.
+ */
+#ifndef DECREE_CALLS_FAIR_QUEUE_H
+#define DECREE_CALLS_FAIR_QUEUE_H
+
+#include <stdint.h>
+
+#include "linked_list.h"
+
+/* A connection that has had no open ticket for this long may be forgotten. */
+#define FAIR_IDLE_MS 1000u
+/* The table of shares has a fixed size. At 10,000 busy connections, a search visits five shares. */
+#define FAIR_BUCKETS 1024u
+
+/* The account of a client, or of one of its connections. */
+struct fair_share {
+    uint64_t key;
+    struct fair_share *next;   /* the next share in the same bucket */
+    struct fair_share *client; /* NULL if this is a client's share */
+    struct list_link turn;     /* its place in the round, while a ticket of it waits */
+    struct list_link waiting;  /* a connection's waiting tickets, or a client's round */
+    struct list_link age;      /* a connection's place in fair_queue.idle */
+    int64_t credit;
+    uint64_t open_cost; /* the cost of all open tickets, whether they wait or not */
+    /* A client counts all its connections, and those that have an open ticket. */
+    uint32_t connections, busy_connections;
+    uint64_t used_ms; /* when the connection became idle */
+    /* The queue's owner judges a connection by these fields, which begin as 0. */
+    uint64_t burst_cost, burst_ms, heavy_until_ms;
+};
+
+/* A call's part in a queue. It begins as all zero. */
+struct fair_ticket {
+    struct list_link link;
+    struct fair_queue *waits_in; /* NULL unless the ticket waits */
+    struct fair_share *share;    /* NULL unless the ticket is open */
+    uint64_t cost;
+};
+
+struct fair_queue {
+    struct list_link round; /* the clients that have waiting tickets */
+    struct list_link idle;  /* the connections without an open ticket, oldest first */
+    int64_t quantum;        /* the credit that a share gets in each round */
+    uint64_t moved_ms;      /* The owner notes here when it last served a waiting ticket. */
+    struct fair_share *buckets[FAIR_BUCKETS];
+};
+
+void fair_queue_init(struct fair_queue *queue, uint32_t quantum);
+
+/* Frees all shares. No ticket may be open. */
+void fair_queue_release(struct fair_queue *queue);
+
+/* Returns the share of the connection with this key, or NULL. Keys are hashes. */
+struct fair_share *fair_queue_find(struct fair_queue *queue, uint64_t key);
+
+/* Makes the share of a new connection, and forgets the connections that were idle for long. Returns
+ * NULL when out of memory. */
+struct fair_share *fair_queue_add(struct fair_queue *queue, uint64_t key, uint64_t client_key,
+                                  uint64_t now_ms);
+
+/* An open ticket counts in open_cost, and keeps its share alive. `cost` is at least 1. Closing a
+ * ticket also ends its wait. */
+void fair_ticket_open(struct fair_ticket *ticket, struct fair_share *share, uint64_t cost);
+void fair_ticket_close(struct fair_ticket *ticket, struct fair_queue *queue, uint64_t now_ms);
+
+/* These put an open ticket into the queue, and take it out again. */
+void fair_ticket_wait(struct fair_ticket *ticket, struct fair_queue *queue);
+void fair_ticket_end_wait(struct fair_ticket *ticket);
+
+static inline bool fair_queue_is_empty(const struct fair_queue *queue)
+{
+    return list_alone(&queue->round);
+}
+
+/* Returns the ticket whose turn it is, and leaves it in the queue, which must not be empty. */
+struct fair_ticket *fair_queue_next(struct fair_queue *queue);
+
+/* Charges a connection and its client for a ticket that has had its turn. */
+void fair_queue_charge(const struct fair_queue *queue, struct fair_share *share, uint64_t cost);
+
+#endif

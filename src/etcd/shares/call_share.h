@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: MIT */
+/* call_share.h -- finds the share of a fair queue to which a call belongs.
+ *
+ * A call's client is its user. Without a user, it is the name in the certificate, or else the host.
+ */
+#ifndef DECREE_ETCD_CALL_SHARE_H
+#define DECREE_ETCD_CALL_SHARE_H
+
+#include "grpc.h"
+
+/* Returns the share of an admitted call's connection. Returns NULL when out of memory. */
+struct fair_share *call_share(const struct grpc_call *call, struct fair_queue *queue);
+
+static inline struct grpc_call *call_of_ticket(struct fair_ticket *ticket)
+{
+    return list_owner(ticket, struct grpc_call, turn.ticket);
+}
+
+#endif

@@ -1,0 +1,323 @@
+/* SPDX-License-Identifier: MIT */
+/* write_shares.c -- shares the log among clients; see write_shares.h. */
+#include "write_shares.h"
+
+#include "arithmetic.h"
+#include "call_share.h"
+
+/* A write's cost is its size, plus this for each operation. An operation takes the members about
+ * as long as so many bytes of a value. */
+#define OPERATION_BYTES 512u
+/* Writes of this cost delay others by less than one sync of a fast disk. */
+#define LIGHT_BYTES (UINT64_C(64) << 10)
+/* A light connection may send light_bytes in this time without waiting for the answers. Otherwise
+ * a flood would make its neighbours heavy, because their calls pile up behind it. */
+#define LIGHT_MS 64u
+/* Even at that pace, a connection is heavy with more than this many times light_bytes open. */
+#define PILED_LIGHTS 16u
+/* A client's connections count together if it has more than this many, and more than this many times
+ * light_bytes open. */
+#define CLIENT_LIGHTS 4u
+/* A connection stays heavy for this long, because a greedy client has few open calls just after a
+ * batch of answers. */
+#define HEAVY_MS 250u
+/* The smallest wide window, in multiples of light_bytes. It holds enough to keep a fast disk busy. */
+#define WIDE_LIGHTS 32u
+#define WIDE_SLACK_NS UINT64_C(50000000)
+#define NARROW_SLACK_NS UINT64_C(500000)
+/* A narrow window restarts at this interval, because the leader or the links may have changed. */
+#define RESTART_NS UINT64_C(10000000000)
+/* The log is busy if it applies BUSY_LIGHTS times light_bytes within BUSY_MS. */
+#define BUSY_LIGHTS 8u
+#define BUSY_MS 250u
+/* Pleas are at least PLEA_MS apart, and each narrows the window for NARROW_MS. That covers the time
+ * between two renewals of a lease of 5 s. */
+#define PLEA_MS 1000u
+#define NARROW_MS 2500u
+/* The window stays narrow for this long after the log has become busy, so that pleas come in time. */
+#define FIRST_PLEA_MS 200u
+
+static uint64_t shares_now_ms(const struct write_shares *shares)
+{
+    return tasks_now_ms(shares->services->tasks);
+}
+
+static uint64_t shares_now_ns(const struct write_shares *shares)
+{
+    return tasks_now_ns(shares->services->tasks);
+}
+
+/* ---- heavy writes take turns ---- */
+
+static bool may_serve_a_write(const struct write_shares *shares)
+{
+    return !fair_queue_is_empty(&shares->queue) && write_window_is_open(&shares->window);
+}
+
+static void serve_writes_soon(struct write_shares *shares)
+{
+    if (may_serve_a_write(shares))
+        tasks_add_first(shares->services->tasks, &shares->serving);
+}
+
+/* Gives waiting calls to their handlers, until the window is full. A call for which the backend has
+ * no room stays in the queue. It is charged all the same, so that another client comes next. */
+static void serve_writes(struct task *task)
+{
+    struct write_shares *shares = list_owner(task, struct write_shares, serving);
+
+    while (may_serve_a_write(shares)) {
+        struct fair_ticket *ticket = fair_queue_next(&shares->queue);
+
+        fair_queue_charge(&shares->queue, ticket->share, ticket->cost);
+        if (grpc_handle_again(call_of_ticket(ticket)) == DECREE_FULL) {
+            tasks_poll(shares->services->tasks, task);
+            return;
+        }
+        shares->queue.moved_ms = shares_now_ms(shares);
+        if (ticket->waits_in !=
+            NULL) /* The call now waits for something else, such as its rights. */
+            fair_ticket_close(ticket, &shares->queue, shares->queue.moved_ms);
+        if (!tasks_spend(shares->services->tasks))
+            break;
+    }
+    serve_writes_soon(shares);
+}
+
+/* Adds a write to the connection's burst, from which the pace of a light connection is deducted. */
+static void note_burst(const struct write_shares *shares, const struct fair_ticket *ticket,
+                       uint64_t now_ms)
+{
+    struct fair_share *share = ticket->share;
+    uint64_t paced = (now_ms - share->burst_ms) * shares->light_bytes / LIGHT_MS;
+
+    share->burst_cost -= min_u64(share->burst_cost, paced);
+    share->burst_cost = min_u64(share->burst_cost + ticket->cost, share->open_cost);
+    share->burst_ms = now_ms;
+}
+
+/* Returns true if a connection is heavy. Among a client's many connections, one with less than half
+ * of their mean stays light, because different programs on one host count as one client. */
+static bool judge_heavy(const struct write_shares *shares, struct fair_share *share,
+                        uint64_t now_ms)
+{
+    const struct fair_share *client = share->client;
+
+    if (min_u64(share->burst_cost, share->open_cost) > shares->light_bytes ||
+        share->open_cost > PILED_LIGHTS * shares->light_bytes ||
+        (client->busy_connections > CLIENT_LIGHTS &&
+         client->open_cost > CLIENT_LIGHTS * shares->light_bytes &&
+         2 * share->open_cost * client->busy_connections >= client->open_cost))
+        share->heavy_until_ms = now_ms + HEAVY_MS;
+    return now_ms < share->heavy_until_ms || !list_alone(&share->waiting);
+}
+
+/* Returns the most operations that these commands can perform. The recursion is as deep as txns are
+ * nested, which is COMMAND_DEPTH_MAX at most. */
+static uint64_t count_operations(const struct command *commands, size_t count)
+{
+    uint64_t operations = count;
+
+    for (size_t i = 0; i < count; i++) {
+        const struct command_txn *txn = &commands[i].u.txn;
+
+        if (commands[i].op == COMMAND_TXN)
+            operations += max_u64(count_operations(txn->success, txn->success_count),
+                                  count_operations(txn->failure, txn->failure_count));
+    }
+    return operations;
+}
+
+/* Returns true for the commands of which floods are made. All others never wait, because probes
+ * and the remedies for a flood are among them. */
+static bool takes_turns(enum command_op op)
+{
+    return op == COMMAND_PUT || op == COMMAND_TXN || op == COMMAND_DELETE_RANGE ||
+           op == COMMAND_LEASE_GRANT;
+}
+
+/* Without memory for a share, the call goes on, and counts for nobody. */
+bool write_shares_admit(struct grpc_call *call, const struct command *command)
+{
+    struct write_shares *shares = call_services(call)->write_shares;
+    struct grpc_turn *turn = &call->turn;
+    uint64_t now_ms = shares_now_ms(shares);
+    struct fair_share *share;
+
+    if (turn->ticket.waits_in != NULL) /* serve_writes() has chosen this call */
+        return true;
+    share = takes_turns(command->op) ? call_share(call, &shares->queue) : NULL;
+    if (share == NULL)
+        return true;
+    fair_ticket_open(&turn->ticket, share,
+                     call->in->size + count_operations(command, 1) * OPERATION_BYTES);
+    note_burst(shares, &turn->ticket, now_ms);
+    turn->is_heavy = judge_heavy(shares, share, now_ms);
+    if (!turn->is_heavy ||
+        (fair_queue_is_empty(&shares->queue) && write_window_is_open(&shares->window)))
+        return true;
+    fair_ticket_wait(&turn->ticket, &shares->queue);
+    return false;
+}
+
+bool write_shares_hold(struct grpc_call *call)
+{
+    struct write_shares *shares = call_services(call)->write_shares;
+    struct grpc_turn *turn = &call->turn;
+
+    if (turn->ticket.share == NULL || turn->ticket.waits_in != NULL ||
+        fair_queue_is_empty(&shares->queue))
+        return false;
+    turn->is_heavy = true;
+    fair_ticket_wait(&turn->ticket, &shares->queue);
+    return true;
+}
+
+void write_shares_offered(struct grpc_call *call, bool is_taken)
+{
+    struct write_shares *shares = call_services(call)->write_shares;
+    struct grpc_turn *turn = &call->turn;
+    bool waits = turn->ticket.waits_in != NULL;
+
+    if (turn->ticket.share == NULL)
+        return;
+    if (!is_taken && !waits)
+        fair_ticket_close(&turn->ticket, &shares->queue, shares_now_ms(shares));
+    if (!is_taken || !turn->is_heavy)
+        return;
+    if (waits)
+        fair_ticket_end_wait(&turn->ticket);
+    turn->began_ns = shares_now_ns(shares);
+    write_window_begin(&shares->window, turn->ticket.cost);
+}
+
+/* ---- pleas ---- */
+
+static void on_plea_applied(void *argument, int error, decree_slot slot, void *result)
+{
+    (void)error;
+    (void)slot;
+    (void)result;
+    ((struct write_shares *)argument)->is_pleading = false;
+}
+
+static void propose_plea(struct task *task)
+{
+    struct write_shares *shares = list_owner(task, struct write_shares, pleading);
+    struct backend *backend = shares->services->backend;
+    struct decree_value *plea = command_value(&(struct command){.op = COMMAND_LEASE_REVOKE});
+
+    shares->is_pleading = plea != NULL &&
+                          backend->ops->propose(backend, plea, on_plea_applied, shares) == 0;
+    decree_value_unref(plea);
+}
+
+static bool needs_plea(const struct write_shares *shares, uint64_t now_ms)
+{
+    return now_ms < shares->busy_until_ms && now_ms >= shares->next_plea_ms && !shares->is_pleading;
+}
+
+/* A task proposes the plea, because the backend takes no command from inside a completion. */
+static void plead(struct write_shares *shares, uint64_t now_ms)
+{
+    shares->next_plea_ms = now_ms + PLEA_MS;
+    tasks_add_first(shares->services->tasks, &shares->pleading);
+}
+
+/* A light write leads to a plea only at its end. At its beginning, the first write of a greedy
+ * client looks light too. */
+void write_shares_done(struct grpc_call *call)
+{
+    struct write_shares *shares = call_services(call)->write_shares;
+    struct grpc_turn *turn = &call->turn;
+    uint64_t now_ms = shares_now_ms(shares);
+
+    if (turn->ticket.share == NULL)
+        return;
+    if (!judge_heavy(shares, turn->ticket.share, now_ms) && !turn->is_heavy &&
+        needs_plea(shares, now_ms))
+        plead(shares, now_ms);
+    fair_ticket_close(&turn->ticket, &shares->queue, now_ms);
+    if (!turn->is_heavy)
+        return;
+    write_window_end(&shares->window, turn->ticket.cost, turn->began_ns, shares_now_ns(shares));
+    serve_writes_soon(shares);
+}
+
+void write_shares_note_neighbour(const struct grpc_call *call)
+{
+    struct write_shares *shares = call_services(call)->write_shares;
+    uint64_t now_ms = shares_now_ms(shares);
+    struct fair_share *share;
+
+    if (!needs_plea(shares, now_ms) || call->is_own)
+        return;
+    share = call_share(call, &shares->queue);
+    if (share != NULL && !judge_heavy(shares, share, now_ms))
+        plead(shares, now_ms);
+}
+
+static void widen_window(struct write_shares *shares)
+{
+    shares->narrow_until_ms = 0;
+    write_window_restart(&shares->window, WIDE_LIGHTS * shares->light_bytes, WIDE_SLACK_NS,
+                         shares_now_ns(shares));
+    serve_writes_soon(shares);
+}
+
+static void narrow_window(struct write_shares *shares, uint64_t until_ms)
+{
+    uint64_t now_ns = shares_now_ns(shares);
+
+    if (shares->narrow_until_ms == 0 || now_ns - shares->window.restarted_ns >= RESTART_NS)
+        write_window_restart(&shares->window, shares->light_bytes, NARROW_SLACK_NS, now_ns);
+    shares->narrow_until_ms = max_u64(shares->narrow_until_ms, until_ms);
+}
+
+static void measure_log(struct write_shares *shares, uint64_t now_ms)
+{
+    const struct backend *backend = shares->services->backend;
+    uint64_t cost = backend->command_bytes + backend->commands * OPERATION_BYTES;
+
+    if (cost - shares->measured_cost >= BUSY_LIGHTS * shares->light_bytes)
+        shares->busy_until_ms = now_ms + BUSY_MS;
+    else if (now_ms - shares->measured_ms < BUSY_MS)
+        return;
+    shares->measured_ms = now_ms;
+    shares->measured_cost = cost;
+}
+
+/* The window is narrow while the log is not busy, so a flood begins with a narrow one. But a pause
+ * of the disk in the middle of a flood does not narrow it. */
+void write_shares_turn(struct write_shares *shares)
+{
+    uint64_t pleas = shares->services->backend->pleas, now_ms = shares_now_ms(shares);
+
+    measure_log(shares, now_ms);
+    if (pleas != shares->pleas) {
+        shares->pleas = pleas;
+        shares->next_plea_ms = now_ms + PLEA_MS;
+        narrow_window(shares, now_ms + NARROW_MS);
+    } else if (now_ms >= shares->busy_until_ms &&
+               (shares->narrow_until_ms != 0 || shares->window.used_bytes == 0)) {
+        narrow_window(shares, now_ms + FIRST_PLEA_MS);
+    } else if (shares->narrow_until_ms != 0 && now_ms >= shares->narrow_until_ms) {
+        widen_window(shares);
+    }
+}
+
+void write_shares_init(struct write_shares *shares, const struct services *services,
+                       uint64_t light_bytes)
+{
+    *shares = (struct write_shares){.services = services,
+                                    .light_bytes = light_bytes > 0 ? light_bytes : LIGHT_BYTES};
+    fair_queue_init(&shares->queue, (uint32_t)shares->light_bytes);
+    task_init(&shares->serving, serve_writes, NULL);
+    task_init(&shares->pleading, propose_plea, NULL);
+    narrow_window(shares, shares_now_ms(shares) + FIRST_PLEA_MS);
+}
+
+void write_shares_release(struct write_shares *shares)
+{
+    fair_queue_release(&shares->queue);
+}

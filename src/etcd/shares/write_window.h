@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: MIT */
+/* write_window.h -- limits the heavy writes that are under way, so that the queues before the links
+ * and the journals stay short in time. The caller supplies the time.
+ *
+ * No fixed number of bytes suits both a local disk and a link between continents. So the window is measured,
+ * as in TCP's BBR. The quickest write shows the time without a queue. The target is twice that time, plus
+ * a slack. The window holds as many bytes as the log has lately completed in that time. It therefore grows
+ * until the log is saturated, and writes then take about the target.
+ */
+#ifndef DECREE_ETCD_WRITE_WINDOW_H
+#define DECREE_ETCD_WRITE_WINDOW_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct write_window { /* begins as all zero, followed by write_window_restart() */
+    uint64_t bytes, bytes_min;
+    uint64_t used_bytes; /* the writes that are under way */
+    uint64_t slack_ns;
+    uint64_t restarted_ns;
+    uint64_t quickest_ns; /* the shortest time of a write since the restart */
+    /* When the window last changed, and the bytes of the writes that have ended since. */
+    uint64_t period_began_ns, period_bytes;
+};
+
+/* Sets the window to its smallest size, and measures the quickest write anew. */
+void write_window_restart(struct write_window *window, uint64_t bytes_min, uint64_t slack_ns,
+                          uint64_t now_ns);
+
+/* Returns true if one more write may begin, whatever its size. */
+static inline bool write_window_is_open(const struct write_window *window)
+{
+    return window->used_bytes < window->bytes;
+}
+
+static inline void write_window_begin(struct write_window *window, uint64_t bytes)
+{
+    window->used_bytes += bytes;
+}
+
+void write_window_end(struct write_window *window, uint64_t bytes, uint64_t began_ns,
+                      uint64_t now_ns);
+
+#endif
