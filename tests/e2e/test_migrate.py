@@ -3,6 +3,7 @@
 import json
 import re
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -159,6 +160,17 @@ def test_tls_and_users(sides):
     sides.etcd("get", "other", "--user", "bob:second" if is_old else "carol:third")
     sides.etcd("put", "other", "3", "--user", "root:secret")
     assert sides.decree("get", "other", "--print-value-only", "--user", "bob:second").stdout == "3\n"
+
+
+def test_a_finished_migration_reports_no_pause(sides):
+    sides.start().start_etcd()
+    sides.migrate("--from", sides.url)
+    with ThreadPoolExecutor(1) as pool:
+        cut_over = pool.submit(sides.migrate, "--cut-over")
+        while not cut_over.done():  # One of these writes waits in the pause.
+            sides.client.put(b"city", b"Oslo")
+    assert "pause:" in cut_over.result()
+    assert "pause:" not in sides.migrate("--finish")
 
 
 def test_clients_of_etcd_prevent_the_cut_over(sides):
