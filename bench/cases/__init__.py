@@ -3,8 +3,8 @@
 from collections.abc import Callable
 from typing import NamedTuple
 
-from cases import (calls, ceiling, distance, failover, files, floods, groups, growth, keys, kubernetes, library, memory, migration,
-                   neighbours, ordinary, registers, size, watches)
+from cases import (calls, ceiling, distance, failover, files, floods, groups, growth, keys, kubernetes, library, memory,
+                   migration, neighbours, ordinary, registers, size, watches)
 from harness.bench import Bench, Options
 
 
