@@ -26,6 +26,7 @@
 #include "tasks.h"
 #include "watcher.h"
 
+struct grpc_call;
 struct watch_hub;
 
 /* A struct watch_sink has the functions through which the responses of a watch stream reach its
@@ -47,6 +48,8 @@ struct watch_sink {
     /* Works like send(), for a response that is too large for the memory. The spool is empty
      * afterwards, unless there was an error. May be NULL. */
     int (*send_spool)(struct watch_stream *stream, struct spool *spool);
+    /* Returns the client's call of Watch. It is NULL for the streams of locks and elections. */
+    struct grpc_call *(*call)(struct watch_stream *stream);
 };
 
 struct watch_stream { /* the owner provides this memory */

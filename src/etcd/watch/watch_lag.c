@@ -21,17 +21,18 @@ static void lag_offer(struct lag_search *search, const struct watcher *watcher, 
     uint64_t revisions = next <= search->revision ? (uint64_t)(search->revision - next) + 1 : 0;
     size_t at = search->count;
 
+    if (watcher->stream->sink->call == NULL)
+        return;
     if (revisions == 0 || (at == WATCH_LAGS_MAX && search->lags[at - 1].revisions >= revisions))
         return;
     search->count += at < WATCH_LAGS_MAX;
     for (at = search->count - 1; at > 0 && search->lags[at - 1].revisions < revisions; at--)
         search->lags[at] = search->lags[at - 1];
-    search->lags[at] = (struct watch_lag){
-        .call = list_owner(watcher->stream, struct grpc_call, state),
-        .key = watcher_key(watcher),
-        .range_end = watcher_range_end(watcher),
-        .revisions = revisions,
-        .is_blocked = watcher->place == WATCHER_BLOCKED};
+    search->lags[at] = (struct watch_lag){.call = watcher->stream->sink->call(watcher->stream),
+                                          .key = watcher_key(watcher),
+                                          .range_end = watcher_range_end(watcher),
+                                          .revisions = revisions,
+                                          .is_blocked = watcher->place == WATCHER_BLOCKED};
 }
 
 /* Examines the first watchers of a list. `next` is the next revision of their group. A watcher's

@@ -16,7 +16,7 @@ struct watch_lag { /* its pointers are valid until the next call of the hub */
 
 /* Writes the watchers that lag most to ret_lags, the largest lag first, and returns their number.
  * It looks only at the first few watchers of each stream and list, which have waited longest. The
- * streams of the hub must be those of gRPC calls. */
+ * watchers that a member has for locks and elections are left out. */
 size_t watch_hub_lags(const struct watch_hub *hub, struct watch_lag ret_lags[WATCH_LAGS_MAX]);
 
 #endif

@@ -121,8 +121,8 @@ static void watch_call_judge(struct watch_stream *stream)
         rights_end_stream(call);
 }
 
-static const struct watch_sink SINK = {send_response, watch_call_fail, send_whole_response,
-                                       watch_call_judge, send_spool};
+static const struct watch_sink SINK = {send_response,    watch_call_fail, send_whole_response,
+                                       watch_call_judge, send_spool,      watch_call_of};
 
 static void watch_call_open(struct grpc_call *call)
 {
