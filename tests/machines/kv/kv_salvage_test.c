@@ -199,7 +199,7 @@ static void a_damaged_file_without_its_list_loses_only_what_is_reported(void **s
     end(member);
 }
 
-static struct member *member_without_files(void)
+static struct member *member_without_files(bool is_compacted)
 {
     struct member *member = member_new(1, LIMITS);
 
@@ -207,18 +207,18 @@ static struct member *member_without_files(void)
         put_number(member, i % KEYS, 5, 0);
     apply_both(member,
                &(struct command){.op = COMMAND_DELETE_RANGE, .u.delete_range.key = key_of(3)});
+    if (is_compacted)
+        compact(member, kv_revision(member->plain) - 1);
     cut_power(member);
     member->kv = NULL;
     return member;
 }
 
-static void a_damaged_image_loses_only_what_is_reported(void **state)
+static void damage_image(struct member *member)
 {
-    struct member *member = member_without_files();
     struct image_writer *writer = image_writer_new(member->plain);
     size_t size;
 
-    (void)state;
     while (!image_writer_is_done(writer)) {
         assert_true(
             image_writer_read(writer, byte_buffer_reserve(&member->durable, 4096), 4096, &size));
@@ -229,9 +229,16 @@ static void a_damaged_image_loses_only_what_is_reported(void **state)
     end(member);
 }
 
+static void a_damaged_image_loses_only_what_is_reported(void **state)
+{
+    (void)state;
+    damage_image(member_without_files(false));
+    damage_image(member_without_files(true));
+}
+
 static void a_damaged_snapshot_loses_only_what_is_reported(void **state)
 {
-    struct member *member = member_without_files();
+    struct member *member = member_without_files(false);
 
     (void)state;
     save_snapshot(member->plain, &member->durable);
