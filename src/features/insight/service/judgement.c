@@ -266,13 +266,25 @@ static struct shown margin_outlook(const struct views *views, struct margin marg
     return outlook;
 }
 
+/* Returns the index of the leader, or views->count. A leader that is cut off may be the only member
+ * that still names it. */
+static uint32_t views_leader(const struct views *views)
+{
+    uint32_t leader = views_place(views, views->best->leader_id);
+
+    for (uint32_t i = 0; leader == views->count && i < views->count; i++)
+        if (views->own[i] != NULL && views->own[i]->leader_id == views->own[i]->member_id)
+            leader = i;
+    return leader;
+}
+
 /* Returns true if the present leader can still decide with these voters. Call it when the
  * members' reports show no quorum for an election. The leader may go on in two cases. With
  * flexible quorums, it needs fewer voters than an election does. And if it has not answered, it
  * may reach voters that no report shows. */
 static bool leader_goes_on(const struct views *views, uint32_t voters)
 {
-    uint32_t leader = views_place(views, views->best->leader_id);
+    uint32_t leader = views_leader(views);
     const Decree__V1__Diagnosis *own = leader < views->count ? views->own[leader] : NULL;
 
     if (leader == views->count || (voters & BIT(leader)) == 0 ||
@@ -396,7 +408,7 @@ static void judgement_describe_last_leader(struct judgement *judgement, const st
 {
     const Decree__V1__Quorum *quorum = views->best->quorum;
     uint32_t decider = views_decider(views);
-    uint32_t leader = decider < views->count ? decider : views_place(views, views->best->leader_id);
+    uint32_t leader = decider < views->count ? decider : views_leader(views);
     const char *name = views->best->members[leader]->name;
 
     if (views->own[leader] == NULL)
