@@ -427,6 +427,7 @@ static void choose_operator(struct sim_options *options)
     options->outage = prng_below(&prng, 4) == 0;
     options->recover = prng_below(&prng, 6) == 0;
     options->auto_join = prng_below(&prng, options->recover != 0 ? 2 : 8) == 0;
+    options->drill = random_between(&prng, 1, SIM_DRILLS);
 }
 
 /* Each seed stresses leases, watches, or both. The time of a lease is in whole seconds, so some
@@ -507,6 +508,8 @@ static const char *check_store_and_operator(const struct sim_options *options)
         return "backup, outage, auto-join and recover must be 0 or 1";
     if (options->backup != 0 && options->snapshot == 0)
         return "backup needs snapshot";
+    if (options->drill > (options->etcd ? SIM_DRILLS : 0))
+        return "drill needs --etcd, and must be at most 10";
     return NULL;
 }
 

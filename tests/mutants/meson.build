@@ -3,7 +3,7 @@ mutants_python = import('python').find_installation()
 mutants_folders = [meson.project_build_root(), meson.project_source_root()]
 
 # The simulator has to find each mutant of these tables within the seeds that tests/sim runs.
-foreach table, seeds : {'checkpoints': 500, 'divergence': 500, 'engine': 500, 'etcd': 1000, 'journal': 500, 'members': 500,
+foreach table, seeds : {'checkpoints': 500, 'divergence': 500, 'drills': 100, 'engine': 500, 'etcd': 1000, 'journal': 500, 'members': 500,
     'migration_seeds': 320, 'mutants': 1000, 'registers': 500, 'roster': 500, 'settings': 500, 'slabs': 200, 'start': 500}
   test('mutants-' + table, mutants_python, suite: ['mutants', 'thorough'], timeout: 600, depends: [simulate, simulate_main],
     args: [files('run.py'), mutants_folders, files(table + '.txt'), '1..@0@'.format(seeds)])

@@ -128,9 +128,9 @@ def main():
     os.nice(10)
     build, root, table, seeds, names = *sys.argv[1:5], sys.argv[5:]
     mutants = [mutant for mutant in parse(table) if not names or mutant.name in names]
-    if os.path.basename(table) == "etcd.txt":  # its options add to those of the mode
+    if os.path.basename(table) in ("etcd.txt", "drills.txt"):  # their options add to those of the mode
         for mutant in mutants:
-            mutant.options = ["--etcd", "--seeds", seeds, *mutant.options]
+            mutant.options = ["--etcd", "--drill", "0", "--seeds", seeds, *mutant.options]
     commands = compile_commands(build)
     missed = 0
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:

@@ -96,7 +96,7 @@ test('sim-migration', import('python').find_installation(), suite: further_seeds
 
 # Single runs that once failed. These options take away what their seeds have come to draw since.
 etcd_alone = ['--etcd', '--leaf-keys', '0', '--key-bytes', '0', '--odd-values', '0', '--dead-link', '0', '--snapshot', '0', '--inspect', '0',
-  '--outage', '0', '--auto-join', '0', '--recover', '0']
+  '--outage', '0', '--auto-join', '0', '--recover', '0', '--drill', '0']
 without_files = etcd_alone + ['--exchange', '0', '--slab-bytes', '0', '--spare-bytes', '0', '--value-bytes', '2k']
 other_faults_off = ['--change', '0', '--wipe', '0', '--damage', '0', '--old-copy', '0', '--diverge', '0', '--founders', '0',
   '--late-founder', '0', '--reload', '0']
@@ -120,6 +120,10 @@ test('sim-etcd-seed-290003908', simulate, suite: 'sim', timeout: 180, args: [rot
   '--compact', '150ms', '--spare-bytes', '64k'])
 # In this run, a start finds damage in its journal while commands wait for a damaged slab file.
 test('sim-etcd-seed-429', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '429'])
+# In this run, the load of a member is asked for while a watcher of a lock or an election lags.
+test('sim-etcd-seed-1382', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '1382'])
+# In this run, a leader that needs no other vote is cut off, and only its own diagnosis still names it.
+test('sim-etcd-seed-1544', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '1544'])
 
 test('register-seeds-1..170', simulate, args: ['--registers', '--seeds', '1..170'], suite: 'sim', timeout: 180, priority: 1)
 foreach range : ['171..340', '341..500']

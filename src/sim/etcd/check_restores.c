@@ -54,11 +54,17 @@ void check_backup_restored(struct etcd_checks *checks, const struct kv *kv, int6
 {
     struct model *model = &checks->model;
     const char *part = "revisions";
+    bool has_users = !is_exact;
 
-    for (size_t step = 0; step <= model->step && part != NULL; step++)
-        if (model->steps[step].revision == revision && kv_revision(kv) == revision &&
-            model->steps[step].compacted >= kv_compacted(kv))
-            part = !is_exact || has_users_and_leases(model, step, kv) ? NULL : "users or leases";
+    /* The snapshot may have a later compaction than the changes, which give users and leases. So
+     * these may be of different steps of the revision. */
+    for (size_t step = 0; step <= model->step && part != NULL; step++) {
+        if (model->steps[step].revision != revision || kv_revision(kv) != revision)
+            continue;
+        has_users = has_users || has_users_and_leases(model, step, kv);
+        if (model->steps[step].compacted >= kv_compacted(kv))
+            part = has_users ? NULL : "users or leases";
+    }
     if (part == NULL && !has_history(model, kv))
         part = "keys";
     if (part != NULL)

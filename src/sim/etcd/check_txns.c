@@ -104,7 +104,7 @@ void check_txns_step(struct etcd_checks *checks)
 static bool is_refusal(enum kv_error error)
 {
     return error == KV_USER_EMPTY || error == KV_PERMISSION_DENIED ||
-           error == KV_OLD_AUTH_REVISION || error == KV_USER_NOT_FOUND;
+           error == KV_OLD_AUTH_REVISION || error == KV_USER_NOT_FOUND || error == KV_NO_SPACE;
 }
 
 /* Looks for the step of the model that an answer belongs to. That is the oldest step during the

@@ -12,6 +12,7 @@
 #include "backup.pb-c.h"
 #include "change_feed.h"
 #include "etcd_database.h"
+#include "etcd_fakes.h"
 #include "snapshot.h"
 
 #define SNAPSHOT_FORMAT_FIELD 1001u
@@ -53,15 +54,6 @@ struct follower {
 
 /* ---- restoring a snapshot ---- */
 
-static int file_read(void *context, uint64_t at, uint8_t *data, size_t size)
-{
-    const struct kv_bytes *file = context;
-
-    assert(at <= file->size && size <= file->size - at);
-    memcpy(data, file->data + at, size);
-    return 0;
-}
-
 /* Restores a saved snapshot, and returns the store. After an error it fails the run and returns
  * NULL. */
 static struct kv *snapshot_restore(struct etcd_client *client, struct saved_snapshot saved)
@@ -78,8 +70,7 @@ static struct kv *snapshot_restore(struct etcd_client *client, struct saved_snap
         is_read = snapshot_loader_add(loader, saved.bytes.data, saved.bytes.size) == SNAPSHOT_OK &&
                   snapshot_loader_finish(loader, &kv) == SNAPSHOT_OK;
     else
-        is_read = etcd_database_load((struct bolt_file){&saved.bytes, saved.bytes.size, file_read},
-                                     &database, kv) == 0;
+        is_read = etcd_database_load(etcd_fake_file(&saved.bytes), &database, kv) == 0;
     if (!is_read)
         etcd_checks_fail(client->clients->checks, "restores",
                          "a snapshot is refused: %s; expected that it can be restored",

@@ -352,6 +352,9 @@ static void on_events(struct etcd_client *client, struct client_watch *watch,
     }
     check_watch_events(client->clients->checks, &watch->check, response->header->revision, events,
                        response->n_events, response->fragment);
+    /* A member that delivers new events is in no busy loop, however many tiny slices it needs. */
+    if (response->n_events > 0)
+        client_stream_member(client)->node->restless_turns = 0;
 }
 
 static void on_response(struct watching *watching, const Etcdserverpb__WatchResponse *response)

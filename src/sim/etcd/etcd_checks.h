@@ -15,6 +15,8 @@
  *     margin    etcd_outage.c     `decree diagnose` tells the truth about an outage
  *     recovery  etcd_recovery.c   only the recovered cluster takes writes
  *
+ * The drills of drill.h have further checkers.
+ *
  * The checkers test strict serializability against the order of the log, so none has to search for
  * an order. A call may take effect at any step from its "floor" to the last step before its answer.
  * The floor is the last step that any member had made when the call began. For a serializable call,

@@ -102,3 +102,17 @@ struct etcd_jwt etcd_fake_jwt(uint64_t life_seconds)
                              .has_form = fake_jwt_has_form,
                              .verify = fake_jwt_verify};
 }
+
+static int file_read(void *context, uint64_t at, uint8_t *data, size_t size)
+{
+    const struct kv_bytes *file = context;
+
+    assert(at <= file->size && size <= file->size - at);
+    memcpy(data, file->data + at, size);
+    return 0;
+}
+
+struct bolt_file etcd_fake_file(struct kv_bytes *bytes)
+{
+    return (struct bolt_file){bytes, bytes->size, file_read};
+}

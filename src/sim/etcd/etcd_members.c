@@ -185,6 +185,8 @@ static struct kv_options port_store_options(void *context)
 
     if (prng_below(&member->prng, 4) != 0)
         options.keys_per_step = (uint32_t)random_between(&member->prng, 1, 4);
+    if (member->members->has_usual_turns)
+        options.keys_per_step *= 16;
     return options;
 }
 
@@ -531,6 +533,7 @@ static struct etcd_options member_options(struct etcd_member *member)
                   .crypto = &etcd_fake_crypto},
         .request_timeout_ms = 5000 + 2 * election_ms,
         .settings = {SETTINGS_DEFAULTS},
+        .root_hash = members->root_hash,
         .lease_seconds_min = 1};
 
     options.settings.election_ms = election_ms;
@@ -541,6 +544,10 @@ static struct etcd_options member_options(struct etcd_member *member)
     options.watch_fragment_bytes = member->fragment_bytes = (size_t)small_or(member, 64, 512, 0);
     if (members->options->inspect != 0 || members->options->outage != 0)
         options.feature_ports[service_feature_place(&insight_services)] = &insight;
+    if (members->has_usual_turns) {
+        options.turn_steps_max = 0;
+        options.stream_unsent_bytes_max = options.watch_fragment_bytes = member->fragment_bytes = 0;
+    }
     if (members->has_jwts)
         options.ports.jwt = etcd_fake_jwt(token_seconds);
     if (members->checks->server_compacts)

@@ -81,6 +81,10 @@ struct etcd_members {
     struct etcd_member all[SIM_NODES_MAX + 1]; /* by node */
     uint64_t commands;                         /* the number of commands proposed so far */
     bool has_jwts, are_healed;
+    /* Members that start do not work in tiny slices. With a thousand keys, these would look like a
+     * busy loop. */
+    bool has_usual_turns;
+    const char *root_hash; /* A member that starts gives root this password. It is mostly NULL. */
     /* This is called when a member has finished its work for all revisions up to this one. */
     void (*on_rest)(void *context, unsigned node, int64_t revision);
     /* This is called when a member has applied commands, and its services have not seen them

@@ -36,13 +36,17 @@ uint64_t etcd_run_limit_ns(const struct etcd_run *etcd);
  * false after this time. */
 bool etcd_run_takes_writes(struct etcd_run *etcd, unsigned nodes, uint64_t within_ns);
 
+/* Returns true if the member's store is damaged, or still waits for a repair. */
+bool etcd_run_is_damaged(const struct etcd_member *member);
+
 /*
- * These are the last phases, in etcd_outage.c, etcd_replicas.c and etcd_recovery.c. Before each,
- * all nodes must run and have applied the same commands.
+ * These are the last phases, in etcd_outage.c, etcd_replicas.c, etcd_recovery.c and drill.c. Before
+ * each, all nodes must run and have applied the same commands.
  */
 void etcd_run_outage(struct etcd_run *etcd);
 void etcd_run_lose_volumes(struct etcd_run *etcd);
 void etcd_run_recovery(struct etcd_run *etcd);
+void etcd_run_drill(struct etcd_run *etcd);
 
 /* The nodes that run no member join the cluster of the others, as with --auto-join. */
 void etcd_run_rejoin(struct etcd_run *etcd);

@@ -94,7 +94,7 @@ static void write_txn(struct byte_buffer *out, const struct model_op *op, bool i
 
 static void write_range(struct byte_buffer *out, const struct model_op *op, bool is_serializable)
 {
-    static const int64_t orders[] = {0, 2, 1, 2}, targets[] = {0, 0, 3, 2};
+    static const int64_t orders[] = {0, 2, 1, 2, 1}, targets[] = {0, 0, 3, 2, 4};
 
     pb_range(out, 1, op->key, op->end);
     pb_number(out, 3, op->limit);

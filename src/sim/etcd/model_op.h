@@ -28,7 +28,13 @@
 #define MODEL_NOBODY MODEL_NAMES
 #define MODEL_SERVER (MODEL_NAMES + 1)
 
-enum model_order { MODEL_BY_KEY = 0, MODEL_BY_KEY_DOWN, MODEL_BY_MOD, MODEL_BY_CREATE_DOWN };
+enum model_order {
+    MODEL_BY_KEY = 0,
+    MODEL_BY_KEY_DOWN,
+    MODEL_BY_MOD,
+    MODEL_BY_CREATE_DOWN,
+    MODEL_BY_VALUE
+};
 
 struct model_pair {
     const char *key;

@@ -35,6 +35,7 @@ void model_release(struct model *model)
     free(model->changes);
     free(model->keys);
     free(model->leases);
+    free(model->alarms);
 }
 
 /* ---- the past ---- */
@@ -280,6 +281,8 @@ static bool comes_first(const struct model_op *op, const struct model_pair *late
 {
     return op->order == MODEL_BY_KEY_DOWN ||
            (op->order == MODEL_BY_MOD && later->mod < earlier->mod) ||
+           (op->order == MODEL_BY_VALUE &&
+            strcmp((const char *)later->value.data, (const char *)earlier->value.data) < 0) ||
            (op->order == MODEL_BY_CREATE_DOWN && later->create > earlier->create);
 }
 
@@ -454,6 +457,46 @@ static void note_remaining(struct model *model, const struct command_checkpoint 
     }
 }
 
+/* ---- alarms ---- */
+
+static void set_alarm(struct model *model, const struct command_alarm *alarm)
+{
+    size_t kept = 0;
+    bool is_raised = false;
+
+    for (size_t i = 0; i < model->alarm_count; i++) {
+        bool is_same = model->alarms[i].member == alarm->member &&
+                       model->alarms[i].type == alarm->type;
+
+        is_raised = is_raised || is_same;
+        if (!is_same || alarm->activate)
+            model->alarms[kept++] = model->alarms[i];
+    }
+    model->alarm_count = kept;
+    if (is_raised || !alarm->activate)
+        return;
+    model->alarms = model_grow(model->alarms, kept, sizeof(*model->alarms));
+    model->alarms[model->alarm_count++] = (struct kv_alarm){alarm->member, alarm->type};
+}
+
+static bool takes_room(const struct model_op *op)
+{
+    for (size_t i = 0; i < op->success_count + op->failure_count; i++)
+        if (takes_room(&op->ops[i]))
+            return true;
+    return op->kind == COMMAND_PUT || op->kind == COMMAND_LEASE_GRANT;
+}
+
+static enum kv_error judge_alarms(const struct model *model, const struct model_op *op)
+{
+    bool is_about_data = op->kind <= COMMAND_LEASE_CHECKPOINT || op->kind == COMMAND_LEASE_EXPIRE;
+
+    for (size_t i = 0; i < model->alarm_count && is_about_data; i++)
+        if (model->alarms[i].type == ALARM_CORRUPT)
+            return KV_CORRUPT;
+    return model->alarm_count > 0 && takes_room(op) ? KV_NO_SPACE : KV_OK;
+}
+
 /* ---- steps ---- */
 
 static enum kv_error compact(struct model_step *step)
@@ -511,6 +554,8 @@ static enum kv_error perform_step(struct model *model, struct model_step *step,
         note_questions(model, &command->u.lease_ids);
         break;
     case COMMAND_ALARM:
+        set_alarm(model, &command->u.alarm);
+        break;
     case COMMAND_MEMBER:
     case COMMAND_EXTENSION:
         break;
@@ -536,7 +581,9 @@ bool model_apply(struct model *model, uint64_t slot, uint64_t now_ns, const uint
     step.is_answered = false;
     step.stamp = 0;
     step.caller = model_caller_of_command(&command);
-    step.error = model_judge(model, model->step, step.caller, op);
+    step.error = judge_alarms(model, op);
+    if (step.error == KV_OK)
+        step.error = model_judge(model, model->step, step.caller, op);
     if (step.error == KV_OK)
         step.error = perform_step(model, &step, &command);
     step.revision += model->change_count > changes_before;

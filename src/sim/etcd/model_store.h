@@ -69,6 +69,8 @@ struct model {
     size_t key_count;
     struct model_lease *leases;
     size_t lease_count;
+    struct kv_alarm *alarms; /* the alarms after the last step, oldest first */
+    size_t alarm_count;
     /* `stamp` grows with each grant and renewal in the log; see kv_lease_stamp(). begun_stamp is
      * its value when the last leader began. */
     uint64_t stamp, begun_stamp;

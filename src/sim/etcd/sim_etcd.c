@@ -80,10 +80,9 @@ bool etcd_run_takes_writes(struct etcd_run *etcd, unsigned nodes, uint64_t withi
     return etcd->passed_trial == trial;
 }
 
-/* Returns true if the member's store is damaged, or still waits for a repair. A store notices
- * damage only when it reads the value, so this function first hashes the whole store. Otherwise
+/* A store notices damage only when it reads the value, so this function first hashes the whole store. Otherwise
  * a checker might be the first to read a damaged value. */
-static bool run_is_damaged(const struct etcd_member *member)
+bool etcd_run_is_damaged(const struct etcd_member *member)
 {
     const struct kv *kv = member->backend.stores.kv;
     struct kv_damage damage;
@@ -107,7 +106,7 @@ static bool run_has_caught_up(struct etcd_run *etcd)
 
         if ((etcd->clients.nodes >> id & 1) != 0 &&
             (node->state != SIM_NODE_UP || engine_applied(node->engine) < etcd->probed ||
-             run_is_damaged(&etcd->members.all[id])))
+             etcd_run_is_damaged(&etcd->members.all[id])))
             return false;
     }
     return true;
@@ -294,6 +293,10 @@ static void run_phases(struct etcd_run *etcd)
     }
     if (!run->world.stopped && run->options.recover != 0) {
         etcd_run_recovery(etcd);
+        run_compare_stores(etcd);
+    }
+    if (!run->world.stopped && run->options.drill != 0) {
+        etcd_run_drill(etcd);
         run_compare_stores(etcd);
     }
 }

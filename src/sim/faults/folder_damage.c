@@ -120,6 +120,31 @@ uint64_t folder_damage_slabs(struct disk *disk, struct prng *prng)
     return number;
 }
 
+uint64_t folder_delete_slabs(struct disk *disk)
+{
+    const struct disk_name *last = damage_pick(disk_flush(disk), ".slabs", 0, NULL);
+    uint64_t number = last != NULL ? fs_slabs_number(strrchr(last->path, '/') + 1) : 0;
+
+    if (last != NULL)
+        damage_delete(disk_fs(disk), last, last);
+    (void)disk_flush(disk);
+    return number;
+}
+
+void folder_damage_file(struct disk *disk, const char *ending, struct prng *prng)
+{
+    const struct disk_name *any = damage_pick(disk_flush(disk), ending, 1, prng);
+    uint64_t last, offset;
+
+    if (any == NULL)
+        return;
+    last = damage_used_bytes(any->file) - 1;
+    offset = prng_below(prng, 3) == 0 ? random_magnitude(prng, 0, last)
+                                      : random_between(prng, 0, last);
+    damage_put(any->file, offset, any->file->cache[offset] ^ 1u << prng_below(prng, 8));
+    (void)disk_flush(disk);
+}
+
 unsigned folder_damage_value(struct disk *disk, const uint8_t bytes[8])
 {
     const struct disk_names *names = disk_flush(disk);

@@ -22,4 +22,10 @@ unsigned folder_damage_value(struct disk *disk, const uint8_t bytes[8]);
 /* Flips a few bits in one of the slab files, if there is any, or deletes it. Returns its number; 0: there is none. */
 uint64_t folder_damage_slabs(struct disk *disk, struct prng *prng);
 
+/* Deletes one slab file. Returns its number, or 0 if there is none. */
+uint64_t folder_delete_slabs(struct disk *disk);
+
+/* Flips one bit, often of the header, in a file whose name has this ending, if there is any. */
+void folder_damage_file(struct disk *disk, const char *ending, struct prng *prng);
+
 #endif

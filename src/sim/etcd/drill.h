@@ -1,0 +1,160 @@
+/* SPDX-License-Identifier: MIT */
+/* drill.h -- the drills, of which one ends a run of `decree sim --etcd`.
+ *
+ * Some situations need many steps in a certain order, so random clients never bring them about. In
+ * a drill the operator takes these steps one by one, with random details, on the cluster and the
+ * history that the run has left. All other checkers stay on.
+ *
+ * The functions here let virtual time pass until they have their result. After a failure of the run
+ * they return at once, so a drill need not ask after each step.
+ */
+#ifndef DECREE_SIM_DRILL_H
+#define DECREE_SIM_DRILL_H
+
+#include "annex.h"
+#include "etcd_run.h"
+
+/* After drill_upgrade(), each member accepts a command with values of this total size. */
+#define DRILL_VALUE_BYTES 30000u
+
+struct drill {
+    struct etcd_run *etcd;
+    struct sim_cluster *cluster;
+    struct model *model;
+    const char *checker;
+    struct prng prng;
+    struct model_heap heap; /* lasts until the drill ends */
+    struct byte_buffer out; /* the next request */
+    const char *token;      /* NULL: the operator has not logged in */
+    unsigned stopped;       /* the set of the nodes that must stay down */
+    /* This is called whenever some time has passed. It may be NULL. */
+    void (*on_tick)(void *context);
+    void *context;
+};
+
+struct drill_call {
+    struct drill *drill;
+    struct check_call check;
+    struct grpc_local *local;  /* NULL after the end */
+    struct grpc_call *blocked; /* This call waits until the operator reads its next piece. */
+    enum grpc_status status;
+    const char *text;
+    uint8_t *answer; /* Of a stream, this is the last message. */
+    size_t size;
+};
+
+/* ---- drill.c ---- */
+
+/* Fails the run with this text, unless the condition holds. Returns true if the run goes on. */
+__attribute__((format(printf, 3, 4))) bool drill_expect(struct drill *drill, bool condition,
+                                                        const char *format, ...);
+
+/* Lets a short time pass. Fails the run if the operator has waited too long for `expected`.
+ * Returns true if the run goes on. */
+bool drill_waits(struct drill *drill, uint64_t since_ns, const char *expected);
+void drill_pause(struct drill *drill, uint64_t pause_ns);
+
+/* Waits until all running members take writes, have applied all commands, and have no damage.
+ * Returns true if the run goes on. */
+bool drill_settle(struct drill *drill);
+
+/* Restarts all members with slab files, streams and room for large values, and settles. */
+bool drill_upgrade(struct drill *drill);
+
+/* Draws a node that has a member and is neither stopped nor `except`. There must be one. */
+unsigned drill_node(struct drill *drill, unsigned except);
+
+/* Returns true if all voters but one are a quorum. */
+bool drill_can_spare_one(const struct drill *drill);
+
+__attribute__((format(printf, 2, 3))) const char *drill_text(struct drill *drill,
+                                                             const char *format, ...);
+
+static inline uint64_t drill_now(const struct drill *drill)
+{
+    return drill->cluster->world->now_ns;
+}
+
+static inline bool drill_goes_on(const struct drill *drill)
+{
+    return !drill->cluster->world->stopped;
+}
+
+static inline bool drill_one_in(struct drill *drill, uint64_t count)
+{
+    return prng_below(&drill->prng, count) == 0;
+}
+
+static inline struct etcd_member *drill_member(const struct drill *drill, unsigned node)
+{
+    return &drill->etcd->members.all[node];
+}
+
+/* ---- drill_calls.c ---- */
+
+/* These send drill->out, and empty it. drill_begin() does not wait, so drill_await() or
+ * drill_cancel() must follow. drill_call() repeats the call until its outcome is known. */
+struct drill_call *drill_begin(struct drill *drill, unsigned node, const char *path);
+struct drill_call *drill_call(struct drill *drill, unsigned node, const char *path);
+void drill_await(struct drill_call *call);
+void drill_cancel(struct drill_call *call);
+bool drill_is_unknown(const struct drill_call *call);
+
+/* Decodes the answer. If the call has failed, this fails the run and returns NULL. */
+void *drill_read(const struct drill_call *call, const ProtobufCMessageDescriptor *descriptor);
+
+/* Expects that the call has ended with an error that contains these words. */
+void drill_expect_error(const struct drill_call *call, const char *words);
+
+struct model_op *drill_op(struct drill *drill, enum command_op kind, const char *key,
+                          const char *end);
+struct model_op *drill_put(struct drill *drill, const char *key, size_t value_bytes);
+
+/* The first sends an op, and the second has the model judge its answer. */
+struct drill_call *drill_offer(struct drill *drill, unsigned node, const struct model_op *op);
+void drill_judge(struct drill_call *call);
+
+/* Both repeat these two steps until the outcome is known. drill_try() returns false if the member
+ * has no room for the op, and drill_perform() then fails the run. */
+bool drill_try(struct drill *drill, unsigned node, const struct model_op *op);
+void drill_perform(struct drill *drill, unsigned node, const struct model_op *op);
+
+/* Deletes this key and all later ones, and compacts the whole history. */
+void drill_clear(struct drill *drill, unsigned node, const char *key);
+
+/* ---- drill_files.c ---- */
+
+/* Returns the command of a step of the model. Node 1 must have applied it. */
+struct kv_bytes drill_command(const struct drill *drill, size_t step);
+
+/* Applies the commands of the steps after `from`, up to `to`. */
+void drill_replay(struct drill *drill, struct kv *kv, size_t from, size_t to);
+
+/* These save a store in the native format and in etcd's. annex may be NULL. */
+struct kv_bytes drill_save_native(struct drill *drill, const struct kv *kv);
+struct kv_bytes drill_save_database(struct drill *drill, const struct kv *kv,
+                                    const struct annex_source *annex);
+
+/* Returns a copy of the bytes, which must not be empty, with a flipped bit or without their end. */
+struct kv_bytes drill_spoil(struct drill *drill, struct kv_bytes bytes);
+
+/* ---- the drills; each has a file with its name ---- */
+
+void drill_disks(struct drill *drill);
+void drill_quotas(struct drill *drill);
+void drill_members(struct drill *drill);
+void drill_lists(struct drill *drill);
+void drill_elections(struct drill *drill);
+void drill_requests(struct drill *drill);
+void drill_snapshots(struct drill *drill);
+void drill_salvage(struct drill *drill);
+void drill_journals(struct drill *drill);
+void drill_tails(struct drill *drill);
+
+/* Switches authentication off, if it is on; see drill_root.c. */
+void drill_root(struct drill *drill);
+
+/* Saves and restores a member's store in both formats; see drill_snapshots.c. */
+void drill_check_snapshots(struct drill *drill);
+
+#endif
