@@ -124,6 +124,8 @@ test('sim-etcd-seed-429', simulate, suite: 'sim', timeout: 180, args: ['--etcd',
 test('sim-etcd-seed-1382', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '1382'])
 # In this run, a leader that needs no other vote is cut off, and only its own diagnosis still names it.
 test('sim-etcd-seed-1544', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '1544'])
+# In this run, accepted damage brings back a lease, and the journal has a put that had failed for lack of it.
+test('sim-etcd-seed-40033', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '40033', '--drill', '8'])
 
 test('register-seeds-1..170', simulate, args: ['--registers', '--seeds', '1..170'], suite: 'sim', timeout: 180, priority: 1)
 foreach range : ['171..340', '341..500']

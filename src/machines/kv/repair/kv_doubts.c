@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "kv_inside.h"
+#include "kv_mend.h"
 
 /* ---- what a command depends on ---- */
 
@@ -21,6 +22,16 @@ static bool doubts_have_revision(const struct kv_doubts *doubts, int64_t revisio
     return doubts->sure_revision != 0 && revision > doubts->sure_revision;
 }
 
+/* Returns true if the lease may exist only because of a loss. A put with it has then failed
+ * originally. */
+static bool doubts_have_lease(const struct kv_doubts *doubts, const struct kv *kv, int64_t id)
+{
+    struct kv_lease lease;
+
+    return doubts->has_unknown_keys && id != 0 && kv_lease(kv, id, &lease) &&
+           lease.granted == KV_REVIVED_LEASE_SECONDS;
+}
+
 static bool compare_is_doubtful(const struct kv_doubts *doubts,
                                 const struct command_compare *compare)
 {
@@ -30,20 +41,22 @@ static bool compare_is_doubtful(const struct kv_doubts *doubts,
            (is_of_revision && doubts_have_revision(doubts, compare->number));
 }
 
-/* Returns true if the op depends on a key or a revision that may be wrong.
+/* Returns true if the op depends on a key, a lease or a revision that may be wrong.
  *
  * A read at a past revision counts too, once revisions may have shifted. The shift can change
  * the compacted revision, and a txn fails if it reads a compacted one.
  */
-static bool op_is_doubtful(const struct kv_doubts *doubts, const struct command *op)
+static bool op_is_doubtful(const struct kv_doubts *doubts, const struct kv *kv,
+                           const struct command *op)
 {
     const struct command_txn_body *body = &op->u.txn_body;
     bool is_doubtful = false;
     struct reader reader;
 
     if (op->op == COMMAND_PUT)
-        return (op->u.put.ignore_value || op->u.put.ignore_lease) &&
-               doubts_have_key(doubts, op->u.put.key, (struct kv_bytes){NULL, 0});
+        return doubts_have_lease(doubts, kv, op->u.put.lease) ||
+               ((op->u.put.ignore_value || op->u.put.ignore_lease) &&
+                doubts_have_key(doubts, op->u.put.key, (struct kv_bytes){NULL, 0}));
     if (op->op == COMMAND_RANGE)
         return op->u.range.revision != 0 && doubts->sure_revision != 0;
     if (op->op != COMMAND_TXN)
@@ -57,7 +70,7 @@ static bool op_is_doubtful(const struct kv_doubts *doubts, const struct command 
     for (size_t i = 0; i < body->success_count + body->failure_count && !is_doubtful; i++) {
         struct command inner = command_read_op(&reader);
 
-        is_doubtful = op_is_doubtful(doubts, &inner);
+        is_doubtful = op_is_doubtful(doubts, kv, &inner);
     }
     return is_doubtful;
 }
@@ -136,7 +149,7 @@ void kv_doubts_apply(struct kv_doubts *doubts, struct kv *kv, const uint8_t *dat
 {
     struct command command;
     bool is_decoded = command_decode(data, size, &command);
-    bool is_doubtful = is_decoded && op_is_doubtful(doubts, &command);
+    bool is_doubtful = is_decoded && op_is_doubtful(doubts, kv, &command);
 
     assert(!kv->is_incomplete);
     if (is_doubtful)

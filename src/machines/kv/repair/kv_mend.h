@@ -32,6 +32,10 @@
 #include "kv.h"
 #include "revision.h"
 
+/* A lease that has ended is granted again for this long, if the loss of a record brings back one of
+ * its keys. */
+#define KV_REVIVED_LEASE_SECONDS 1
+
 struct revision_range {
     struct revision first, last; /* both are inclusive */
 };

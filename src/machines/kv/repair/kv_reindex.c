@@ -11,6 +11,7 @@
 
 #include "key_merge.h"
 #include "kv_inside.h"
+#include "kv_mend.h"
 #include "store_files.h"
 
 /* A batch of the sort, and a slice of the merge, have keys_per_step * RECORDS_PER_KEY_OF_STEP
@@ -126,7 +127,7 @@ static void end_key(struct kv *kv, struct kv_bytes key)
     struct lease *lease = id != 0 ? leases_find(&kv->leases, id) : NULL;
 
     if (lease == NULL && id != 0) {
-        lease = leases_add(&kv->leases, id, 1);
+        lease = leases_add(&kv->leases, id, KV_REVIVED_LEASE_SECONDS);
         lease->stamp = kv->lease_stamp;
     }
     if (lease != NULL)
