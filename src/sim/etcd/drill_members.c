@@ -53,7 +53,8 @@ static bool is_voter(const struct exchange *exchange, const struct roster_member
 
 static bool has_two_urls(const struct exchange *exchange, const struct roster_member *member)
 {
-    return is_new(exchange, member) && strstr(member->contact.urls, ",https://[::1]:9") != NULL;
+    (void)exchange;
+    return member != NULL && strstr(member->contact.urls, ",https://[::1]:9") != NULL;
 }
 
 /* ---- calls ---- */

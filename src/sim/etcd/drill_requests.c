@@ -110,7 +110,7 @@ static struct kv_bytes requests_reflect(struct drill *drill, unsigned question, 
 
 static bool bytes_contain(struct kv_bytes bytes, const char *text)
 {
-    for (size_t at = 0, size = strlen(text); at + size <= bytes.size; at++)
+    for (size_t at = 0, size = strlen(text); bytes.data != NULL && at + size <= bytes.size; at++)
         if (memcmp(bytes.data + at, text, size) == 0)
             return true;
     return false;

@@ -7,9 +7,12 @@
  * applies the remaining commands as its journal.
  *
  * No loss may be silent: a key that differs from the model must be named, or its last write must be
- * among the revisions that are reported as lost.
+ * among the revisions that are reported as lost. The report of a damaged record may have a wrong key
+ * and revision, as its text says. Such a report accounts for one key, whichever that is.
  */
 #include "drill.h"
+
+#include <inttypes.h>
 
 #include "folder_damage.h"
 #include "image.h"
@@ -25,7 +28,8 @@ struct salvage {
     struct slab_folder folder;
     struct kv_options options;
     size_t saved_step;
-    bool *is_named; /* for each key of the model: the operator was told that it may be wrong */
+    bool *is_named;   /* for each key of the model: the operator was told that it may be wrong */
+    unsigned garbled; /* reports of writes that never were, which account for no key yet */
     struct logger logger;
     struct kv_stores stores;
     struct kv_losses losses;
@@ -124,10 +128,27 @@ static void salvage_on_doubt(void *context, struct kv_bytes key)
     salvage_name(salvage, model_string(&salvage->drill->heap, key.data, key.size), "");
 }
 
+static bool loss_is_garbled(const struct model *model, const struct kv_loss *loss)
+{
+    for (size_t at = model_first_change(model, loss->first);
+         at < model->change_count && loss->key.size > 0; at++) {
+        const struct model_pair *pair = &model->changes[at].pair;
+
+        if (pair->mod == loss->first && strlen(pair->key) == loss->key.size &&
+            memcmp(pair->key, loss->key.data, loss->key.size) == 0)
+            return false;
+    }
+    return loss->key.size > 0;
+}
+
 static void salvage_on_loss(void *context, const struct kv_loss *loss)
 {
     struct salvage *salvage = context;
     const struct model *model = salvage->drill->model;
+
+    sim_trace_put(salvage->drill->cluster->trace, drill_now(salvage->drill), 0,
+                  "LOST %" PRId64 "..%" PRId64, loss->first, loss->last);
+    salvage->garbled += loss_is_garbled(model, loss);
 
     for (size_t key = 0; key < model->key_count; key++) {
         const struct model_change *change = &model->changes[model->keys[key]];
@@ -152,6 +173,7 @@ static void salvage_on_log(void *context, enum decree_log_level level, const cha
 {
     struct salvage *salvage = context;
     struct drill *drill = salvage->drill;
+    const char *key = line_field(drill, line, "key=\"");
     const char *end = line_field(drill, line, "range_end=\"");
     int64_t first = strtoll(line_field(drill, line, "revision="), NULL, 10);
     int64_t last = strtoll(line_field(drill, line, "last_revision="), NULL, 10);
@@ -159,11 +181,11 @@ static void salvage_on_log(void *context, enum decree_log_level level, const cha
     (void)level;
     sim_trace_put(drill->cluster->trace, drill_now(drill), 0, "%s %s", event, line);
     if (strcmp(event, "write_lost") == 0)
-        salvage_on_loss(salvage,
-                        &(struct kv_loss){.first = first, .last = last != 0 ? last : first});
+        salvage_on_loss(salvage, &(struct kv_loss){.first = first,
+                                                   .last = last != 0 ? last : first,
+                                                   .key = {(const uint8_t *)key, strlen(key)}});
     else if (strcmp(event, "write_in_doubt") == 0)
-        salvage_name(salvage, line_field(drill, line, "key=\""),
-                     end[0] == '\\' ? MODEL_NO_END : end);
+        salvage_name(salvage, key, end[0] == '\\' ? MODEL_NO_END : end);
 }
 
 /* ---- the checker ---- */
@@ -196,13 +218,17 @@ static void salvage_check(struct salvage *salvage, size_t step)
     for (size_t key = 0; key < model->key_count; key++) {
         const char *name = model->changes[model->keys[key]].pair.key;
 
-        drill_expect(
-            salvage->drill,
-            salvage->is_named[key] ||
-                store_has(salvage->stores.kv, name,
-                          model_pair_at(model, key, model->steps[step].revision)),
-            "key %s is wrong %zu commands after a damaged checkpoint; expected its value, or a report",
-            name, step - salvage->saved_step);
+        if (salvage->is_named[key] ||
+            store_has(salvage->stores.kv, name,
+                      model_pair_at(model, key, model->steps[step].revision)))
+            continue;
+        if (!drill_expect(
+                salvage->drill, step == salvage->saved_step && salvage->garbled > 0,
+                "key %s is wrong %zu commands after a damaged checkpoint; expected its value, or a report",
+                name, step - salvage->saved_step))
+            return;
+        salvage->garbled--;
+        salvage->is_named[key] = true;
     }
 }
 
@@ -297,6 +323,7 @@ void drill_salvage(struct drill *drill)
     assert(error == 0);
     for (unsigned i = 0; i < ROUNDS && drill_goes_on(drill); i++) {
         salvage.saved_step = (size_t)random_between(&drill->prng, last_step / 4, last_step);
+        salvage.garbled = 0;
         salvage.is_named = model_new(&drill->heap, drill->model->key_count + 1);
         salvage_round(&salvage, last_step);
     }
