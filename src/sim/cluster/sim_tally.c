@@ -21,6 +21,10 @@ static uint64_t tally_digest(void *context)
 {
     struct sim_node *node = context;
 
+    /* A start that has found damage may leave this machine ahead of its engine; see
+     * node_on_decision(). */
+    if (node->cluster->options->slab_rot != 0 && node->replayed > engine_applied(node->engine))
+        return 0;
     return prng_below(&node->prng, 8) == 0 ? 0 : ODD_FACTOR + node->tally.sum + node->tally.error;
 }
 
