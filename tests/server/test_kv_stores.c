@@ -21,6 +21,7 @@
 #include "kv_mend.h"
 #include "rpc.pb-c.h"
 #include "watch_hub.h"
+#include "watch_lag.h"
 
 #define PORTION 10000u
 #define PROGRESS_MS 60000u
@@ -397,6 +398,21 @@ static void turn(struct fixture *fixture)
         tasks_turn(&fixture->tasks);
 }
 
+/* Like the streams of locks and elections, this one is not a part of a call. */
+static void a_stream_without_a_call_is_not_listed_as_lagging(void **state)
+{
+    struct fixture *fixture = *state;
+    struct watch_lag lags[WATCH_LAGS_MAX];
+
+    open_watch(fixture);
+    fixture->room = 0;
+    put(&fixture->behind, 0);
+    turn(fixture);
+    assert_false(list_alone(&fixture->stream.blocked));
+    assert_int_equal(watch_hub_lags(fixture->hub, lags), 0);
+    close_watch(fixture);
+}
+
 /* The watch gets events from before the load, from the history that the load has brought, and
  * from after the load. */
 static void a_watch_gets_each_event_once(void **state)
@@ -588,6 +604,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(the_present_store_stays_if_the_new_one_is_refused, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(a_watch_gets_each_event_once, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_stream_without_a_call_is_not_listed_as_lagging, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(a_watch_gets_a_large_deletion_once, setup, teardown),
         cmocka_unit_test_setup_teardown(a_watch_resumes_at_a_large_deletion_that_is_not_settled,
                                         setup, teardown),

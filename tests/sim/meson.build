@@ -120,8 +120,6 @@ test('sim-etcd-seed-290003908', simulate, suite: 'sim', timeout: 180, args: [rot
   '--compact', '150ms', '--spare-bytes', '64k'])
 # In this run, a start finds damage in its journal while commands wait for a damaged slab file.
 test('sim-etcd-seed-429', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '429'])
-# In this run, the load of a member is asked for while a watcher of a lock or an election lags.
-test('sim-etcd-seed-1382', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '1382'])
 # In this run, a leader that needs no other vote is cut off, and only its own diagnosis still names it.
 test('sim-etcd-seed-1544', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '1544'])
 # In this run, accepted damage brings back a lease, and the journal has a put that had failed for lack of it.
