@@ -145,6 +145,8 @@ static void election_take_heartbeat(struct election *election, const struct decr
     election->heard_round[member] = message->round;
     election->named[member] = message->ballot;
     election->named_ns[member] = outbox->now_ns;
+    if (message->from == election->awaited)
+        election->awaited_until_ns = 0;
     if (ballot_is_bottom(message->ballot)) {
         if (message->from == election->leader.node)
             election_give_up_leader(election, outbox);
@@ -170,16 +172,29 @@ struct decree_message *election_on_heartbeat(struct election *election,
     return ack;
 }
 
+static bool election_has_heartbeat(const struct election *election, uint32_t member,
+                                   const struct outbox *outbox)
+{
+    return election->named_ns[member] != 0 &&
+           outbox->now_ns - election->named_ns[member] < outbox->config->suspect_after_ns;
+}
+
 void election_on_heartbeat_ack(struct election *election, const struct decree_message *message,
                                struct outbox *outbox)
 {
     uint32_t member = membership_index(&outbox->members, message->from);
+    bool returns = !ballot_is_bottom(message->ballot) && !election_can_lead(election, outbox);
 
     election_note_round(election, message->ballot);
     if (message->round > election->round || message->round <= election->acked_round[member])
         return;
     election->acked_round[member] = message->round;
     election->acked_ns[member] = outbox->now_ns;
+    if (returns && election_can_lead(election, outbox) &&
+        !election_has_heartbeat(election, member, outbox)) {
+        election->awaited = message->from;
+        election->awaited_until_ns = outbox->now_ns + 2 * outbox->config->heartbeat_every_ns;
+    }
 }
 
 void election_on_unreachable(struct election *election, decree_node_id node, struct outbox *outbox)

@@ -12,7 +12,7 @@
  *     - A node that is cut off from the leader, but hears members that are not, follows the leader
  *       through them and does not depose it.
  *     - A node without a quorum never scouts. So when it returns, it has no high ballot that would
- *       depose a leader.
+ *       depose a leader. It also leaves the others time to name their leader.
  *
  * Two quorums share a member, so every node that could lead hears of a working leader, over two
  * hops at most. A node uses the ballot in a heartbeat only to postpone its own phase 1, and to
@@ -43,6 +43,11 @@ struct election {
     uint64_t heard_round[DECREE_MEMBERS_MAX]; /* the round of each member's latest heartbeat */
     uint64_t acked_round[DECREE_MEMBERS_MAX];
     uint64_t acked_ns[DECREE_MEMBERS_MAX];
+    /* A member's answer can arrive before its heartbeat, and only the heartbeat names a leader. If
+     * such an answer gives this node its quorum back, the node does not scout until that member's
+     * heartbeat arrives, or until this time. */
+    decree_node_id awaited;
+    uint64_t awaited_until_ns;
     /* The wait before this node next tries to become leader. It grows with each lost ballot. */
     uint64_t backoff_ns;
     /* The highest ballot round that this node has seen in a heartbeat, in the answer to a

@@ -123,6 +123,7 @@ static bool leadership_wants_to_scout(const struct decree_paxos *paxos)
 bool leadership_may_scout(const struct decree_paxos *paxos)
 {
     return !paxos->leader.active && !election_hears_leader(&paxos->election, &paxos->outbox) &&
+           paxos->outbox.now_ns >= paxos->election.awaited_until_ns &&
            leadership_wants_to_scout(paxos) && leadership_can_scout(paxos);
 }
 

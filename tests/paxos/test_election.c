@@ -376,9 +376,44 @@ static void test_only_a_node_with_a_quorum_and_without_a_leader_scouts(void **st
     decree_paxos_close(paxos);
 }
 
+/* Node 2 answers a new heartbeat, and has promised a ballot. */
+static bool may_scout_after_answer(struct decree_paxos *paxos)
+{
+    struct decree_message answer = {
+        .type = DECREE_HEARTBEAT_ACK, .from = 2, .to = 1, .ballot = alone_ballot(3, 3)};
+
+    send(paxos, alone_ballot(0, 0));
+    answer.round = paxos->election.round;
+    election_on_heartbeat_ack(&paxos->election, &answer, &paxos->outbox);
+    return leadership_may_scout(paxos);
+}
+
+static void test_a_returning_node_waits_once_for_a_heartbeat(void **state)
+{
+    struct decree_paxos *paxos = alone_open(1, 3, NULL);
+
+    (void)state;
+    assert_false(may_scout_after_answer(paxos));
+    beat(paxos, 2, alone_ballot(0, 0), 0);
+    assert_true(leadership_may_scout(paxos));
+
+    pass(paxos, 20 * BEAT); /* This time, no heartbeat follows. */
+    assert_false(may_scout_after_answer(paxos));
+    pass(paxos, BEAT);
+    assert_false(may_scout_after_answer(paxos));
+    pass(paxos, BEAT);
+    assert_true(may_scout_after_answer(paxos));
+
+    pass(paxos, 20 * BEAT); /* This time, the heartbeat comes first. */
+    beat(paxos, 2, alone_ballot(0, 0), 0);
+    assert_true(may_scout_after_answer(paxos));
+    decree_paxos_close(paxos);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_returning_node_waits_once_for_a_heartbeat),
         cmocka_unit_test(test_every_heartbeat_is_answered_with_the_promise),
         cmocka_unit_test(test_a_leader_names_itself_a_follower_what_it_heard_itself),
         cmocka_unit_test(test_what_others_told_is_not_told_on),

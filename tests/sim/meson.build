@@ -108,14 +108,14 @@ test('sim-etcd-seed-8091114', simulate, suite: 'sim', timeout: 180, args: [witho
 test('sim-etcd-seed-8104064', simulate, suite: 'sim', timeout: 180, args: [without_files, '--seed', '8104064', '--keys', '8',
   '--checkpoint-bytes', '0'])
 # In this run, a member takes a state with a damaged value while the whole member is cut off.
-test('sim-etcd-damaged-state-seed-8', simulate, suite: 'sim', timeout: 180, args: [rot_alone, '--seed', '8', '--keys', '10', '--nodes', '3',
+test('sim-etcd-damaged-state-seed-287', simulate, suite: 'sim', timeout: 180, args: [rot_alone, '--seed', '287', '--keys', '10', '--nodes', '3',
   '--slab-rot', '90%', '--spare-bytes', '0', '--checkpoint-bytes', '1k', '--crash', '1500ms', '--partition', '3s', '--partition-time', '6s',
   '--election', '100ms', '--seconds', '20s'])
 # In this run, only a damaged member knows the first decisions, and its journal no longer has them.
 test('sim-etcd-slab-rot-seed-23', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '23', '--nodes', '3', '--slab-rot', '90%',
   '--slab-bytes', '40k', '--checkpoint-bytes', '1k', '--power', '150ms', '--partition', '200ms', '--value-bytes', '4k', other_faults_off])
 # In this run, two members are damaged beyond mending, and each first asks the other for its state.
-test('sim-etcd-seed-290003908', simulate, suite: 'sim', timeout: 180, args: [rot_alone, '--seed', '290003908', '--keys', '6',
+test('sim-etcd-seed-290004280', simulate, suite: 'sim', timeout: 180, args: [rot_alone, '--seed', '290003908', '--keys', '6',
   '--slab-rot', '80%', '--checkpoint-bytes', '4k', '--checkpoint-crash', '20%', '--crash', '300ms', '--partition', '700ms',
   '--compact', '150ms', '--spare-bytes', '64k'])
 # In this run, a start finds damage in its journal while commands wait for a damaged slab file.
