@@ -5,6 +5,7 @@ The guest runs the kubelet, containerd, kube-proxy and all pods. One of them is 
 is also the store of this cluster. The rest of the control plane and CoreDNS run outside, where they are much faster. All are on
 the bridge of tests/clients/pods.py, which leads nowhere else.
 """
+import http.client
 import json
 import pathlib
 import shutil
@@ -110,6 +111,8 @@ class Cluster(Kubernetes):
         try:
             connection.request("GET", path)
             return json.load(connection.getresponse()).get("items", [])
+        except http.client.RemoteDisconnected:  # The API server has waited for its store for a minute.
+            return []
         finally:
             connection.close()
 

@@ -48,7 +48,8 @@ def restore(cluster):
     cluster.guest.run("sh", "-ec", "cd /etc/kubernetes; sed 's|path: /var/lib/etcd$|&/restored|' manifests/etcd.yaml >etcd.yaml; "
                       "mv etcd.yaml manifests")
     wait_for_container(cluster, after=container)
-    assert "too-late" not in names() and cluster.create("restored") > 1000000000
+    assert "too-late" not in wait(names, "the API server reads the restored store")
+    assert cluster.create("restored") > 1000000000
 
 
 def as_etcd(cluster):
