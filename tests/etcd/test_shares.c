@@ -61,7 +61,7 @@ static void a_modest_client_does_not_wait_behind_a_greedy_one_wherever_it_is(voi
         struct crowd modest = modest_at("a", i & 2 ? 1 : 0, i & 4 ? 100 : 0);
 
         modelled_log_open(SPEED, 1, LIGHT);
-        assert_in_range(meet(&greedy, &modest), 0, 1);
+        assert_in_range(meet(&greedy, &modest), 4, 5);
         assert_in_range(modest.longest_ms, 1, 10); /* The greedy client's calls take 200 ms. */
         assert_in_range(greedy.answers, 400, 500);
         modelled_log_close();
@@ -96,6 +96,19 @@ static void a_client_whose_calls_pile_up_behind_a_flood_stays_light(void **state
     (void)modelled_log_run(1500);
     (void)modelled_log_run(500);
     assert_in_range(modest.longest_ms, 1, 60);
+    modelled_log_close();
+}
+
+static void a_neighbour_that_calls_rarely_but_regularly_finds_a_narrow_window(void **state)
+{
+    struct crowd greedy = greedy_at("a", 1), modest = modest_at("b", 1, 100);
+
+    (void)state;
+    modelled_log_open(SPEED, 1, LIGHT);
+    modest.pause_ms = 1000;
+    meet(&greedy, &modest);
+    (void)modelled_log_run(3000);
+    assert_in_range(modest.longest_ms, 1, 10);
     modelled_log_close();
 }
 
@@ -305,6 +318,7 @@ int main(void)
         cmocka_unit_test(a_modest_client_does_not_wait_behind_a_greedy_one_wherever_it_is),
         cmocka_unit_test(a_flood_begins_with_a_narrow_window),
         cmocka_unit_test(a_client_whose_calls_pile_up_behind_a_flood_stays_light),
+        cmocka_unit_test(a_neighbour_that_calls_rarely_but_regularly_finds_a_narrow_window),
         cmocka_unit_test(many_light_connections_of_one_client_are_heavy_together),
         cmocka_unit_test(shares_go_by_cost_and_not_by_calls_or_connections),
         cmocka_unit_test(the_window_grows_until_it_fills_a_long_link),

@@ -30,12 +30,12 @@
 /* The log is busy if it applies BUSY_LIGHTS times light_bytes within BUSY_MS. */
 #define BUSY_LIGHTS 8u
 #define BUSY_MS 250u
-/* Pleas are at least PLEA_MS apart, and each narrows the window for NARROW_MS. That covers the time
- * between two renewals of a lease of 5 s. */
-#define PLEA_MS 1000u
-#define NARROW_MS 2500u
+/* Pleas are at least PLEA_MS apart. A neighbour that calls less often than every PLEA_MS_MAX does not
+ * keep the window narrow. That time covers the renewals of a lease of 5 s. */
+#define PLEA_MS UINT64_C(200)
+#define PLEA_MS_MAX 2000u
 /* The window stays narrow for this long after the log has become busy, so that pleas come in time. */
-#define FIRST_PLEA_MS 200u
+#define FIRST_PLEA_MS 100u
 
 static uint64_t shares_now_ms(const struct write_shares *shares)
 {
@@ -274,6 +274,19 @@ static void narrow_window(struct write_shares *shares, uint64_t until_ms)
     shares->narrow_until_ms = max_u64(shares->narrow_until_ms, until_ms);
 }
 
+/* Narrows the window until the next plea is overdue. So a single call costs a greedy client little,
+ * and a neighbour that calls at regular times always finds a narrow window. */
+static void follow_plea(struct write_shares *shares, uint64_t now_ms)
+{
+    uint64_t gap_ms = now_ms - shares->last_plea_ms;
+
+    if (shares->last_plea_ms == 0 || gap_ms < PLEA_MS || gap_ms > PLEA_MS_MAX)
+        gap_ms = PLEA_MS;
+    shares->last_plea_ms = now_ms;
+    shares->next_plea_ms = now_ms + PLEA_MS;
+    narrow_window(shares, now_ms + 2 * gap_ms);
+}
+
 static void measure_log(struct write_shares *shares, uint64_t now_ms)
 {
     const struct backend *backend = shares->services->backend;
@@ -296,10 +309,10 @@ void write_shares_turn(struct write_shares *shares)
     measure_log(shares, now_ms);
     if (pleas != shares->pleas) {
         shares->pleas = pleas;
-        shares->next_plea_ms = now_ms + PLEA_MS;
-        narrow_window(shares, now_ms + NARROW_MS);
+        follow_plea(shares, now_ms);
     } else if (now_ms >= shares->busy_until_ms &&
                (shares->narrow_until_ms != 0 || shares->window.used_bytes == 0)) {
+        shares->last_plea_ms = 0;
         narrow_window(shares, now_ms + FIRST_PLEA_MS);
     } else if (shares->narrow_until_ms != 0 && now_ms >= shares->narrow_until_ms) {
         widen_window(shares);

@@ -30,6 +30,7 @@ struct write_shares {
     struct write_window window;
     struct task serving, pleading;
     uint64_t pleas;           /* backend.pleas, as of the last turn */
+    uint64_t last_plea_ms;    /* 0: no plea has come since the log became busy */
     uint64_t next_plea_ms;    /* No further plea is needed before this time. */
     uint64_t narrow_until_ms; /* 0: the window is wide */
     bool is_pleading;         /* This member's plea is under way. */
