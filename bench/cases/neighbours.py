@@ -41,7 +41,10 @@ def filled(cluster: Cluster, kind: Kind, member: int, connections: int) -> Gener
 
 
 def modest_figures(modest: Generator) -> list[Figure]:
+    modest.step("gets=0")  # The answer has the present revision. An older one may be compacted, and no watch can begin there.
     got = modest.step("rate=1", f"wait={TURN_TIMES * modest.cluster.bench.options.seconds}", "stop", "total")
+    if got["watches_lost"] > 0 or got["repeated"] > 0:
+        raise Failure("a write or the watch of the modest client has failed")
     return [Figure("p99 of writes", got["p99_us"], "us"), Figure("median of writes", got["p50_us"], "us"),
             Figure("p99 of events", got["lag_p99_us"], "us")]
 
