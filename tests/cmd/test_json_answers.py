@@ -41,7 +41,7 @@ class Server:
         """Returns the answer with placeholders for the parts that differ from run to run."""
         if self.lease != "0":
             answer = answer.replace(str(int(self.lease, 16)), "LEASE")
-        answer = answer.replace(str(self.clients), "CLIENTS").replace(str(self.peers), "PEERS")
+        answer = re.sub(rf"\b{self.peers}\b", "PEERS", re.sub(rf"\b{self.clients}\b", "CLIENTS", answer))
         # hides the keys under e/ (in base64), which the election has made
         answer = re.sub(r'"key":"ZS[89][\w+/]+=*', '"key":"_', answer)
         return re.sub(rf'"({"|".join(CHANGING)})":("?)[\w.-]+', r'"\1":\2_', answer)
