@@ -129,6 +129,9 @@ test('register-seeds-1..170', simulate, args: ['--registers', '--seeds', '1..170
 foreach range : ['171..340', '341..500']
   test('register-seeds-' + range, simulate, args: ['--registers', '--seeds', range], suite: further_seeds, timeout: 180)
 endforeach
+# A node restarts while messages of earlier ballots are still under way, so it needs the promises in its journal.
+test('register-quick-restarts', simulate, suite: further_seeds, timeout: 180, args: ['--registers', '--roster', '0', '--nodes', '3',
+  '--keys', '1', '--clients', '5', '--crash', '100ms', '--crash-time', '1ms', '--delay-spread', '100ms', '--loss', '10%', '--seeds', '101..200'])
 # In these runs, many operations compete for the runs of one key. In the last one, the final gets complete a run.
 foreach seed : ['60019960', '60027071', '60039009', '70026872', '60035383']
   test('register-seed-' + seed, simulate, args: ['--registers', '--register-mix', '0', '--seed', seed], suite: unsanitized, timeout: 180)
