@@ -244,6 +244,7 @@ def test_a_lost_majority_without_tls(network):
     ("recoverPod=db-3", "Keep the number"), ("recoverPod=db-02", "must be one of"), ("backup.keep=0", "keep"),
     ("recoverPod=db-1,restoreFile=x", "not both"), ("auth.enabled=true", "needs rootPasswordSecret"),
     ("image.digest=1", "digest"), ("newStoreRevision=-1", "newStoreRevision"),
+    ("extraArgs={--replicas=1}", "could split"), ("extraArgs={--data-dir,/tmp/x}", "could split"),
     ("extraArgs={--force-new-cluster}", "Use recoverPod"), ("extraEnv[0].name=ETCD_FORCE_NEW_CLUSTER", "Use recoverPod")])
 def test_wrong_values(values, complaint):
     done = helm_template(values)

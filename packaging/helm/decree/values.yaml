@@ -15,6 +15,7 @@ image:
   pullSecrets: []
 
 # Three survive one failure, five survive two. Change the number with `helm upgrade`, not with `kubectl scale`.
+# The chart allows up to 15.
 replicas: 3
 # History to keep; "0" keeps all.
 historyRetention: 1h

@@ -29,6 +29,11 @@
 {{- if and (gt $replicas 1) (list .Values.extraArgs .Values.extraEnv | toJson | regexMatch "(?i)force.new.cluster\"|force-new-cluster=[t1]") }}
 {{- fail "--force-new-cluster would make a cluster of each replica. Use recoverPod instead" }}
 {{- end }}
+{{- range .Values.extraArgs }}
+{{- if regexMatch "^--?(name|replicas|auto-join|data|data-dir|cluster|initial-cluster)(=|$)" . }}
+{{- fail (print "remove " . " from extraArgs: the chart sets the members and their folders, and other ones could split or empty the store") }}
+{{- end }}
+{{- end }}
 
 {{- if and $state.sees .Release.IsInstall (gt (int .Values.newStoreRevision) 1) }}
 {{- fail "newStoreRevision is left over from an earlier release, and would act again at a later upgrade. Remove it" }}

@@ -22,7 +22,7 @@ spec:
           {{- include "decree.container" . | nindent 10 }}
           resources: {{ toJson .Values.resources }}
           {{- if .Values.restoreFile }}
-          command: [decree, $({{ $state.act }}), restore, {{ print "/backups/" .Values.restoreFile | quote }},
+          command: [decree, $({{ $state.act }}), restore, {{ .Values.restoreFile | trimPrefix "/backups/" | print "/backups/" | quote }},
                     --data=/var/lib/decree/data, --bump-revision=1000000000, --mark-compacted]
           {{- else }}
           command: [decree, $({{ $state.act }}), --data=/var/lib/decree/data]
