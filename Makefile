@@ -198,9 +198,13 @@ deb-check:
 # Real file systems, limits, systemd and a kubelet, under Debian's kernel in a guest. SCENES names some of the scenes, and
 # PACKAGES a folder with packages that were built before.
 guest:
+	scripts/install-deps build
+	@set -f; python3 -B tests/guest/run.py --list $(SCENES)
+ifeq ($(filter --list,$(SCENES)),)
 	scripts/install-deps guest
 	$(if $(PACKAGES),,$(MAKE) deb)
 	set -f; python3 -B tests/guest/run.py --folder $(BUILD)-guest --packages "$(or $(PACKAGES),.)" $(SCENES)
+endif
 
 lint:
 	scripts/install-deps build lint node
