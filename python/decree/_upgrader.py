@@ -278,7 +278,7 @@ class Upgrader:
         if len(members) == 1:
             self.check_alone(machine)
         else:
-            self._warn()
+            self._warn(members)
         announced = progress.announced.get(str(machine.member), [None, None])
         if announced[0] != machine.code or (progress.mode == FROZEN and announced[1] != machine.lacks_state):
             return self._plan_announcement()
@@ -297,9 +297,11 @@ class Upgrader:
             raise VersionError(self.obstacle())
         machine.open_image()
 
-    def _warn(self) -> None:
+    def _warn(self, members: list[str]) -> None:
+        """Warns once if a peer has other code. A peer that has announced none counts as having the code in force."""
         progress = self._machine.progress
-        others = {progress.code, *(code for code, _ in progress.announced.values())} - {self._machine.code}
+        peers = set(members) - {str(self._machine.member)}
+        others = {progress.announced.get(peer, [progress.code])[0] for peer in peers} - {self._machine.code}
         if others and not self._has_warned:
             self._has_warned = True
             self._session.logger.warning("the class has the code %s at this member, but the cluster has used %s. Until all "

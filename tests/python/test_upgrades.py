@@ -4,6 +4,7 @@ import concurrent.futures
 import enum
 import itertools
 import json
+import logging
 import os
 import random
 import re
@@ -174,6 +175,23 @@ def test_a_rolling_upgrade_and_back_under_load(on_hub, tmp_path):
         total += sum(3 * (10 - each) for each in fees.values())
         assert {(each.balance, decree.Dict(each)["visits"]) for each in members.values()} == {(10 + total, 3 * rounds)}
         assert members[name].node.machine.takes_calls == (name == "c")
+
+
+@pytest.mark.parametrize("steps", [[("a", 1), ("b", 1), ("c", 1)], [("a", 1), ("a", 0)]], ids=["upgrade", "rollback"])
+def test_a_member_warns_only_while_a_peer_has_other_code(on_hub, tmp_path, caplog, steps):
+    def start(name, fee):
+        return decree.Replicated(new_account(fee), name=name, data_dir=tmp_path / name, logger=logging.getLogger(name), **on_hub)
+
+    members = {name: start(name, 0) for name in NAMES}
+    for name, fee in steps:
+        for member in members.values():
+            member.book()
+        members[name].close()
+        caplog.clear()
+        members[name] = start(name, fee)
+        members[name].book()
+        has_warned = any(logger == name and "the class has the code" in text for logger, _, text in caplog.record_tuples)
+        assert has_warned == ((name, fee) != steps[-1]), name
 
 
 def test_upgrades_under_kills(tmp_path):
