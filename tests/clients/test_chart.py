@@ -17,6 +17,7 @@ from pods import CHART, SECONDS, Container, kubernetes_program
 from wait import wait_until
 
 IMAGE = {"decree": DECREE}
+DIGEST = "sha256:" + "ab" * 32
 SERVICE = "db.town.svc.cluster.local"
 DOMAIN = "db-peers.town.svc.cluster.local"
 
@@ -244,11 +245,42 @@ def test_a_lost_majority_without_tls(network):
     ("recoverPod=db-3", "Keep the number"), ("recoverPod=db-02", "must be one of"), ("backup.keep=0", "keep"),
     ("recoverPod=db-1,restoreFile=x", "not both"), ("auth.enabled=true", "needs rootPasswordSecret"),
     ("image.digest=1", "digest"), ("newStoreRevision=-1", "newStoreRevision"),
+    ("image.repository=decree:1", "image.tag"), ("image.repository=example.com:5000/decree:v1", "image.tag"),
+    (f"image.repository=decree@{DIGEST}", "image.digest"),
+    (f"image.repository=decree@{DIGEST},image.digest={DIGEST}", "image.tag"),
+    ("podAnnotations.port=2381", "podAnnotations"), ("podAnnotations.scrape=true", "podAnnotations"),
+    ("service.nodePort=32379", "needs service.type"), ("fullnameOverride=db-", "end with a dash"),
     ("extraArgs={--replicas=1}", "could split"), ("extraArgs={--data-dir,/tmp/x}", "could split"),
     ("extraArgs={--force-new-cluster}", "Use recoverPod"), ("extraEnv[0].name=ETCD_FORCE_NEW_CLUSTER", "Use recoverPod")])
 def test_wrong_values(values, complaint):
     done = helm_template(values)
     assert done.returncode != 0 and complaint in done.stderr
+
+
+@pytest.mark.parametrize("values", [
+    "image.repository=example.com:5000/decree", f"image.repository=decree:1,image.digest={DIGEST}", "podAnnotations.gone=null",
+    "service.type=LoadBalancer,service.nodePort=32379", "service=null", "fullnameOverride=a", "backup.schedule=unused"])
+def test_unusual_values_that_work(values):
+    assert objects_of(helm_template(values))
+
+
+def with_schedule(schedule):
+    return helm_template("backup.enabled=true", CHART, f"--set-json=backup.schedule={json.dumps(schedule)}")
+
+
+@pytest.mark.parametrize("schedule", [
+    "*/15 0-23/2 1,31 * ?", " 59  08 * JAN-dec sun,6 ", "5/90 * * 09-12 Mon-5", "@daily", "@every 1h30m",
+    "CRON_TZ=UTC 0 3 * * *"])
+def test_right_schedules(schedule):
+    assert objects_of(with_schedule(schedule))["CronJob", "db-backup"]["spec"]["schedule"] == schedule
+
+
+@pytest.mark.parametrize("schedule", [
+    "daily", "@reboot", "@every 1d", "* * * *", "0 0 3 * * *", "60 * * * *", "0 1,24 * * *", "0 0 0 * *", "0 0 L * *",
+    "0 0 * mon *", "0 0 * * 7", "*/0 * * * *", "0 22-2 * * *", "0 0 * * sat-sun"])
+def test_wrong_schedules(schedule):
+    done = with_schedule(schedule)
+    assert done.returncode != 0 and "backup.schedule" in done.stderr
 
 
 @pytest.mark.parametrize("pods, ready, members, values, complaint", [
@@ -296,9 +328,8 @@ def test_the_alert_on_backups(has_backups):
 
 
 def test_the_values_of_other_charts():
-    digest = "sha256:" + "ab" * 32
     objects = objects_of(helm_template(
-        f"fullnameOverride=store,image.digest={digest},podLabels.team=a,podAnnotations.mesh=on,jobLabels.team=b,"
+        f"fullnameOverride=store,image.digest={DIGEST},podLabels.team=a,podAnnotations.mesh=on,jobLabels.team=b,"
         r"jobAnnotations.mesh=off,podLabels.app\.kubernetes\.io/name=other,backup.enabled=true,"
         "auth.enabled=true,rootPasswordSecret=p,"
         "monitoring.enabled=true,tls.enabled=true,tls.certManager=true,extraEnv[0].name=A,extraVolumes[0].name=jwt,"
@@ -312,7 +343,7 @@ def test_the_values_of_other_charts():
     for spec, team, mesh in [(members, "a", "on"), *((job, "b", "off") for job in jobs)]:
         metadata = spec["template"]["metadata"]
         assert metadata["labels"]["team"] == team and metadata["annotations"] == {"mesh": mesh}
-        assert spec["template"]["spec"]["containers"][0]["image"] == "decree@" + digest
+        assert spec["template"]["spec"]["containers"][0]["image"] == "decree@" + DIGEST
     assert members["selector"]["matchLabels"].items() <= members["template"]["metadata"]["labels"].items()
     pod = members["template"]["spec"]
     assert pod["topologySpreadConstraints"][0]["labelSelector"] == members["selector"]

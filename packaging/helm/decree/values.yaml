@@ -98,7 +98,7 @@ newStoreRevision: 0
 # The revision whose upgrade may endanger the cluster. A refused upgrade names the number, and later ones are checked again.
 forceRevision: 0
 
-# For the pods of the members.
+# For the pods of the members. The values are strings, so quote a number, or pass it with --set-string.
 podLabels: {}
 podAnnotations: {}
 # For the pods of all jobs, for example to keep a mesh's sidecar out.

@@ -10,6 +10,19 @@
 {{- if not (regexMatch "^[a-z][a-z0-9-]{0,39}$" $name) }}
 {{- fail "the name of the release must begin with a letter, and have at most 40 letters, digits and dashes; or set fullnameOverride" }}
 {{- end }}
+{{- if hasSuffix "-" $name }}
+{{- fail "fullnameOverride must not end with a dash, because it is the name of a Service" }}
+{{- end }}
+{{- /* A colon before a slash belongs to the registry's port. A tag may stand before a digest, but not before a second tag. */}}
+{{- if regexMatch (ternary ":[^/]*$" "@" (empty .Values.image.digest)) (.Values.image.repository | default "") }}
+{{- fail "image.repository takes only the registry and the name. Put a tag into image.tag, and a digest into image.digest" }}
+{{- end }}
+{{- if and (.Values.service).nodePort (eq ((.Values.service).type | default "ClusterIP") "ClusterIP") }}
+{{- fail "service.nodePort needs service.type=NodePort or LoadBalancer. For ClusterIP, set service.nodePort=0" }}
+{{- end }}
+{{- if .Values.backup.enabled }}
+{{- include "decree.checkSchedule" (.Values.backup.schedule | default "") }}
+{{- end }}
 {{- if and .Values.tls.certManager (not .Values.tls.enabled) }}
 {{- fail "tls.certManager needs tls.enabled=true" }}
 {{- end }}
