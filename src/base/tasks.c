@@ -17,6 +17,11 @@
 /* The longest rest that tasks_rest_ms() asks for. A rest is proportional to the work before it,
  * so without this limit a slice that has waited for the disk would cause a very long one. */
 #define REST_NS_MAX (10 * MS_NS)
+#define SLICE_NS UINT64_C(100000) /* the unit of tasks_bulk_slices() */
+/* A timed task may be late by this part of its delay, up to LATE_MS_MAX. At 100 calls a second, a
+ * call wakes the owner within that time in nine cases of ten. */
+#define LATE_PARTS 4u
+#define LATE_MS_MAX 25u
 
 static struct task *task_at(const struct list_link *link)
 {
@@ -56,13 +61,15 @@ static bool tasks_accept(const struct tasks *tasks, struct task *task)
     return false;
 }
 
-/* Inserts a task into a list, and wakes the owner if needed. Only the first task of a list can
- * change the time of the next turn. */
+/* Inserts a task into a list, and wakes the owner if needed. Except among the timed tasks, only
+ * the first task of a list can change the time of the next turn. */
 static void tasks_insert(struct tasks *tasks, const struct list_link *list,
                          struct list_link *before, struct task *task)
 {
     list_append(before, &task->link);
-    if (list->next == &task->link && !tasks->is_turning && tasks->clock.wake != NULL)
+    if ((list->next == &task->link ||
+         (list == &tasks->timed && task->latest_ms < task_at(list->next)->latest_ms)) &&
+        !tasks->is_turning && tasks->clock.wake != NULL)
         tasks->clock.wake(tasks->clock.context);
 }
 
@@ -78,7 +85,7 @@ void tasks_add_first(struct tasks *tasks, struct task *task)
 {
     if (!tasks_accept(tasks, task))
         return;
-    task->at_ms = 0;
+    task->at_ms = task->latest_ms = 0;
     tasks_insert(tasks, &tasks->timed, tasks->timed.next, task);
 }
 
@@ -106,6 +113,7 @@ void tasks_add_in(struct tasks *tasks, struct task *task, uint64_t delay_ms)
     if (!tasks_accept(tasks, task))
         return;
     task->at_ms = tasks_now_ms(tasks) + delay_ms;
+    task->latest_ms = task->at_ms + min_u64(delay_ms / LATE_PARTS, LATE_MS_MAX);
     before = tasks->timed.next;
     while (before != &tasks->timed && task_at(before)->at_ms <= task->at_ms)
         before = before->next;
@@ -184,7 +192,8 @@ void tasks_turn(struct tasks *tasks)
     if (list_alone(&tasks->timers) && list_alone(&tasks->retries) && list_alone(&tasks->round))
         return;
     tasks->is_turning = true;
-    tasks->until_ns = tasks_now_ns(tasks) + TURN_NS;
+    tasks->began_ns = tasks_now_ns(tasks);
+    tasks->until_ns = tasks->began_ns + TURN_NS;
     tasks->steps_left = tasks->steps_max - 1;
     while (!list_alone(&tasks->timers))
         run_first(&tasks->timers);
@@ -192,7 +201,7 @@ void tasks_turn(struct tasks *tasks)
     tasks->is_turning = false;
     if (tasks->has_bulk) {
         tasks->bulk_ended_ns = tasks_now_ns(tasks);
-        tasks->bulk_ns += tasks->bulk_ended_ns - (tasks->until_ns - TURN_NS);
+        tasks->bulk_ns += tasks->bulk_ended_ns - tasks->began_ns;
     }
     tasks->has_bulk = false;
 }
@@ -218,6 +227,13 @@ uint32_t tasks_bulk_slices(const struct tasks *tasks, uint32_t most)
     return tasks->has_bulk && earned < most ? (uint32_t)earned + 1 : most;
 }
 
+void tasks_shorten_turn(struct tasks *tasks)
+{
+    uint64_t turn_ns = SLICE_NS * tasks_bulk_slices(tasks, TURN_NS / SLICE_NS);
+
+    tasks->until_ns = min_u64(tasks->until_ns, tasks->began_ns + turn_ns);
+}
+
 uint64_t tasks_rest_ms(struct tasks *tasks, uint64_t began_ns)
 {
     uint64_t now_ns = tasks_now_ns(tasks);
@@ -238,13 +254,28 @@ bool tasks_take_pause(struct tasks *tasks)
     return true;
 }
 
-uint64_t tasks_next_ms(const struct tasks *tasks)
+/* Returns the time of the next turn, if the timed tasks need one at at_ms. */
+static uint64_t tasks_turn_ms(const struct tasks *tasks, uint64_t at_ms)
 {
-    uint64_t at_ms = list_alone(&tasks->timed) ? TASKS_NEVER : task_at(tasks->timed.next)->at_ms;
-
     if (!list_alone(&tasks->round) || !list_alone(&tasks->due) || !list_alone(&tasks->retries))
         return 0;
     return !list_alone(&tasks->polling) && tasks->poll_ms < at_ms ? tasks->poll_ms : at_ms;
+}
+
+uint64_t tasks_next_ms(const struct tasks *tasks)
+{
+    return tasks_turn_ms(tasks, list_alone(&tasks->timed) ? TASKS_NEVER
+                                                          : task_at(tasks->timed.next)->at_ms);
+}
+
+uint64_t tasks_latest_ms(const struct tasks *tasks)
+{
+    uint64_t latest_ms = TASKS_NEVER;
+
+    for (const struct list_link *link = tasks->timed.next;
+         link != &tasks->timed && task_at(link)->at_ms < latest_ms; link = link->next)
+        latest_ms = min_u64(latest_ms, task_at(link)->latest_ms);
+    return tasks_turn_ms(tasks, latest_ms);
 }
 
 /* Drops all tasks except those with outlasts_stop. Each of those is made due at once, and may

@@ -36,7 +36,7 @@ struct task_clock {
     void *context;
     uint64_t (*now_ms)(void *context); /* This is cheap, and may not advance during a turn. */
     uint64_t (*now_ns)(void *context); /* This is exact. */
-    /* The queue calls this outside of turns, when tasks_next_ms() may have become earlier. It may
+    /* The queue calls this outside of turns, when the next turn may have become earlier. It may
      * be NULL if the owner calls tasks_next_ms() after everything that it does. */
     void (*wake)(void *context);
 };
@@ -46,7 +46,7 @@ struct task {
     struct list_link link;
     void (*run)(struct task *task);
     void (*drop)(struct task *task); /* called in place of run after tasks_stop(); may be NULL */
-    uint64_t at_ms;
+    uint64_t at_ms, latest_ms;       /* A timed task should run between these two times. */
     bool is_due;
     bool outlasts_stop; /* The owner may set this to keep the task running after tasks_stop(). */
 };
@@ -60,6 +60,7 @@ struct tasks {
     /* `timed` is sorted, earliest first. `timers` has the timed tasks that run in this turn. */
     struct list_link timed, timers;
     uint64_t poll_ms;
+    uint64_t began_ns; /* when the present turn began */
     uint64_t until_ns; /* The present turn ends at this time, or when steps_left is used up. */
     uint32_t steps_left, steps_max;
     uint64_t bulk_ns;       /* the time spent on bulk work since the last pause */
@@ -123,6 +124,10 @@ void tasks_note_bulk(struct tasks *tasks, uint64_t writes);
  */
 uint32_t tasks_bulk_slices(const struct tasks *tasks, uint32_t most);
 
+/* Shortens this turn while clients write, so that many bulk tasks together delay a write no more than
+ * one. Call it after tasks_note_bulk(). */
+void tasks_shorten_turn(struct tasks *tasks);
+
 /* Returns how long bulk work that is not urgent should wait, after it has worked since began_ns.
  * While clients write, such work gets a third of the time. Time spent on other work counts as
  * rest. */
@@ -134,6 +139,10 @@ bool tasks_take_pause(struct tasks *tasks);
 
 /* Returns when the next turn is due, or 0 if it is due at once. */
 uint64_t tasks_next_ms(const struct tasks *tasks);
+
+/* Returns until when the owner may sleep, or 0 if a turn is due at once. That is a little after
+ * tasks_next_ms(), because a timed task may be late by a quarter of its delay, and by 25 ms at most. */
+uint64_t tasks_latest_ms(const struct tasks *tasks);
 
 /* Drops all tasks. From now on, a task that is added is dropped at once. */
 void tasks_stop(struct tasks *tasks);

@@ -156,8 +156,10 @@ static void deferred_call_run(struct task *task)
         deferred_call_drop(task);
         return;
     }
-    if (deferred->is_bulk)
+    if (deferred->is_bulk) {
         tasks_note_bulk(call_tasks(deferred->call), (uint64_t)kv_revision(call_kv(deferred->call)));
+        tasks_shorten_turn(call_tasks(deferred->call));
+    }
     state = deferred->step(deferred, false);
     if (state == DEFERRED_WORKS)
         tasks_add(call_tasks(deferred->call), task);

@@ -130,7 +130,9 @@ int journal_thread_start(struct journal_thread **ret_thread, struct disk_journal
                                         [WORKER_CHECKPOINTS] = "decree-checkpt"};
     uint64_t chosen = options->checkpoint_bytes;
     struct schedule_limits limits = {
-        .idle_ns = SECOND_NS / 50,
+        /* At 100 writes a second, the next write nearly always comes within this time. It takes the
+         * waiting records along, so they need no write of their own. */
+        .idle_ns = SECOND_NS / 20,
         .second_ns = SECOND_NS,
         .hold_ns = 10 * SECOND_NS,
         .checkpoint_bytes = chosen,
@@ -138,8 +140,8 @@ int journal_thread_start(struct journal_thread **ret_thread, struct disk_journal
         .tail_bytes = chosen != 0 && chosen < CHECKPOINT_DUE_BYTES ? chosen : CHECKPOINT_DUE_BYTES,
         .spare_bytes = chosen != 0 && chosen < SPARE_BYTES / 2 ? 2 * chosen : SPARE_BYTES,
         .fill_bytes = SEGMENT_STEP_BYTES,
-        /* 1500 records within idle_ns, which is 20 ms, are a rate of 75,000 a second. */
-        .hasty_records = 1500,
+        /* 3750 records within idle_ns, which is 50 ms, are a rate of 75,000 a second. */
+        .hasty_records = 3750,
         .fetch_slots = 4096,
         .may_go_back = options->may_go_back};
     struct journal_thread *thread = calloc(1, sizeof(*thread));

@@ -49,6 +49,7 @@ static void run(struct task *task)
     if (worker->is_bulk) {
         tasks_note_bulk(&world.tasks, world.writes);
         world.slices = tasks_bulk_slices(&world.tasks, 3);
+        tasks_shorten_turn(&world.tasks);
     }
     world.now_ns += worker->cost_ns;
     if (worker->is_bulk)
@@ -272,6 +273,45 @@ static void test_patient_work_has_a_third_of_the_time_while_clients_write(void *
     assert_int_equal(world.rest_ms, 10);
 }
 
+static void test_many_bulk_tasks_delay_a_write_no_more_than_one(void **state)
+{
+    (void)state;
+    open_world(0);
+    for (size_t i = 0; i < 5; i++) {
+        world.workers[i].runs_left = 100;
+        world.workers[i].cost_ns = MS_NS / 10;
+        world.workers[i].is_bulk = true;
+        tasks_add(&world.tasks, &world.workers[i].task);
+    }
+    assert_string_equal(turn(), "abcde");
+    world.writes++;
+    assert_string_equal(turn(),
+                        "abcde"); /* The turn that first sees a write has its full length. */
+    assert_string_equal(turn(), "a");
+    assert_string_equal(turn(), "b");
+    world.now_ns += MS_NS; /* Other work earns a longer turn. */
+    assert_string_equal(turn(), "cde");
+}
+
+static void test_timed_tasks_share_a_wake_up(void **state)
+{
+    (void)state;
+    open_world(0);
+    tasks_add_in(&world.tasks, task_of('a'), 1000);
+    assert_int_equal(tasks_latest_ms(&world.tasks), 2025);
+    world.now_ns = 1990 * MS_NS;
+    tasks_add_in(&world.tasks, task_of('b'), 12); /* It is due after a, but can wait less. */
+    assert_int_equal(world.wakes, 2);
+    assert_int_equal(tasks_next_ms(&world.tasks), 2000);
+    assert_int_equal(tasks_latest_ms(&world.tasks), 2005);
+    assert_string_equal(turn(), "");
+    world.now_ns = 2005 * MS_NS;
+    assert_string_equal(turn(), "ab");
+    assert_true(tasks_latest_ms(&world.tasks) == TASKS_NEVER);
+    tasks_add_first(&world.tasks, task_of('a'));
+    assert_int_equal(tasks_latest_ms(&world.tasks), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -283,6 +323,8 @@ int main(void)
         cmocka_unit_test(test_waiting_tasks_cause_no_early_turn),
         cmocka_unit_test(test_timers_do_not_wait_for_the_round),
         cmocka_unit_test(test_tasks_that_try_again_share_the_turns_with_the_round),
+        cmocka_unit_test(test_many_bulk_tasks_delay_a_write_no_more_than_one),
+        cmocka_unit_test(test_timed_tasks_share_a_wake_up),
         cmocka_unit_test(test_a_stop_drops_all_that_do_not_outlast_it),
     };
 

@@ -66,15 +66,15 @@ void host_lose_requests(struct host *host)
     }
 }
 
-/* Sets the timer for the engine's next deadline, unless it fires earlier anyway: a needless turn
- * costs less than setting the timer in every turn. */
+/* Sets the timer for the engine's next deadline. A timer that has become too early is moved, because
+ * a needless wake-up costs as much as moving it a hundred times. */
 static void set_timer(struct host *host, uint64_t journal_at_ns)
 {
     uint64_t wake_at_ns = engine_wake_at(host->engine);
 
     if (journal_at_ns < wake_at_ns)
         wake_at_ns = journal_at_ns;
-    if (wake_at_ns >= host->timer_at_ns)
+    if (wake_at_ns == host->timer_at_ns || wake_at_ns == UINT64_MAX)
         return;
     host->timer_at_ns = wake_at_ns;
     host_common_set_timer(&host->common, wake_at_ns);

@@ -18,8 +18,8 @@ static uint64_t task_loop_now_ns(void *context)
     return uv_hrtime();
 }
 
-/* Keeps the loop awake or sets the timer, for the next task. A timer that is set too early stays,
- * because it only causes an empty turn. */
+/* Keeps the loop awake or sets the timer, for the next task. The timer is as late as the tasks allow,
+ * so that most of them run in a turn that comes anyway. */
 static void task_loop_schedule(void *context)
 {
     struct task_loop *task_loop = context;
@@ -27,12 +27,12 @@ static void task_loop_schedule(void *context)
 
     if (task_loop->tasks == NULL)
         return;
-    at_ms = tasks_next_ms(task_loop->tasks);
+    at_ms = tasks_latest_ms(task_loop->tasks);
     if (task_loop->is_awake != (at_ms == 0)) {
         task_loop->is_awake = at_ms == 0;
         loop_part_stay_awake(&task_loop->part, task_loop->is_awake);
     }
-    if (at_ms == 0 || at_ms >= task_loop->timer_ms)
+    if (at_ms == 0 || at_ms == TASKS_NEVER || at_ms == task_loop->timer_ms)
         return;
     now_ms = uv_now(task_loop->loop);
     task_loop->timer_ms = at_ms;

@@ -39,7 +39,7 @@
  * like a cluster whose other members have failed. If they are a quorum, they continue without the writes that
  * only the twin and the witnesses had. The same happens with a copy from a time when the member had no peers,
  * until a member that was added later greets it. A witness that crashes forgets the marks of its last
- * milliseconds.
+ * 60 ms or so.
  *
  * BYTES, as commit 56c9e1cc first writes them. The lineage and the peers' marks are each stored as a "memo".
  * That is the value of a BOOT record, which earlier releases ignore. A later memo replaces an earlier one of
