@@ -7,6 +7,7 @@
  *     echo      client -> leader -> client
  *     get       client -> leader -> two followers; the first answer -> client
  *     put       the same, but all three write and sync a block, and the leader waits for two of them
+ *     watched   a put at each member in turn; the followers hear the decision, and tell the client
  *     library   a put without a client: the leader begins the next one itself
  *
  * The client and each member are processes, which send their messages over loopback TCP. For half of
@@ -35,6 +36,9 @@
 
 #define MEMBERS 3
 #define WARM_UP_OPERATIONS 100u
+/* Requests and decisions have these in place of an operation's number. */
+#define REQUEST 0u
+#define DECIDED UINT64_MAX
 
 struct floor_message {
     uint64_t number;
@@ -42,12 +46,13 @@ struct floor_message {
 };
 
 struct floor_run {
-    bool has_client, has_followers, has_disks, polls;
+    bool has_client, has_followers, has_disks, is_watched, polls;
     double seconds, rate; /* rate 0: each operation follows the last at once */
     const char *directory;
     int client[2], followers[2][2]; /* connections; [0] is the leader's end */
-    int result[2];                  /* carries the number of operations */
-    int ready[2];                   /* carries a message from each follower */
+    int watches[2][2]; /* connect the followers with the client; [0] is the follower's end */
+    int result[2];     /* carries the number of operations */
+    int ready[2];      /* carries a message from each follower */
 };
 
 struct floor_member {
@@ -144,19 +149,23 @@ static int floor_wait(struct floor_member *member)
     return -1;
 }
 
-static void floor_follow(const struct floor_run *run, int leader)
+static void floor_follow(const struct floor_run *run, int leader, int client)
 {
     struct floor_member member;
 
     floor_member_open(&member, run);
     floor_watch(&member, leader, 0);
+    floor_watch(&member, client, 0);
     floor_send(run->ready[1], 0);
     for (;;) {
-        if (floor_wait(&member) < 0) {
-            floor_send(leader, member.durable);
+        int from = floor_wait(&member);
+        uint64_t number = from < 0 ? member.durable : floor_receive(from);
+
+        if (from != leader || number == DECIDED) {
+            floor_send(from == leader ? client : leader, number);
             continue;
         }
-        member.wanted = floor_receive(leader);
+        member.wanted = number;
         if (!run->has_disks)
             floor_send(leader, member.wanted);
     }
@@ -192,18 +201,16 @@ static void floor_lead(const struct floor_run *run)
     for (;;) {
         int from = run->has_client ? floor_wait(&leader) : run->client[0];
 
-        if (from != run->client[0]) { /* a late vote for an operation that has ended */
-            if (from >= 0)
-                (void)floor_receive(from);
+        /* Skip a late sync or vote for an operation that has ended. */
+        if (from < 0 || (run->has_client && floor_receive(from) != REQUEST))
             continue;
-        }
-        if (run->has_client)
-            (void)floor_receive(from);
         if (run->has_followers)
             floor_replicate(&leader, votes);
-        if (run->has_client)
+        for (int i = 0; i < 2 && run->is_watched; i++)
+            floor_send(run->followers[i][0], DECIDED);
+        if (run->has_client && from == run->client[0])
             floor_send(from, 0);
-        else
+        else if (!run->has_client)
             floor_count(run, &clock);
     }
 }
@@ -227,10 +234,17 @@ static void floor_ask(const struct floor_run *run)
 
     prng_init(&prng, 1);
     for (;;) {
-        if (run->rate > 0)
+        uint64_t member = run->is_watched ? clock.count % MEMBERS : 0;
+
+        if (clock.count <= WARM_UP_OPERATIONS) /* The members' start must leave no backlog. */
+            due_seconds = floor_seconds(CLOCK_MONOTONIC);
+        else if (run->rate > 0)
             due_seconds = floor_await_due(due_seconds, run->rate, &prng);
-        floor_send(run->client[1], 0);
-        (void)floor_receive(run->client[1]);
+        floor_send(member == 0 ? run->client[1] : run->watches[member - 1][1], REQUEST);
+        if (member == 0)
+            (void)floor_receive(run->client[1]);
+        for (int i = 0; i < 2 && run->is_watched; i++)
+            (void)floor_receive(run->watches[i][1]);
         floor_count(run, &clock);
     }
 }
@@ -254,7 +268,7 @@ static pid_t floor_start(const struct floor_run *run, int index)
     if (index == 0)
         floor_lead(run);
     else if (index < MEMBERS)
-        floor_follow(run, run->followers[index - 1][1]);
+        floor_follow(run, run->followers[index - 1][1], run->watches[index - 1][0]);
     else
         floor_ask(run);
     return 0;
@@ -280,6 +294,8 @@ static double floor_measure(struct floor_run *run, double *ret_cpu_seconds)
     floor_connect(run->client);
     floor_connect(run->followers[0]);
     floor_connect(run->followers[1]);
+    floor_connect(run->watches[0]);
+    floor_connect(run->watches[1]);
     floor_connect(run->result);
     floor_connect(run->ready);
     for (int i = 0; i <= MEMBERS; i++)
@@ -310,17 +326,18 @@ int main(int argc, char **argv)
     const char *name = argc == 4 || argc == 5 ? argv[1] : "";
     struct floor_run run = {.has_client = strcmp(name, "library") != 0,
                             .has_followers = strcmp(name, "echo") != 0,
+                            .is_watched = strcmp(name, "watched") == 0,
                             .seconds = name[0] != '\0' ? strtod(argv[2], NULL) / 2 : 0,
                             .rate = argc == 5 ? strtod(argv[4], NULL) : 0};
     double counts[2], cpu_seconds[2];
     int best;
 
-    run.has_disks = !run.has_client || strcmp(name, "put") == 0;
+    run.has_disks = !run.has_client || run.is_watched || strcmp(name, "put") == 0;
     if (!(run.seconds > 0 && run.seconds < 3600) ||
         (argc == 5 && !(run.rate >= 10 && run.has_client)) ||
         (run.has_followers && !run.has_disks && strcmp(name, "get") != 0)) {
         (void)fputs(
-            "usage: floor echo|get|put|library SECONDS DIR\n       floor echo|get|put SECONDS DIR RATE, of at least 10\n",
+            "usage: floor echo|get|put|watched|library SECONDS DIR\n       floor echo|get|put|watched SECONDS DIR RATE, of at least 10\n",
             stderr);
         return 64;
     }

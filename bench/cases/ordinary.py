@@ -30,7 +30,7 @@ def rate_turn(generator: Generator, rate: int) -> list[Figure]:
 
 
 def floor_turn(bench: Bench, rate: int) -> list[Figure]:
-    got = values_of(bench.workspace.output(bench.built("bench/floor"), "put", TURN_TIMES * bench.options.seconds,
+    got = values_of(bench.workspace.output(bench.built("bench/floor"), "watched", TURN_TIMES * bench.options.seconds,
                                            bench.workspace.new_folder(), rate))
     return [Figure(CPU_PER_WRITE, got["cpu_us"], "us")]
 
