@@ -49,7 +49,7 @@ struct memory_budget {
     uint64_t requests;                    /* requests that have arrived, and are not answered */
     uint64_t answers, connection_answers; /* unsent answers: in all, and of one connection */
     uint64_t stream_answers;              /* unsent answers of one stream */
-    /* A larger answer is not built in memory, but sent while it is read from the store. */
+    /* A larger answer is never held whole, not even to let a compaction go on. */
     uint64_t whole_answer;
     uint64_t whole_event; /* like whole_answer, for a response of a watch */
     uint32_t streams;     /* the number of open calls */

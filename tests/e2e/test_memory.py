@@ -14,6 +14,7 @@ import random
 import re
 import socket
 import subprocess
+import sys
 import threading
 
 import grpc
@@ -27,6 +28,9 @@ from registers import Registers
 from rpc import messages
 from wait import wait_until
 from watches import Stream
+
+sys.path.append(os.path.join(os.environ["DECREE_SOURCE"], "tests", "io", "rpc"))
+import h2  # noqa: E402 -- frames by hand
 
 LIMIT = int(os.environ.get("MEMORY_TEST_MB", "70")) * 10**6
 VALUES = int(os.environ.get("MEMORY_TEST_VALUES", "80"))
@@ -296,6 +300,25 @@ def test_answers_in_pieces_equal_whole_ones(limited):
         in_json[2:] = [{"request_txn": {"success": in_json[2:]}}]
         text = post(small, "/v3/kv/txn", success=in_json).read()
         assert json_format.Parse(text, messages.TxnResponse()).responses == answer.responses
+
+
+def test_an_unread_list_takes_little_memory_and_delays_no_compaction(make_cluster):
+    node, = make_cluster(1, ["--memory-limit", "8GB"]).started().nodes
+    fill([node], range(20))
+    request = messages.RangeRequest(key=b"k", range_end=b"l").SerializeToString()
+    with h2.Connection(node.client_port) as reader:
+        reader.send(h2.request(1, "/etcdserverpb.KV/Range", h2.message(request)))
+        frames = reader.wait_for(lambda kind, *_: kind == h2.DATA)
+        assert 0 < metric(node, "decree_client_answer_bytes") < 2 * VALUE_BYTES
+
+        node.client.delete(b"k", b"l")
+        revision = node.client.put(b"later", b"").header.revision
+        node.client.call("/etcdserverpb.KV/Compact", messages.CompactionRequest(revision=revision, physical=True),
+                         messages.CompactionResponse, SECONDS)
+        reader.send(b"".join(h2.frame(h2.WINDOW_UPDATE, 0, stream, (1 << 30).to_bytes(4, "big")) for stream in (0, 1)))
+        frames += reader.wait_for(lambda kind, *_: kind == h2.HEADERS)
+    answer = messages.RangeResponse.FromString(b"".join(payload for kind, _, _, payload in frames if kind == h2.DATA)[5:])
+    assert [pair.value for pair in answer.kvs] == [value_of(number) for number in range(20)]
 
 
 def damage_a_value(node):

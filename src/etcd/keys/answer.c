@@ -15,6 +15,7 @@
 
 #include "call_share.h"
 #include "kept_call.h"
+#include "kv_mend.h"
 #include "kv_propose.h"
 #include "memory_budget.h"
 #include "range_reader.h"
@@ -30,6 +31,9 @@
 #define STALLED_MS 200u
 /* Once answer.out has this size, further pairs are kept outside of it, as "parts" (answer.h). */
 #define FRAME_BYTES ((size_t)256 << 10)
+/* An answer above this part of budget.whole_answer, at most 2 MiB, is sent while it is read. Reading it
+ * twice costs less than new pages for all its bytes. */
+#define STREAMED_PARTS 32u
 
 enum { FIELD_PAIRS = 2, FIELD_MORE, FIELD_COUNT, FIELD_DELETED = 3 };
 
@@ -322,7 +326,7 @@ struct large_answer {
     /* How many parts are complete, and how many bytes of `frame` are copied. */
     size_t part, copied;
     const struct kv *kv;
-    /* The answer is too large to keep in memory, so the first pass only counts its bytes. */
+    /* The answer is not kept in memory, so the first pass only counts its bytes. */
     bool is_measured;
     struct spool spool;   /* the unsent bytes, while the answer is sent in pieces */
     size_t size;          /* the size of the message while it is sent in pieces; else 0 */
@@ -431,25 +435,40 @@ static void spool_whole(struct large_answer *large, size_t skipped)
     byte_buffer_release(&large->whole);
 }
 
+/* Returns true if the answer's pins delay a compaction, a repair, or the end of a replaced store. */
+static bool is_in_the_way(const struct large_answer *large)
+{
+    struct kv_damage damage;
+
+    return large->answer.part_count > 0 &&
+           (!kv_is_tidy(large->kv) || kv_damage_next(large->kv, 0, &damage) ||
+            large->kv != call_kv(large->deferred.call));
+}
+
+static bool fits_a_spool(const struct large_answer *large)
+{
+    return large->size <= call_backend(large->deferred.call)->memory->budget.whole_answer;
+}
+
+/* Returns true if the rest of the answer goes to its spool now, without waiting for the client. */
+static bool runs_ahead(const struct large_answer *large)
+{
+    return is_in_the_way(large) && fits_a_spool(large);
+}
+
 /* Produces and sends the next pieces. Returns 0 when the whole answer is sent, 1 if more can be
  * sent at once, or an error of spool_send(). */
 static int send_some(struct large_answer *large)
 {
     int result;
 
-    if (large->spool.first == NULL && large->answer.part_count > 0) {
+    if ((large->spool.first == NULL && large->answer.part_count > 0) || runs_ahead(large)) {
         if (!put_together(large))
             release(&large->answer, large->kv);
         spool_whole(large, 0);
     }
     result = spool_send(&large->spool, large->deferred.call, large->size);
     return result == 0 ? large->answer.part_count > 0 : result;
-}
-
-static bool holds_up_compaction(const struct large_answer *large, uint64_t now_ms)
-{
-    return large->answer.part_count > 0 && now_ms - large->read_ms > UNREAD_MS &&
-           (!kv_is_tidy(large->kv) || large->kv != call_kv(large->deferred.call));
 }
 
 static void count_spooled(struct large_answer *large, size_t bytes)
@@ -470,11 +489,11 @@ static enum deferred_state sending_step(struct deferred_call *deferred, bool sto
 
     if (result > 0 || large->spool.sent > sent)
         large->read_ms = now_ms;
-    if (result > 0)
+    if (result > 0 || (result == DECREE_FULL && runs_ahead(large)))
         return DEFERRED_WORKS;
     if (result != DECREE_FULL || now_ms - large->read_ms > STALLED_MS)
         count_spooled(large, 0);
-    if (result == DECREE_FULL && !holds_up_compaction(large, now_ms))
+    if (result == DECREE_FULL && (now_ms - large->read_ms <= UNREAD_MS || !is_in_the_way(large)))
         return DEFERRED_WAITS;
     assert(result != 0 || large->spool.sent == large->size);
     /* Unpin the store first, because the call may be gone after the next line. */
@@ -491,7 +510,7 @@ static enum deferred_state sending_step(struct deferred_call *deferred, bool sto
     return DEFERRED_DONE;
 }
 
-/* Begins the second pass over an answer that is too large for the memory. The first pass has
+/* Begins the second pass over an answer. The first pass has
  * only measured the answer, and the second sends it. Meanwhile the answer still pins the store
  * and delays compaction, as a snapshot does. But it no longer makes other answers wait. */
 static void begin_second_reading(struct large_answer *large)
@@ -524,7 +543,7 @@ static void begin_sending(struct large_answer *large)
         spool_whole(large, GRPC_ROOM_BYTES);
     }
     large->read_ms = tasks_now_ms(call_tasks(call));
-    count_spooled(large, large->spool.size);
+    count_spooled(large, fits_a_spool(large) ? large->size : large->spool.size);
     large->deferred.step = sending_step;
     *large_answer_of(call) = large;
     call->answer = on_room;
@@ -532,12 +551,15 @@ static void begin_sending(struct large_answer *large)
 
 /* ---- the first pass ---- */
 
+/* While a compaction waits, a streamed answer would only move to a spool. So it is built whole if the
+ * memory allows that. */
 static bool read_some(struct large_answer *large)
 {
     const struct grpc_call *call = large->deferred.call;
     const struct member_memory *memory = call_backend(call)->memory;
+    uint64_t parts = is_in_the_way(large) ? 1 : STREAMED_PARTS;
 
-    if (memory != NULL && large->whole.size > memory->budget.whole_answer &&
+    if (memory != NULL && large->whole.size > memory->budget.whole_answer / parts &&
         grpc_takes_pieces(call))
         large->is_measured = true;
     if (large->is_measured)

@@ -7,7 +7,7 @@
  * "part" of the answer. A task writes the part later, in slices, and the call stays open until then.
  * A part pins the store, so it shows the store as it was when the part was added.
  *
- * If an answer is too large for the memory budget, its ranges are read twice: once to measure the
+ * If an answer has several megabytes, or the memory is small, its ranges are read twice: once to measure the
  * answer, and again to send it in pieces. Pieces that the client has not taken yet wait in a spool.
  * While too many bytes are unsent, smaller answers wait in a spool too.
  */
@@ -25,7 +25,7 @@ struct services;
 struct large_answers { /* one for each member */
     const struct services *services;
     unsigned count;         /* the large answers that are being written now */
-    uint64_t spooled_bytes; /* the spooled bytes of answers that clients are reading */
+    uint64_t spooled_bytes; /* what the answers that clients are reading may spool */
     uint32_t pins;          /* the number of pins that answers hold on the store */
     /* The time since which a compaction has waited for large answers. */
     uint64_t waits_since_ms;
