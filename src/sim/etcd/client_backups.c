@@ -221,7 +221,7 @@ static const char *follower_replay(const struct follower *follower, struct kv *k
     change_replay_begin(&replay, kv, until);
     for (const struct kept_frame *frame = follower->first;
          fault == NULL && frame != follower->last_whole->next; frame = frame->next)
-        fault = change_replay_add(&replay, frame->entries, frame->compacted);
+        fault = change_replay_add(&replay, frame->entries, frame->compacted, frame->is_late);
     return fault != NULL ? fault : change_replay_end(&replay, &stand_ins);
 }
 

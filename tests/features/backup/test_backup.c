@@ -24,6 +24,7 @@ struct bed {
     struct byte_buffer snapshot, file;
     uint64_t sum;
     bool is_first;
+    bool lags;   /* The feed stays open, but nobody reads it. */
     size_t step; /* counts the commands; each one takes STEP_MS */
     struct {
         uint64_t keys, all, end;
@@ -155,7 +156,8 @@ static void take_command(void *context, const uint8_t *data, size_t size)
     assert_int_equal(result.error, KV_OK);
     if (bed->feed.kv != NULL) {
         change_feed_note(&bed->feed, &command);
-        drain(bed);
+        if (!bed->lags)
+            drain(bed);
     }
     bed->after[bed->step].keys = sum_of_keys(bed->kv);
     bed->after[bed->step].all = sum_of_all(bed->kv);
@@ -218,7 +220,7 @@ struct outcome {
     bool is_found;
     struct backup_moment moment;
     uint64_t keys, all, stand_ins;
-    int64_t rival_revision;
+    int64_t rival_revision, compacted;
 };
 
 static struct outcome restore(const struct bed *bed, size_t size, struct backup_wish wish)
@@ -241,6 +243,7 @@ static struct outcome restore(const struct bed *bed, size_t size, struct backup_
         assert_null(change_replay_end(&replay, &outcome.stand_ins));
         outcome.keys = sum_of_keys(kv);
         outcome.all = sum_of_all(kv);
+        outcome.compacted = kv_compacted(kv);
         kv_free(kv);
     }
     backup_moments_release(&moments);
@@ -379,6 +382,82 @@ static void test_a_gap_has_its_revisions_but_no_times(void **state)
     bed_end(&bed);
 }
 
+static void perform(struct bed *bed, struct command command)
+{
+    uint8_t bytes[64];
+    size_t size = command_size(&command);
+
+    assert_true(size <= sizeof(bytes));
+    command_encode(&command, bytes, size);
+    take_command(bed, bytes, size);
+}
+
+static void put_until(struct bed *bed, int64_t revision)
+{
+    const struct kv_bytes word = {(const uint8_t *)"word", 4};
+
+    while (kv_revision(bed->kv) < revision)
+        perform(bed, (struct command){.op = COMMAND_PUT, .u.put = {.key = word, .value = word}});
+}
+
+/* The backup is at revision 4 when the store, at revision 8, is compacted at 3. */
+static void check_compaction_ahead_of_the_backup(bool is_connected)
+{
+    struct feed_position left;
+    struct bed bed;
+
+    bed_begin(&bed);
+    put_until(&bed, 4);
+    perform(&bed, (struct command){.op = COMMAND_COMPACT, .u.compact = 2});
+    left = bed.feed.at;
+    bed.lags = true;
+    if (!is_connected)
+        change_feed_close(&bed.feed);
+    put_until(&bed, 8);
+    perform(&bed, (struct command){.op = COMMAND_COMPACT, .u.compact = 3});
+    if (is_connected)
+        drain(&bed);
+    else
+        connect_feed(&bed, left);
+    for (int64_t revision = 4; revision < 8; revision++)
+        assert_int_equal(at_revision(&bed, revision).compacted, 2);
+    assert_int_equal(at_revision(&bed, 8).compacted, 3);
+    bed_end(&bed);
+}
+
+static void test_a_lag_moves_no_compaction_into_the_past(void **state)
+{
+    (void)state;
+    check_compaction_ahead_of_the_backup(true);
+}
+
+static void test_a_gap_moves_no_compaction_into_the_past(void **state)
+{
+    (void)state;
+    check_compaction_ahead_of_the_backup(false);
+}
+
+static void test_a_feed_that_always_lags_reports_compactions(void **state)
+{
+    struct bed bed;
+
+    (void)state;
+    bed_begin(&bed);
+    bed.lags = true;
+    for (int64_t revision = 1; revision < 12; revision++) {
+        struct byte_buffer out = {0};
+
+        put_until(&bed, revision + 3);
+        perform(&bed, (struct command){.op = COMMAND_COMPACT, .u.compact = (uint64_t)revision});
+        assert_int_equal(change_feed_fill(&bed.feed, &out), FEED_MORE);
+        assert_int_equal(bed.feed.at.revision, revision + 1);
+        assert_true(bed.feed.at.compacted <= bed.feed.at.revision - 3);
+        assert_true(bed.feed.at.compacted >= bed.feed.at.revision - 6);
+        byte_buffer_release(&out);
+    }
+    bed_end(&bed);
+}
+
 static void take_command_and_reconnect(void *context, const uint8_t *data, size_t size)
 {
     struct bed *bed = context;
@@ -482,6 +561,9 @@ int main(void)
         cmocka_unit_test(test_a_snapshot_that_is_ahead_of_its_file),
         cmocka_unit_test(test_every_cut_and_flip),
         cmocka_unit_test(test_a_gap_has_its_revisions_but_no_times),
+        cmocka_unit_test(test_a_lag_moves_no_compaction_into_the_past),
+        cmocka_unit_test(test_a_gap_moves_no_compaction_into_the_past),
+        cmocka_unit_test(test_a_feed_that_always_lags_reports_compactions),
         cmocka_unit_test(test_the_digest_of_each_position_is_confirmed),
         cmocka_unit_test(test_a_wrong_clock_makes_nothing_older),
         cmocka_unit_test(test_a_time_that_comes_twice_is_noticed),

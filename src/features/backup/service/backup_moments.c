@@ -255,7 +255,8 @@ const char *backup_moment_replay(const struct backup_moment *moment, struct back
     while (fault == NULL && !(is_last && reader->end >= moment->place.end) &&
            (result = backup_read_frame(reader, &frame)) == BACKUP_READ)
         if ((frame.flags & BACKUP_FULL) == 0)
-            fault = change_replay_add(replay, frame.body, frame.compacted);
+            fault = change_replay_add(replay, frame.body, frame.compacted,
+                                      (frame.flags & BACKUP_LATE) != 0);
     *last_sum = reader->sum;
     if (result == BACKUP_NO_MEMORY)
         return "there is no memory to read it";

@@ -236,7 +236,8 @@ enum feed_result change_feed_open(struct change_feed *feed, const struct kv *kv,
     if (verdict == HISTORY_OTHER ||
         (from->proof != 0 && at->proof != 0 && from->proof != at->proof))
         return FEED_FOREIGN;
-    at->compacted = kv_compacted(kv);
+    at->compacted = feed->next_compacted = kv_compacted(kv);
+    at->is_late = at->revision < kv_revision(kv);
     feed->kv = kv;
     feed->is_proven = verdict == HISTORY_SAME;
     feed->next_total = feed->total;
@@ -312,6 +313,21 @@ static enum feed_result feed_begin_walk(struct change_feed *feed)
     return FEED_IDLE;
 }
 
+/* A feed that lags must not report a compaction with changes that came before it. A restore to these
+ * changes would lack history that the store still had then. The compaction that waits is not
+ * replaced by later ones, because a feed that always lags would then report none. */
+static void feed_follow_compaction(struct change_feed *feed)
+{
+    struct feed_position *at = &feed->at;
+
+    if (feed->next_compacted == at->compacted || at->revision == kv_revision(feed->kv)) {
+        feed->next_compacted = kv_compacted(feed->kv);
+        feed->next_compacted_at = kv_revision(feed->kv);
+    }
+    if (at->revision >= feed->next_compacted_at)
+        at->compacted = feed->next_compacted;
+}
+
 /* One call fills one "portion". A portion ends between two revisions, unless a revision is too
  * large for that. It has either changes from before the feed was opened or later ones, never
  * both. */
@@ -336,8 +352,7 @@ enum feed_result change_feed_fill(struct change_feed *feed, struct byte_buffer *
             return FEED_COMPACTED;
     }
     feed->at.is_whole = !feed->is_inside && (feed->at.is_late || feed->copy_left == 0);
-    if (kv_compacted(feed->kv) <= feed->at.revision)
-        feed->at.compacted = kv_compacted(feed->kv);
+    feed_follow_compaction(feed);
     feed->at.digest = history_digest(feed->kv, feed->total, feed->at.compacted);
     if (out->failed)
         return FEED_NO_ROOM;

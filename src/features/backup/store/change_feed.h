@@ -39,7 +39,8 @@ enum feed_result {
 
 struct feed_position {
     int64_t revision; /* the last revision that is complete */
-    /* The store is compacted at this revision, which is at most `revision`. -1 means unknown. */
+    /* The store is compacted at this revision, which is at most `revision`. -1 means unknown. The
+     * compaction came before all changes after `revision`, unless is_late is set. */
     int64_t compacted;
     /* This is the digest of the history (history_digest.h) for `revision` and `compacted`, or 0 if
      * unknown. */
@@ -67,6 +68,9 @@ struct change_feed {
      * at the position `at`, and next_total the one after the last entry. */
     uint64_t total, next_total;
     int64_t opened_at;
+    /* The store was compacted at next_compacted when its revision was next_compacted_at. The
+     * position takes that compaction when it has reached this revision. */
+    int64_t next_compacted, next_compacted_at;
     struct kv_walk walk;
     bool is_walking, is_ready, is_inside; /* The feed pins the store while is_walking is set. */
     uint64_t next_proof;
@@ -133,11 +137,11 @@ struct change_replay {
  * the feed. */
 void change_replay_begin(struct change_replay *replay, struct kv *kv, int64_t until);
 
-/* change_replay_add() applies some entries. `compacted` is that of the feed's position after
- * these entries. change_replay_end() finishes the replay. Both return NULL, or the text of an
+/* change_replay_add() applies some entries. `compacted` and is_late are those of the feed's position
+ * after these entries. change_replay_end() finishes the replay. Both return NULL, or the text of an
  * error. After an error the store can only be freed. */
 const char *change_replay_add(struct change_replay *replay, struct kv_bytes entries,
-                              int64_t compacted);
+                              int64_t compacted, bool is_late);
 const char *change_replay_end(struct change_replay *replay, uint64_t *ret_stand_ins);
 
 /* Compacts a replayed store. A revision that is compacted already, or that the store has not reached, changes nothing. */

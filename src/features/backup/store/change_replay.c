@@ -116,7 +116,7 @@ static const char *replay_entry(struct change_replay *replay, const struct feed_
 }
 
 const char *change_replay_add(struct change_replay *replay, struct kv_bytes entries,
-                              int64_t compacted)
+                              int64_t compacted, bool is_late)
 {
     const char *fault = NULL;
     struct feed_entry entry;
@@ -128,7 +128,10 @@ const char *change_replay_add(struct change_replay *replay, struct kv_bytes entr
             fault = feed_entry_read(&reader, &entry) ? replay_entry(replay, &entry)
                                                      : "an entry cannot be read";
     }
-    if (!replay->is_done && compacted > replay->compacted && compacted <= replay->kv->revision)
+    /* Late entries come with the compaction that the store had when the feed was opened, because the
+     * digest needs it. That compaction may be later than these entries. */
+    if (!replay->is_done && !is_late && compacted > replay->compacted &&
+        compacted <= replay->kv->revision)
         replay->compacted = compacted;
     return fault;
 }
