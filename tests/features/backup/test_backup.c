@@ -437,6 +437,22 @@ static void test_a_gap_moves_no_compaction_into_the_past(void **state)
     check_compaction_ahead_of_the_backup(false);
 }
 
+static void test_a_time_is_not_restored_from_a_later_snapshot(void **state)
+{
+    struct bed bed;
+    int64_t before_ms;
+
+    (void)state;
+    bed_begin(&bed);
+    put_until(&bed, 4);
+    before_ms = (int64_t)bed.step * STEP_MS;
+    perform(&bed, (struct command){.op = COMMAND_COMPACT, .u.compact = 3});
+    take_snapshot(&bed);
+    assert_int_equal(at_time(&bed, before_ms).moment.base.full.revision, 1);
+    assert_int_equal(at_time(&bed, before_ms + STEP_MS).moment.base.full.revision, 4);
+    bed_end(&bed);
+}
+
 static void test_a_feed_that_always_lags_reports_compactions(void **state)
 {
     struct bed bed;
@@ -563,6 +579,7 @@ int main(void)
         cmocka_unit_test(test_a_gap_has_its_revisions_but_no_times),
         cmocka_unit_test(test_a_lag_moves_no_compaction_into_the_past),
         cmocka_unit_test(test_a_gap_moves_no_compaction_into_the_past),
+        cmocka_unit_test(test_a_time_is_not_restored_from_a_later_snapshot),
         cmocka_unit_test(test_a_feed_that_always_lags_reports_compactions),
         cmocka_unit_test(test_the_digest_of_each_position_is_confirmed),
         cmocka_unit_test(test_a_wrong_clock_makes_nothing_older),

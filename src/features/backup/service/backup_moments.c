@@ -204,6 +204,11 @@ bool backup_moments_find(const struct backup_moments *moments, size_t chain,
         if (base->chain != chain)
             continue;
         has_later_base = has_later_base || base->file >= moment.place.file;
+        /* A snapshot of the same revision may be from after the requested time, and so may have a
+         * later compaction. */
+        if (wish->kind == WISH_TIME && moment.base.file != 0 &&
+            base->full.revision == moment.revision && base->time_ms > wish->time_ms)
+            continue;
         if (base->file <= moment.place.file && base->full.revision <= moment.revision &&
             (wish->kind != WISH_EXACT || wish->base == base->file))
             moment.base = *base;
