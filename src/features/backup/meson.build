@@ -5,7 +5,7 @@ features_store += files(
   'store/change_feed.c', 'store/change_replay.c', 'store/history_digest.c')
 features_services_rooms += include_directories('service')
 features_services += files(
-  'service/backup_file.c', 'service/backup_moments.c', 'service/backup_service.c')
+  'service/backup_file.c', 'service/backup_moments.c', 'service/backup_service.c', 'service/retention.c')
 features_cmd_rooms += include_directories('cmd')
 features_cmd += files('cmd/backup_program.c', 'cmd/client_backup.c',
   'cmd/backup_build.c', 'cmd/backup_cluster.c', 'cmd/backup_folder.c', 'cmd/backup_follow.c', 'cmd/backup_full.c',

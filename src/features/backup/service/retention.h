@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: MIT */
+/* retention.h -- decides which files of a backup are only needed for moments older than --keep. It
+ * does no I/O.
+ *
+ * The age of a file is never taken from a date, because a clock or a file server may be wrong by
+ * years. At the first scan, a snapshot's age is the time that followers have spent
+ * receiving changes since it was taken (FOLLOWED TIME in backup_moments.h). From then on, the
+ * age grows with this process's monotonic clock.
+ *
+ * When a snapshot is older than --keep, it is restored with its changes as a test. Only
+ * then are the files before that snapshot deleted.
+ */
+#ifndef DECREE_BACKUP_RETENTION_H
+#define DECREE_BACKUP_RETENTION_H
+
+#include "backup_moments.h"
+
+/* The owner's clock and folder. Errors are those of decree/error.h. */
+struct retention_port {
+    int64_t (*steady_ms)(void *context);
+    /* Gives the size and the sum of a snapshot. Errors: NOT_FOUND, or IO if it cannot be read. */
+    int (*identify)(void *context, uint64_t file, struct backup_full *ret_full);
+    /* Fills retention.moments from only the files `first` to `last`. Returns CORRUPT if one of them
+     * is damaged or missing, or if the snapshot of the first is lost. */
+    int (*read)(void *context, uint64_t first, uint64_t last);
+    /* Restores the moment as a test. */
+    int (*restore)(void *context, const struct backup_moment *moment);
+    /* Deletes a snapshot and then its changes, if they exist. Returns false if it cannot. */
+    bool (*remove)(void *context, uint64_t file);
+    /* This is called when read() or restore() has failed for this snapshot. */
+    void (*on_failed_test)(void *context, uint64_t file);
+};
+
+struct aged_snapshot;
+
+struct retention { /* The owner sets the first four fields, and zeroes the rest. */
+    const struct retention_port *port;
+    void *context;
+    const struct backup_moments *moments;
+    int64_t keep_ms;
+
+    struct aged_snapshot *snapshots; /* sorted by file number */
+    size_t count;
+};
+
+/* Notes new snapshots, and deletes the files that are due. `files` has the numbers of the files of
+ * changes, in ascending order. At the first scan, retention->moments should be filled from all
+ * files. At later ones it must be empty. */
+void retention_scan(struct retention *retention, const uint64_t *files, size_t file_count);
+void retention_release(struct retention *retention);
+
+#endif
