@@ -3,25 +3,19 @@
  *
  * The archivist saves snapshots in both formats, and restores each one. The follower keeps the stream of changes, and continues it
  * at other members. From time to time it replays these changes on the archivist's last snapshot, up to a random revision.
- * Both use the shipped readers, and keep their files in memory.
+ * Both use the shipped readers, and keep their files in memory. The follower also fills a folder, from which old files are
+ * deleted (sim_backup.h).
  */
 #include "etcd_client.h"
 
 #include <inttypes.h>
 
-#include "backup.pb-c.h"
-#include "change_feed.h"
 #include "etcd_database.h"
 #include "etcd_fakes.h"
+#include "sim_backup.h"
 #include "snapshot.h"
 
 #define SNAPSHOT_FORMAT_FIELD 1001u
-
-struct saved_snapshot {
-    struct kv_bytes bytes;
-    bool is_native;
-    int64_t revision; /* 0 if there is no snapshot */
-};
 
 struct archivist {
     struct etcd_client client;
@@ -47,6 +41,7 @@ struct follower {
     struct kept_frame *first, *last, *last_whole;
     Decree__V1__BackupRequest position; /* the position of last_whole */
     int64_t first_revision;
+    struct sim_backup *folder; /* NULL before the first action */
     bool is_deaf;
     bool is_foreign; /* The request has a wrong digest, as if the backup had another history. */
     uint64_t due_ns;
@@ -225,10 +220,15 @@ static const char *follower_replay(const struct follower *follower, struct kv *k
     return fault != NULL ? fault : change_replay_end(&replay, &stand_ins);
 }
 
+static struct saved_snapshot follower_snapshot(const struct etcd_client *client)
+{
+    return ((struct archivist *)client->clients->all[client->id - 2])->last;
+}
+
 static void follower_restore(struct follower *follower)
 {
     struct etcd_client *client = &follower->client;
-    struct saved_snapshot base = ((struct archivist *)client->clients->all[client->id - 2])->last;
+    struct saved_snapshot base = follower_snapshot(client);
     const char *fault;
     struct kv *kv;
     int64_t until;
@@ -260,6 +260,7 @@ static void follower_open(struct follower *follower)
     struct byte_buffer *out = &client->clients->out;
     Decree__V1__BackupRequest request = DECREE__V1__BACKUP_REQUEST__INIT;
 
+    sim_backup_begin_stream(follower->folder, follower->last_whole == NULL);
     follower->last = follower->last_whole;
     if (follower->last != NULL) {
         follower->last->next = NULL;
@@ -278,11 +279,34 @@ static void follower_open(struct follower *follower)
     client_send(client);
 }
 
+static struct kv *follower_load(void *client, struct saved_snapshot saved)
+{
+    return snapshot_restore(client, saved);
+}
+
+static void follower_judge(void *client, const struct kv *kv, int64_t revision)
+{
+    check_backup_restored(((struct etcd_client *)client)->clients->checks, kv, revision, false);
+}
+
+static void follower_make_folder(struct follower *follower)
+{
+    const struct sim_backup_owner owner = {.cluster = follower->client.clients->members->cluster,
+                                           .context = &follower->client,
+                                           .load = follower_load,
+                                           .judge = follower_judge};
+
+    follower->folder = sim_backup_new(&owner);
+}
+
 static uint64_t follower_act(struct etcd_client *client)
 {
     struct follower *follower = (struct follower *)client;
     const struct sim_options *options = client->clients->options;
 
+    if (follower->folder == NULL)
+        follower_make_folder(follower);
+    sim_backup_scan(follower->folder);
     if (!operator_works(client))
         return options->election;
     if (client_now(client) >= follower->due_ns) {
@@ -306,6 +330,7 @@ static void follower_keep(struct follower *follower, const Decree__V1__BackupCha
     struct model_heap *heap = &client_model(&follower->client)->heap;
     struct kept_frame *frame = model_new(heap, sizeof(*frame));
 
+    sim_backup_add(follower->folder, changes, follower_snapshot(&follower->client));
     *frame = (struct kept_frame){.revision = changes->revision,
                                  .compacted = changes->compacted,
                                  .is_late = changes->is_late};
@@ -364,9 +389,15 @@ static void follower_ended(struct etcd_client *client, enum grpc_status status, 
         follower->last_whole = NULL;
 }
 
+static void follower_release(struct etcd_client *client)
+{
+    sim_backup_free(((struct follower *)client)->folder);
+}
+
 const struct etcd_role etcd_follower = {.size = sizeof(struct follower),
                                         .is_operator = true,
                                         .act = follower_act,
                                         .receive = follower_receive,
                                         .ended = follower_ended,
+                                        .release = follower_release,
                                         .waits = operator_waits};

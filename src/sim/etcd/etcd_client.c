@@ -645,8 +645,11 @@ void etcd_clients_init(struct etcd_clients *clients, struct etcd_members *member
 
 void etcd_clients_release(struct etcd_clients *clients)
 {
-    for (unsigned i = 0; i < clients->count; i++)
+    for (unsigned i = 0; i < clients->count; i++) {
+        if (clients->all[i]->role->release != NULL)
+            clients->all[i]->role->release(clients->all[i]);
         byte_buffer_release(&clients->all[i]->pieces);
+    }
     byte_buffer_release(&clients->out);
     byte_buffer_release(&clients->text);
     model_heap_release(&clients->scratch);

@@ -85,6 +85,8 @@ struct etcd_role {
     /* Returns true if the client still waits for something on its stream. The run's last phases ask
      * this. */
     bool (*waits)(const struct etcd_client *client);
+    /* Frees what the role has allocated, at the end of the run. */
+    void (*release)(struct etcd_client *client);
 };
 
 struct etcd_client {
