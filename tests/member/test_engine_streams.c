@@ -312,6 +312,30 @@ static void a_stuck_peer_is_no_proof_for_giving_up(void **state)
     RUN_UNTIL(stuck_n5_gives_up());
 }
 
+/* Makes the node pause. Its journal works, but it has no room for commands or a state. */
+static void fill_disk(struct node *node)
+{
+    engine_note_room(node->engine, &(struct shortage_room){.is_stuck = true}, 0);
+    engine_note_room(node->engine, &(struct shortage_room){.is_stuck = false}, 0);
+}
+
+/* n5 lags by more than its window, so it cannot vote even when it is needed. If n4 counted on n5,
+ * n4 would pause too, and n5 would stay needed for ever. */
+static void a_full_member_does_not_count_on_one_that_lags_too_far(void **state)
+{
+    (void)state;
+    propose(2);
+    fill_disk(n5);
+    propose(40);
+    nodes[2].is_cut_off = true;
+    run(3 * SECOND_NS);
+    engine_note_room(n4->engine, &(struct shortage_room){.is_stuck = true}, 0);
+    run(SECOND_NS);
+    fill_disk(n4);
+    propose(20);
+    assert_true(n5->commands <= 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -336,6 +360,7 @@ int main(void)
         CASE(a_member_without_a_checkpoint_keeps_its_state),
         CASE(a_damaged_state_is_no_proof_for_giving_up),
         CASE(a_stuck_peer_is_no_proof_for_giving_up),
+        CASE(a_full_member_does_not_count_on_one_that_lags_too_far),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -131,7 +131,7 @@ static bool engine_vote_is_late(const struct engine *engine, const struct decree
 }
 
 /* Returns true if this member should tell its peers that it cannot vote. They must know, so that
- * none of them deletes its own state while it counts on this member (shortage.h).
+ * none of them pauses or deletes its own state while it counts on this member (shortage.h).
  *
  * The Paxos core cannot find this out by itself. It never sees the commands that the engine
  * drops, and it notices a stuck journal only while a vote waits.
@@ -139,8 +139,8 @@ static bool engine_vote_is_late(const struct engine *engine, const struct decree
 static bool engine_cannot_vote(const struct engine *engine)
 {
     return engine_refuses_commands(engine, false) || engine_is_paused(engine) ||
-           engine->shortage.room.is_stuck || engine_gets_state(engine) ||
-           engine->holder.bytes > HOLDER_BYTES_MAX;
+           engine_is_left_behind(engine) || engine->shortage.room.is_stuck ||
+           engine_gets_state(engine) || engine->holder.bytes > HOLDER_BYTES_MAX;
 }
 
 static void engine_send_own(struct engine *engine, struct decree_message own)

@@ -223,6 +223,10 @@ int engine_follow_loader(struct engine *engine);
 /* Returns true while this member drops its peers' commands, for lack of disk space. */
 bool engine_is_paused(const struct engine *engine);
 
+/* Returns true if a lack of disk space has made this member lag by its whole window of slots. It
+ * then cannot vote for a new slot, even if the others need it. */
+bool engine_is_left_behind(const struct engine *engine);
+
 /* Returns false if a message with commands must be dropped, for lack of disk space. */
 bool engine_has_room_for(struct engine *engine, const struct decree_message *message);
 

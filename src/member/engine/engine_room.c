@@ -71,6 +71,17 @@ bool engine_is_paused(const struct engine *engine)
     return engine->shortage.is_paused && !engine_shortage_peers(engine).is_needed;
 }
 
+bool engine_is_left_behind(const struct engine *engine)
+{
+    uint32_t window = paxos_config(engine->log.paxos)->log_slots_max / 2;
+
+    for (uint32_t i = 0; engine->shortage.is_paused && i < engine->peers.count; i++)
+        if (peers_progress(&engine->peers, engine->peers.all[i].id).applied >=
+            engine->view.applied + window)
+            return true;
+    return false;
+}
+
 static bool engine_shuns_vote(const struct engine *engine, const struct decree_message *message)
 {
     struct shortage_peers peers;

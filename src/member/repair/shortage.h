@@ -11,6 +11,9 @@
  *  3. If a peer's state fits only in place of its own, it gives up its own. The engine's owner deletes the machine's files,
  *     and starts the member again. The member then lacks its state as after damage, and takes a peer's.
  *
+ * An acceptor votes only within its window of slots. So a member that has paused for more slots than that cannot vote until it has
+ * caught up, even if it is needed. It tells its peers so, and counts as a failed member.
+ *
  * SAFETY. To drop a message is always safe. Step 3 leaves journal and checkpoint alone, so the member keeps all its promises
  * and votes. But its state may include decided slots that no journal has any more. So step 3 needs a quorum of other voters.
  * Each of them must be able to vote. Each must also have shown, within the last seconds, that it has a whole state which
