@@ -111,6 +111,14 @@ test('sim-etcd-seed-8104064', simulate, suite: 'sim', timeout: 180, args: [witho
 test('sim-etcd-damaged-state-seed-287', simulate, suite: 'sim', timeout: 180, args: [rot_alone, '--seed', '287', '--keys', '10', '--nodes', '3',
   '--slab-rot', '90%', '--spare-bytes', '0', '--checkpoint-bytes', '1k', '--crash', '1500ms', '--partition', '3s', '--partition-time', '6s',
   '--election', '100ms', '--seconds', '20s'])
+damaged_states = ['--etcd', '--calm', '--drill', '0', '--roster', '1', '--nodes', '3', '--watchers', '0', '--sessions', '0', '--users', '0',
+  '--compact', '0', '--exchange', '100%', '--slab-rot', '100%', '--slab-bytes', '40k', '--value-bytes', '4k', '--odd-values', '100%',
+  '--checkpoint-bytes', '1k', '--tail-bytes', '0', '--segment-bytes', '16k', '--log-slots-max', '16', '--crash', '400ms',
+  '--partition', '1s', '--partition-time', '4s', '--election', '100ms', '--seconds', '20s', '--write-fails', '10%']
+# In the first run, a member takes a state with a damaged value. In the second it refuses one, because the write of its file fails.
+foreach seed : ['3', '181']
+  test('sim-etcd-damaged-state-seed-' + seed, simulate, suite: 'sim', timeout: 180, args: [damaged_states, '--seed', seed])
+endforeach
 # In this run, only a damaged member knows the first decisions, and its journal no longer has them.
 test('sim-etcd-slab-rot-seed-23', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '23', '--nodes', '3', '--slab-rot', '90%',
   '--slab-bytes', '40k', '--checkpoint-bytes', '1k', '--power', '150ms', '--partition', '200ms', '--value-bytes', '4k', other_faults_off])

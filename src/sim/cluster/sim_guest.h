@@ -35,6 +35,9 @@ struct sim_guest {
     /* Returns the guest machine's functions for streaming its state, which the option --exchange
      * uses. May be NULL. */
     struct machine_exchange (*exchange)(void *context, struct sim_node *node);
+    /* Returns true if a simulated fault has just forced the guest to refuse a peer's state with this
+     * error. Any other refusal fails the run. It may be NULL. */
+    bool (*explains_refusal)(void *context, struct sim_node *node, int error);
     /* Changes the settings of the engine that opens next. It may be NULL. */
     void (*configure)(void *context, struct sim_node *node, struct engine_config *config,
                       struct engine_checks *checks);

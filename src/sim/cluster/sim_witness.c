@@ -112,6 +112,14 @@ void sim_witness_checkpoint(void *context, decree_slot slot, uint64_t bytes, uin
                   duration_ns / SIM_MILLISECOND);
 }
 
+static bool refusal_is_explained(struct sim_node *node, int error)
+{
+    const struct sim_guest *guest = node->cluster->options->guest;
+
+    return guest != NULL && guest->explains_refusal != NULL &&
+           guest->explains_refusal(guest->context, node, error);
+}
+
 void sim_witness_transfer(void *context, decree_node_id from, decree_slot slot, uint64_t bytes,
                           int error)
 {
@@ -125,7 +133,7 @@ void sim_witness_transfer(void *context, decree_node_id from, decree_slot slot, 
     sim_trace_put(cluster->trace, cluster->world->now_ns, node->id,
                   "%s ..%" PRIu64 " from n%u, %" PRIu64 " bytes", error == 0 ? "LOADED" : "REFUSED",
                   slot, from, bytes);
-    if (error != 0)
+    if (error != 0 && !refusal_is_explained(node, error))
         verdict_fail(cluster->verdict, "transfer", cluster->world->now_ns,
                      "node %u: a checkpoint of node %u cannot be loaded: %s", node->id, from,
                      decree_error_name(error));

@@ -684,6 +684,17 @@ static uint64_t guest_turn(void *context, struct sim_node *node)
     return next_ms == TASKS_NEVER ? UINT64_MAX : next_ms * MS;
 }
 
+/* Only a slab file can mark a value as damaged. So the store refuses a state with such values if it
+ * cannot write their file. Each failed write explains one refusal. */
+static bool guest_explains_refusal(void *context, struct sim_node *node, int error)
+{
+    struct sim_slabs *slabs = &((struct etcd_members *)context)->all[node->id].slabs;
+    bool has_failed = slabs->has_failed_to_inherit;
+
+    slabs->has_failed_to_inherit = false;
+    return has_failed && error == DECREE_CORRUPT;
+}
+
 static void guest_halt(void *context, struct sim_node *node)
 {
     struct etcd_member *member = &((struct etcd_members *)context)->all[node->id];
@@ -717,6 +728,7 @@ void etcd_members_init(struct etcd_members *members, struct sim_cluster *cluster
                                                .stop = guest_stop,
                                                .machine = guest_machine,
                                                .exchange = guest_exchange,
+                                               .explains_refusal = guest_explains_refusal,
                                                .turn = guest_turn},
                                      .cluster = cluster,
                                      .options = options,

@@ -209,14 +209,16 @@ static void slabs_report(void *context, const struct slab_event *event)
 bool sim_slabs_run(struct sim_slabs *slabs, bool is_urgent)
 {
     struct slab_job *job = slabs->queues[is_urgent];
+    bool inherits;
 
     if (job == NULL)
         return false;
     slabs->queues[is_urgent] = job->next;
-    if (job->source_count > 0 && job->sources[0].lost_count > 0 &&
-        slabs->inherited_count < SIM_SLABS_INHERITED_MAX)
+    inherits = job->source_count > 0 && job->sources[0].lost_count > 0;
+    if (inherits && slabs->inherited_count < SIM_SLABS_INHERITED_MAX)
         slabs->inherited[slabs->inherited_count++] = job->number;
     slab_job_run(job, &slabs->disk);
+    slabs->has_failed_to_inherit |= inherits && (job->error == EIO || job->error == ENOSPC);
     job->is_done = true;
     return true;
 }

@@ -35,6 +35,9 @@ struct sim_slabs {
      * inherited_count. */
     uint64_t inherited[SIM_SLABS_INHERITED_MAX];
     unsigned inherited_count;
+    /* The disk has failed to write such a file, so the store must refuse the saved state. The owner
+     * resets this. */
+    bool has_failed_to_inherit;
     unsigned events[SLAB_MENDED + 1]; /* counts the events so far, by kind */
 };
 
