@@ -19,6 +19,7 @@ import fnmatch
 import itertools
 import pathlib
 import queue
+import signal
 import subprocess
 import sys
 import tempfile
@@ -77,6 +78,7 @@ class Run:
         is_outside, names = next(itertools.groupby(self.waiting, lambda name: SCENES[name].is_outside))
         self.planned = list(names)
         if is_outside:
+            print("Preparing a node of Kubernetes. That takes some minutes, and fetches about 1 GB the first time.", flush=True)
             return Director(system, scratch, package, self.planned)
         return Machine(system, scratch, package, {"scenes": self.planned, "notes": self.notes})
 
@@ -116,13 +118,18 @@ def main():
         parser.error(f"{options.packages} has {len(packages)} files decree_*.deb instead of one; `make deb` builds it")
     has_system = subprocess.run([SOURCES / "tests/guest/make-system", options.folder, packages[0]]).returncode == 0
     run = Run(names)
-    if has_system:
-        run.play(options.folder.resolve(), packages[0])
+    cause = f"the guest {'has not started' if has_system else 'cannot be made'}; the cause is above"
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    try:
+        if has_system:
+            run.play(options.folder.resolve(), packages[0])
+    except KeyboardInterrupt:
+        cause = "the run was interrupted"
     print(f"\n{len(names) - len(run.failures) - len(run.waiting)} of {len(names)} scenes have passed.")
     for name, failure in run.failures.items():
         print(f"FAILED: {name}: {failure}")
     for name in run.waiting:
-        print(f"NOT RUN: {name}: the guest {'has not started' if has_system else 'cannot be made'}; the cause is above")
+        print(f"NOT RUN: {name}: {cause}")
     return 1 if run.failures or run.waiting else 0
 
 
