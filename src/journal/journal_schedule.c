@@ -267,12 +267,15 @@ static void note_pace(struct journal_schedule *schedule, uint64_t now_ns)
     uint64_t passed_ns = now_ns - schedule->pace.ns,
              records = schedule->synced - schedule->pace.lsn;
 
+    if (limits->record_bytes != 0)
+        records += (schedule->written_bytes - schedule->pace.bytes) / limits->record_bytes;
     if (limits->hasty_records == 0 ||
         (passed_ns < limits->idle_ns && records < limits->hasty_records))
         return;
     schedule->pace.is_hasty = records / limits->hasty_records >=
                               (passed_ns + limits->idle_ns / 2) / limits->idle_ns;
     schedule->pace.lsn = schedule->synced;
+    schedule->pace.bytes = schedule->written_bytes;
     schedule->pace.ns = now_ns;
 }
 

@@ -67,6 +67,8 @@ struct schedule_limits {
     /* If this many records arrive within idle_ns, new segments are only allocated, and not filled
      * with zeros. 0 turns this rule off. */
     uint32_t hasty_records;
+    /* For that rule, so many written bytes count as one more record. With 0, bytes do not count. */
+    uint32_t record_bytes;
     uint32_t fetch_slots; /* One answer to a fetch has at most this many slots. */
     /* An earlier release must be able to open the directory; see journal_thread.h. */
     bool may_go_back;
@@ -219,6 +221,7 @@ struct journal_schedule {
     bool is_unsealed;
     struct {
         decree_lsn lsn; /* the last synced record at the last measurement */
+        uint64_t bytes; /* written_bytes at that measurement */
         uint64_t ns;    /* the time of that measurement */
         /* Before that measurement, records arrived at the rate of limits.hasty_records or
          * faster. */

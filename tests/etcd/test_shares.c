@@ -12,6 +12,7 @@
 
 #define LIGHT 4096u
 #define LARGE 8000u
+#define VAST 16000u
 #define SPEED \
     4000u /* The log carries so many bytes in a millisecond, or 500 large puts a second. */
 
@@ -66,6 +67,36 @@ static void a_modest_client_does_not_wait_behind_a_greedy_one_wherever_it_is(voi
         assert_in_range(greedy.answers, 400, 500);
         modelled_log_close();
     }
+}
+
+static void huge_writes_rest_when_the_disk_slows_down_beside_a_neighbour(void **state)
+{
+    struct crowd greedy = greedy_at("a", 1), modest = modest_at("b", 1, 100);
+    struct modelled_log_options *log = modelled_log_open(VAST, 1, LIGHT);
+
+    (void)state;
+    greedy.value_bytes = VAST;
+    (void)meet(&greedy, &modest);
+    log->bytes_per_ms = VAST / 5; /* That is enough for 200 writes a second. */
+    (void)modelled_log_run(1000);
+    assert_in_range(greedy.answers, 60, 120);
+    modelled_log_leave(&modest);
+    (void)modelled_log_run(2000);
+    (void)modelled_log_run(1000);
+    assert_in_range(greedy.answers, 195, 200);
+    modelled_log_close();
+}
+
+static void rests_do_not_keep_huge_writes_from_filling_a_far_link(void **state)
+{
+    struct crowd greedy = greedy_at("a", 1), modest = modest_at("b", 1, 100);
+
+    (void)state;
+    greedy.value_bytes = VAST;
+    modelled_log_open(VAST / 5, 100, LIGHT);
+    (void)meet(&greedy, &modest);
+    assert_in_range(greedy.answers, 190, 200);
+    modelled_log_close();
 }
 
 static void a_flood_begins_with_a_narrow_window(void **state)
@@ -316,6 +347,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(greedy_clients_among_themselves_get_the_whole_log_and_never_plead),
         cmocka_unit_test(a_modest_client_does_not_wait_behind_a_greedy_one_wherever_it_is),
+        cmocka_unit_test(huge_writes_rest_when_the_disk_slows_down_beside_a_neighbour),
+        cmocka_unit_test(rests_do_not_keep_huge_writes_from_filling_a_far_link),
         cmocka_unit_test(a_flood_begins_with_a_narrow_window),
         cmocka_unit_test(a_client_whose_calls_pile_up_behind_a_flood_stays_light),
         cmocka_unit_test(a_neighbour_that_calls_rarely_but_regularly_finds_a_narrow_window),

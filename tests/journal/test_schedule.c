@@ -348,6 +348,12 @@ static void test_segments_get_no_zeros_while_records_come_quickly(void **state)
     assert_true(hurries_after(IDLE_NS, 100));
     assert_true(hurries_after(IDLE_NS / 2, 1));
     assert_false(hurries_after(IDLE_NS / 2, 1));
+
+    schedule.limits.record_bytes = 256; /* One large record now counts as many. */
+    schedule.written_bytes += UINT64_C(99) * 256;
+    assert_true(hurries_after(IDLE_NS, 1));
+    schedule.written_bytes += UINT64_C(98) * 256;
+    assert_false(hurries_after(IDLE_NS, 1));
 }
 
 /* The writer orders a new segment, and takes it after one step of its preparation. Returns true

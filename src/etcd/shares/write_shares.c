@@ -4,6 +4,7 @@
 
 #include "arithmetic.h"
 #include "call_share.h"
+#include "time_units.h"
 
 /* A write's cost is its size, plus this for each operation. An operation takes the members about
  * as long as so many bytes of a value. */
@@ -36,6 +37,13 @@
 #define PLEA_MS_MAX 2000u
 /* The window stays narrow for this long after the log has become busy, so that pleas come in time. */
 #define FIRST_PLEA_MS 100u
+/* A write of more than this many times light_bytes is huge. Even one such write at a time can keep a
+ * disk busy without a pause. */
+#define HUGE_LIGHTS 3u
+/* The rest after a huge write is REST_TIMES as long as the write has waited in queues. The limit keeps
+ * the rest short beside the round trip of a far link. */
+#define REST_TIMES 3u
+#define REST_MS_MAX 8u
 
 static uint64_t shares_now_ms(const struct write_shares *shares)
 {
@@ -54,6 +62,22 @@ static bool may_serve_a_write(const struct write_shares *shares)
     return !fair_queue_is_empty(&shares->queue) && write_window_is_open(&shares->window);
 }
 
+/* Lets the waiting writes rest after a huge one was slow, if there are neighbours. The window alone
+ * keeps the disks saturated. Their background work then piles up, and comes in bursts that stall all
+ * writes. There is one rest in a round trip at most. */
+static void plan_rest(struct write_shares *shares, const struct grpc_turn *turn, uint64_t now_ns)
+{
+    uint64_t taken_ns = now_ns - turn->began_ns;
+    uint64_t waited_ns = taken_ns - min_u64(taken_ns, shares->window.quickest_ns);
+
+    if (turn->ticket.cost <= HUGE_LIGHTS * shares->light_bytes || shares->last_plea_ms == 0 ||
+        shares->narrow_until_ms == 0 || turn->began_ns < shares->rest_began_ns)
+        return;
+    shares->rest_began_ns = now_ns;
+    shares->rest_until_ms = shares_now_ms(shares) +
+                            min_u64(REST_TIMES * waited_ns / MS_NS, REST_MS_MAX);
+}
+
 static void serve_writes_soon(struct write_shares *shares)
 {
     if (may_serve_a_write(shares))
@@ -65,7 +89,12 @@ static void serve_writes_soon(struct write_shares *shares)
 static void serve_writes(struct task *task)
 {
     struct write_shares *shares = list_owner(task, struct write_shares, serving);
+    uint64_t now_ms = shares_now_ms(shares);
 
+    if (now_ms < shares->rest_until_ms) {
+        tasks_add_in(shares->services->tasks, task, shares->rest_until_ms - now_ms);
+        return;
+    }
     while (may_serve_a_write(shares)) {
         struct fair_ticket *ticket = fair_queue_next(&shares->queue);
 
@@ -230,7 +259,7 @@ void write_shares_done(struct grpc_call *call)
 {
     struct write_shares *shares = call_services(call)->write_shares;
     struct grpc_turn *turn = &call->turn;
-    uint64_t now_ms = shares_now_ms(shares);
+    uint64_t now_ms = shares_now_ms(shares), now_ns;
 
     if (turn->ticket.share == NULL)
         return;
@@ -240,7 +269,9 @@ void write_shares_done(struct grpc_call *call)
     fair_ticket_close(&turn->ticket, &shares->queue, now_ms);
     if (!turn->is_heavy)
         return;
-    write_window_end(&shares->window, turn->ticket.cost, turn->began_ns, shares_now_ns(shares));
+    now_ns = shares_now_ns(shares);
+    write_window_end(&shares->window, turn->ticket.cost, turn->began_ns, now_ns);
+    plan_rest(shares, turn, now_ns);
     serve_writes_soon(shares);
 }
 

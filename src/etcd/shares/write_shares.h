@@ -37,6 +37,8 @@ struct write_shares {
     /* When the present measurement of the log's load began, and the cost of all commands until then. */
     uint64_t measured_ms, measured_cost;
     uint64_t busy_until_ms; /* The log counts as busy until this time. */
+    /* The writes in the queue wait between these times, even if the window is open. */
+    uint64_t rest_began_ns, rest_until_ms;
 };
 
 /* light_bytes scales all limits, so that the simulator's small loads reach them. 0 selects the
