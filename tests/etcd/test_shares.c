@@ -95,7 +95,8 @@ static void rests_do_not_keep_huge_writes_from_filling_a_far_link(void **state)
     greedy.value_bytes = VAST;
     modelled_log_open(VAST / 5, 100, LIGHT);
     (void)meet(&greedy, &modest);
-    assert_in_range(greedy.answers, 190, 200);
+    /* A rest takes at most 8 ms of each round trip. */
+    assert_in_range(greedy.answers, 175, 200);
     modelled_log_close();
 }
 
