@@ -67,7 +67,8 @@ struct schedule_limits {
     /* If this many records arrive within idle_ns, new segments are only allocated, and not filled
      * with zeros. 0 turns this rule off. */
     uint32_t hasty_records;
-    /* For that rule, so many written bytes count as one more record. With 0, bytes do not count. */
+    /* This many written bytes count as one more record towards hasty_records. With 0, only the
+     * records count. */
     uint32_t record_bytes;
     uint32_t fetch_slots; /* One answer to a fetch has at most this many slots. */
     /* An earlier release must be able to open the directory; see journal_thread.h. */

@@ -142,7 +142,8 @@ int journal_thread_start(struct journal_thread **ret_thread, struct disk_journal
         .fill_bytes = SEGMENT_STEP_BYTES,
         /* 3750 records within idle_ns, which is 50 ms, are a rate of 75,000 a second. */
         .hasty_records = 3750,
-        .record_bytes = 256, /* So 20 MB a second are as hasty. */
+        /* With this size, writing about 20 MB a second counts as that rate too. */
+        .record_bytes = 256,
         .fetch_slots = 4096,
         .may_go_back = options->may_go_back};
     struct journal_thread *thread = calloc(1, sizeof(*thread));
