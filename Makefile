@@ -199,7 +199,7 @@ deb-check:
 # PACKAGES a folder with packages that were built before.
 guest:
 	scripts/install-deps build
-	@set -f; python3 -B tests/guest/run.py --list $(SCENES)
+	@set -f; python3 -B tests/guest/run.py --folder $(BUILD)-guest --list $(SCENES)
 ifeq ($(filter --list,$(SCENES)),)
 	scripts/install-deps guest
 	$(if $(PACKAGES),,$(MAKE) deb)

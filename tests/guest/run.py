@@ -17,8 +17,10 @@ The exit status is 0 only if all chosen scenes have passed.
 import argparse
 import fnmatch
 import itertools
+import os
 import pathlib
 import queue
+import shutil
 import signal
 import subprocess
 import sys
@@ -102,6 +104,14 @@ def choose(parser, patterns):
     return list(dict.fromkeys(name for pattern in patterns for name in fnmatch.filter(SCENES, pattern)))
 
 
+def warn_of_missing_kubernetes(names, folder):
+    """`make guest` lists its scenes first, so the user reads this before the long build."""
+    can_have = os.environ.get("DECREE_TEST_KUBERNETES") or (folder / "kubernetes").exists() or shutil.which("micromamba")
+    if not can_have and any(SCENES[name].is_outside for name in names):
+        print("\nThe scenes kubelet-* will not run. Install micromamba, or name a folder with Kubernetes in "
+              "DECREE_TEST_KUBERNETES.", file=sys.stderr)
+
+
 def main():
     parser = argparse.ArgumentParser(description="Plays scenes with decree's package under Debian's kernel, in a guest.")
     parser.add_argument("scenes", nargs="*", default=["*"], help="names, or patterns such as '*-btrfs'; the default is all")
@@ -112,6 +122,7 @@ def main():
     names = choose(parser, options.scenes)
     if options.list:
         print("\n".join(f"{name:18} {SCENES[name].claim}" for name in names))
+        warn_of_missing_kubernetes(names, options.folder)
         return 0
     packages = list(options.packages.glob("decree_*.deb"))
     if len(packages) != 1:
