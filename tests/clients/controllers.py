@@ -10,7 +10,9 @@ import json
 import shutil
 import ssl
 import subprocess
+import tempfile
 import time
+from pathlib import Path
 
 from nodes import DECREE, WITH_PARENT
 from pods import GATEWAY, SECONDS, Container, kubernetes_program
@@ -103,7 +105,19 @@ class Pod:
     def __init__(self, town, name, template):
         self.town, self.name, self.template, self.spec = town, name, template, template["spec"]
         self.address, self.container, self.started, self.starts, self.is_ready = town.network.add(), None, 0, 0, False
-        self.claims = {it["name"]: it["persistentVolumeClaim"]["claimName"] for it in self.spec.get("volumes", [])}
+        volumes = self.spec.get("volumes", [])
+        self.claims = {it["name"]: it["persistentVolumeClaim"]["claimName"] for it in volumes if "projected" not in it}
+        self.projections = {it["name"]: it["projected"]["sources"] for it in volumes if "projected" in it}
+
+    def project(self, sources):
+        """Returns a folder with the items of those optional Secrets and ConfigMaps that exist."""
+        folder = Path(tempfile.mkdtemp(dir=self.town.network.folder))
+        for (kind, source), in (it.items() for it in sources):
+            assert source["optional"]
+            found = self.town.api.call("GET", f"{SECRETS if kind == 'secret' else MAPS}/{source['name']}")
+            for item in source["items"] if found else []:
+                (folder / item["path"]).write_text(found["data"][item["key"]])
+        return folder
 
     def status(self):
         """The exit status of the container, or None."""
@@ -122,6 +136,7 @@ class Pod:
                 variables[name] = base64.b64decode(value).decode() if kind == "secretRef" else value
         if set(self.claims.values()) <= set(self.town.api.names(CLAIMS)):
             volumes = {name: self.town.volume(claim) for name, claim in self.claims.items()}
+            volumes.update({name: self.project(sources) for name, sources in self.projections.items()})
             image = {"decree": self.town.images.get(spec["image"], DECREE)}
             self.container = Container(self.town.network, self.address, self.name, spec, image, volumes, variables)
             self.started, self.starts = time.monotonic(), self.starts + 1

@@ -310,32 +310,21 @@ class Operator:
 
 
 class HookSkipper(Operator):
-    """Runs hooks only to remove members, and to return to a request that no upgrade has followed, as the manual says."""
-
-    def __init__(self, town, has_backups=True):
-        super().__init__(town, has_backups)
-        self.open_requests = set()  # their revisions
+    """Runs hooks only to remove members."""
 
     def deploy(self, verb, values, request):
-        self.flags, before = [] if verb == "upgrade" and "replicas=" in values else ["--no-hooks"], self.revision
-        has_succeeded = super().deploy(verb, values, request)
-        if has_succeeded and (verb == "install" or request not in ("restore", "recover")):  # a repair may keep its job
-            self.open_requests = set()
-        if self.revision > max(before, 1) and any("-bind-" not in job for job in self.town.api.names(JOBS)):
-            self.open_requests.add(self.revision)
-        return has_succeeded
+        self.flags = [] if verb == "upgrade" and "replicas=" in values else ["--no-hooks"]
+        return super().deploy(verb, values, request)
 
     def rollback(self, revision):
-        self.flags = [] if revision in self.open_requests else ["--no-hooks"]
-        if revision in self.open_requests:
-            self.open_requests.add(self.revision + 1)
+        self.flags = ["--no-hooks"]
         return super().rollback(revision)
 
 
 class Applier(Operator):
     """Applies the output of `helm template`, and prunes jobs, as Argo CD does. Such a tool has no rollback, and checks no claims,
     so it repairs only in mend(), where all claims have pods."""
-    weights = {step: WEIGHTS[step] for step in ("resize", "upgrade", "uninstall", "scale", "lose", "back up", "mend")}
+    weights = {step: WEIGHTS[step] for step in ("resize", "upgrade", "uninstall", "scale", "lose", "empty", "back up", "mend")}
 
     def __init__(self, town, has_backups=True):
         super().__init__(town, has_backups)
@@ -359,6 +348,13 @@ class Applier(Operator):
     def begin_empty(self):
         self.may_found = True
         return self.run("kubectl", "create", "job", f"db-found-{next(self.numbers)}", "--from=cronjob/db-found")
+
+    def forget_sizes(self):
+        assert self.run("kubectl", "delete", "secret", "db-sizes", "--ignore-not-found")
+
+    def mend(self):
+        self.forget_sizes()  # The manual allows this, because all claims will have pods.
+        super().mend()
 
     def uninstall(self):
         assert self.run("kubectl", "delete", "statefulsets,jobs,cronjobs,configmaps", "--all")
@@ -454,7 +450,7 @@ def test_story_of_a_rollback_to_the_installation_without_hooks_and_backups(town,
 
 
 def test_story_of_rollbacks_from_and_to_requests_without_hooks(operator):
-    """No upgrade follows these requests, so only the volumes know that they have acted."""
+    """No upgrade follows these requests, so no Secret of the chart notes that they have acted."""
     operator.flags = ["--no-hooks"]
     assert operator.install(1)
     operator.wait_until_whole()
@@ -482,6 +478,49 @@ def test_story_of_rollbacks_from_and_to_requests_without_hooks(operator):
     operator.lose(0)
     assert operator.rollback(10)
     operator.wait_until_nobody_asks()
+
+
+def test_story_of_a_rollback_without_hooks_after_an_uninstallation(town):
+    """No volume has a trace of the founding, and no upgrade has noted it."""
+    operator = HookSkipper(town, has_backups=False)
+    assert operator.install(1)
+    operator.wait_until_whole()
+    assert operator.run("helm", "uninstall", "db", "--keep-history")
+    operator.lose(0)
+    assert operator.rollback(1)
+    operator.wait_until_nobody_asks()
+
+    # The templates of this installation see the revision 1, but Helm records it as 3.
+    assert operator.run("helm", "uninstall", "db", "--keep-history")
+    operator.flags = ["--replace"]
+    assert Operator.deploy(operator, "install", "replicas=1", "found")
+    town.until(lambda: len(operator.identities) == 2, "the second store serves")
+
+
+@pytest.mark.parametrize("task", ["found", "recover"])
+def test_story_of_rollbacks_without_hooks_to_a_request_whose_trace_is_lost(town, task):
+    """Helm keeps two revisions here, so the records of the request and of its successor disappear too."""
+    operator = Operator(town, has_backups=False)
+    assert operator.install(1)
+    operator.wait_until_whole()
+    operator.flags = ["--no-hooks", "--history-max=2"]
+    assert operator.begin_empty() if task == "found" else operator.repair("recover", "db-0")
+    town.until(lambda: not town.jobs, "the job ends")
+    if task == "found":
+        operator.lose(0)
+    else:  # A volume that has replaced the recovered one has data, but no trace.
+        trace, = town.volume("data-db-0").glob("ACT_*")
+        trace.unlink()
+    for revision in (1, 2, 3, 4):
+        assert operator.rollback(revision)
+        town.until(lambda: not town.jobs, "the job ends")
+    assert operator.beginnings == (1 if task == "found" else 2)
+
+
+def test_an_upgrade_does_not_keep_a_repair_that_has_not_run(operator):
+    """Its job would succeed without doing anything, because its revision would not be the latest."""
+    assert operator.deploy("install", "replicas=1,recoverPod=db-0", "recover")  # The job lacks its claim.
+    assert not operator.repair("recover", "db-0") and "the job db-recover has not ended" in operator.output
 
 
 @pytest.mark.parametrize("task", ["recover", "restore"])
@@ -556,10 +595,32 @@ def test_story_of_helm_template_with_manual_founding(town, has_backups):
     operator.wait_until_nobody_asks()
 
 
-def test_story_of_an_empty_store_beside_claims_that_no_pod_uses(town):
+@pytest.mark.parametrize("task", ["found", "recover"])
+def test_story_of_a_new_store_beside_claims_that_no_pod_uses(town, task):
+    """`helm template` cannot see those claims, so the new store waits for their pods."""
     operator = Applier(town, has_backups=False)
     assert operator.install(3)
     operator.wait_until_whole()
+    assert operator.upgrade("replicas=1")
+    if task == "found":
+        operator.lose(0)
+        assert operator.begin_empty()
+    else:
+        assert operator.repair("recover", "db-0") and operator.upgrade()
+    town.until(lambda: len(operator.identities) > 1 or any(
+        "no answer from db-1, db-2" in pod.log() for pod in (*town.jobs.values(), town.members[0])), "the new store waits")
+    assert len(operator.identities) == 1
+    assert operator.upgrade("replicas=3")
+    operator.lose(0)
+    operator.wait_until_whole()
+    assert len(operator.identities) == 1
+
+
+def test_story_of_an_operator_who_deletes_the_sizes_and_keeps_the_claims(town):
+    operator = Applier(town, has_backups=False)
+    assert operator.install(3)
+    operator.wait_until_whole()
+    operator.forget_sizes()
     assert operator.upgrade("replicas=1")
     operator.lose(0)
     assert operator.begin_empty()

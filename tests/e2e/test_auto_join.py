@@ -200,6 +200,36 @@ def test_a_repair_with_a_trace_acts_once(replicas):
         assert repair(replicas, *words, DECREE_ONCE=once).returncode == 0 and not os.path.exists(replicas.nodes[0].data)
 
 
+@pytest.mark.parametrize("variable, outdated, current",
+                         [("DECREE_UNLESS", "./here", "./gone"), ("DECREE_ONLY_IF", "./gone", "./here")])
+def test_an_outdated_request_does_nothing(replicas, monkeypatch, variable, outdated, current):
+    (replicas.folder / "here-secret").touch()
+    replicas.count = 1
+    replicas.arguments.append("--found-on-request")
+    replicas.run(0)
+    monkeypatch.setenv(variable, outdated)
+    assert "this request is outdated" in request(replicas).stderr
+    replicas.stay_empty(0)
+    monkeypatch.setenv(variable, current)
+    assert request(replicas).returncode == 0
+    replicas.put_city()
+    for value in (outdated, current):
+        done = repair(replicas, "recover", **{variable: value})
+        assert done.returncode == 0 and ("is now the only member" in done.stdout + done.stderr) == (value == current)
+
+
+def test_a_new_store_waits_for_all_replicas_that_there_have_been(replicas):
+    replicas.count = 1
+    replicas.run(0)
+    replicas.put_city()
+    done = repair(replicas, "recover", DECREE_WAIT_FOR_REPLICAS="1", DECREE_HAD_REPLICAS_2="true", DECREE_HAD_REPLICAS_3="true")
+    assert done.returncode == 0 and "There have been 3 replicas" in done.stderr
+    for replicas.count, silent in ((1, "db-1, db-2"), (4, "db-1, db-2, db-3"), (1, "db-1, db-2, db-3")):
+        replicas.run(0)
+        replicas.logs(0, f"no answer from {silent} (")
+        replicas.nodes[0].terminate()
+
+
 def test_a_recovered_store_waits_only_for_its_first_start(replicas):
     replicas.count = 1
     replicas.run(0)

@@ -19,6 +19,7 @@
 #define STARTED_NAME "started"
 #define STARTED_BYTES 17u
 #define AWAITED_NAME "awaited"
+#define HAD_VARIABLE "DECREE_HAD_REPLICAS_"
 #define TRACE_ENDING "mark"
 #define PREFIX_BYTES_MAX 200u
 
@@ -51,6 +52,18 @@ uint32_t awaited_replicas_read(const char *folder)
     uint64_t count = mark_read(folder, AWAITED_NAME, 10);
 
     return count <= DECREE_MEMBERS_MAX ? (uint32_t)count : 0;
+}
+
+void awaited_replicas_write(const char *folder, uint32_t count)
+{
+    struct store_error failure = {0};
+    const struct directory directory = {fs_system(), folder, &failure};
+    char text[STARTED_BYTES];
+    size_t size = (size_t)snprintf(text, sizeof(text), "%" PRIu32 "\n", count);
+
+    if (directory_replace(&directory, AWAITED_NAME, text, size) != 0)
+        fprintf(stderr, "warning: %s, so do not lower --replicas before the store has begun\n",
+                failure.text);
 }
 
 void started_store_write(const char *folder, uint64_t identity, const struct logger *logger)
@@ -147,20 +160,66 @@ static int place_note_trace(void *context, const char *name)
     return 0;
 }
 
-int request_trace_find(const char *beginning, bool *ret_exists, char *error_text)
+static int request_trace_find(const char *beginning, bool *ret_exists, char *error_text)
 {
     struct place place = {.prefix = ""};
     int error = place_init(&place, beginning, error_text);
 
     if (error == 0)
         error = place_list(&place, place_note_trace);
-    if (error != 0)
-        return error;
-    if (place.has_trace)
-        fprintf(stderr, "Nothing is done, because the files %s* show that it was done before.\n",
-                beginning);
-    *ret_exists = place.has_trace;
+    if (error == 0)
+        *ret_exists = place.has_trace;
+    return error;
+}
+
+int request_check(const char *once, bool *ret_is_over, char *error_text)
+{
+    const struct {
+        const char *beginning;
+        bool must_exist;
+        const char *finding;
+    } rules[] = {
+        {once, false, "show that it was done before"},
+        {environment_setting("DECREE_UNLESS"), false, "show that this request is outdated"},
+        {environment_setting("DECREE_ONLY_IF"), true, "are missing, so this request is outdated"}};
+    bool is_over = false;
+
+    for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]) && !is_over; i++) {
+        bool exists = false;
+        int error;
+
+        if (rules[i].beginning == NULL)
+            continue;
+        error = request_trace_find(rules[i].beginning, &exists, error_text);
+        if (error != 0)
+            return error;
+        is_over = exists != rules[i].must_exist;
+        if (is_over)
+            fprintf(stderr, "Nothing is done, because the files %s* %s.\n", rules[i].beginning,
+                    rules[i].finding);
+    }
+    *ret_is_over = is_over;
     return 0;
+}
+
+uint32_t request_awaited_replicas(uint32_t count)
+{
+    for (uint32_t had = DECREE_MEMBERS_MAX; had > count; had--) {
+        char name[sizeof(HAD_VARIABLE) + 10];
+
+        (void)snprintf(name, sizeof(name), HAD_VARIABLE "%" PRIu32, had);
+        if (environment_setting(name) == NULL)
+            continue;
+        fprintf(
+            stderr,
+            "There have been %" PRIu32
+            " replicas, and a new store begins only when they all answer. "
+            "Run that many. If their volumes are deleted, you can instead repeat this without %s, "
+            "which the Helm chart has in the Secret NAME-sizes.\n",
+            had, name);
+        return had;
+    }
+    return count;
 }
 
 int request_trace_make(const char *beginning, char *error_text)
@@ -205,9 +264,10 @@ int repair_marks_read(struct repair_marks *ret_marks, char *error_text)
         return sentence_fail(error_text, DECREE_INVALID,
                              "DECREE_WAIT_FOR_REPLICAS must be a number from 1 to %u, not '%.100s'",
                              (unsigned)DECREE_MEMBERS_MAX, awaited);
-    error = once != NULL ? request_trace_find(once, &is_done, error_text) : 0;
+    error = request_check(once, &is_done, error_text);
     if (error == 0)
-        *ret_marks = (struct repair_marks){once, (uint32_t)count, is_done};
+        *ret_marks = (struct repair_marks){once, request_awaited_replicas((uint32_t)count),
+                                           is_done};
     return error;
 }
 
@@ -216,11 +276,9 @@ void repair_marks_write(const struct repair_marks *marks, const char *folder)
     struct store_error failure = {0};
     const struct directory directory = {fs_system(), folder, &failure};
     char text[SENTENCE_BYTES];
-    size_t size = (size_t)snprintf(text, sizeof(text), "%" PRIu32 "\n", marks->awaited);
 
-    if (marks->awaited != 0 && directory_replace(&directory, AWAITED_NAME, text, size) != 0)
-        fprintf(stderr, "warning: %s, so do not lower --replicas before the store has begun\n",
-                failure.text);
+    if (marks->awaited != 0)
+        awaited_replicas_write(folder, marks->awaited);
     if (marks->awaited == 0 && directory_remove(&directory, AWAITED_NAME) != 0)
         fprintf(stderr, "warning: %s, so the store waits for the replicas of an earlier repair\n",
                 failure.text);

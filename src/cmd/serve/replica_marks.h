@@ -34,10 +34,20 @@ void started_store_write(const char *folder, uint64_t identity, const struct log
 /* Returns the number in the file "awaited", or 0. */
 uint32_t awaited_replicas_read(const char *folder);
 
-/* These take DIR/PREFIX. Errors, with a text of SENTENCE_BYTES: INVALID, IO, NOMEM.
- * request_trace_find() says on stderr that it has found a trace. backups_keep() protects the files
- * with that beginning from rotation. */
-int request_trace_find(const char *beginning, bool *ret_exists, char *error_text);
+/* A failure is only a warning on stderr. */
+void awaited_replicas_write(const char *folder, uint32_t count);
+
+/* Returns how many replicas must answer before a new store begins. That is `count`, or a higher N
+ * for which $DECREE_HAD_REPLICAS_N is set. A higher number is explained on stderr. */
+uint32_t request_awaited_replicas(uint32_t count);
+
+/* Finds out whether a founding, restore or recovery must do nothing, and says why on stderr. That
+ * is so if a file begins with `once` or $DECREE_UNLESS, or none with $DECREE_ONLY_IF. Each of the
+ * three is DIR/PREFIX, or is not given. Errors, with a text of SENTENCE_BYTES: INVALID, IO, NOMEM. */
+int request_check(const char *once, bool *ret_is_over, char *error_text);
+
+/* These take DIR/PREFIX, and have the same errors. backups_keep() protects the files with that
+ * beginning from rotation. */
 int request_trace_make(const char *beginning, char *error_text);
 int backups_keep(const char *beginning, char *error_text);
 
@@ -45,8 +55,8 @@ int backups_keep(const char *beginning, char *error_text);
  * because an image of 0.3.0 would refuse flags. */
 struct repair_marks {
     const char *once; /* $DECREE_ONCE, or NULL */
-    uint32_t awaited; /* $DECREE_WAIT_FOR_REPLICAS, or 0 */
-    bool is_done;     /* A trace exists, so the command must do nothing. */
+    uint32_t awaited; /* $DECREE_WAIT_FOR_REPLICAS, a higher earlier number of replicas, or 0 */
+    bool is_done;     /* The request is over, so the command must do nothing. */
 };
 
 int repair_marks_read(struct repair_marks *ret_marks, char *error_text);

@@ -221,6 +221,8 @@ static int replica_serve_once(struct serve_options *options, enum replica_folder
     start->round.is_restored = folder == FOLDER_RESTORED;
     if (error == 0 && (folder != FOLDER_USED || replica_must_ask(start, options->data_dir)))
         error = replica_await(options, &start->round, &step, error_text);
+    if (step == REPLICA_WAIT && replica_round_awaited(&start->round) > start->round.awaited)
+        awaited_replicas_write(options->data_dir, replica_round_awaited(&start->round));
     if (folder == FOLDER_USED)
         roster->count = 0;
     if (error == 0 && step == REPLICA_FOUND && folder == FOLDER_EMPTY)
@@ -270,10 +272,11 @@ static int replica_request(const struct serve_options *options, struct replica_r
     const char *once = options->settings.founds_once, *backups = options->settings.kept_backups;
     enum replica_step step = REPLICA_WAIT;
     bool is_done = false;
-    int error = once != NULL ? request_trace_find(once, &is_done, error_text) : 0;
+    int error = request_check(once, &is_done, error_text);
 
     if (error != 0 || is_done)
         return error;
+    round->awaited = request_awaited_replicas(options->replicas.count);
     round->only_looks = true;
     error = replica_await(options, round, &step, error_text);
     if (error == 0 && step == REPLICA_ALL_EMPTY) {

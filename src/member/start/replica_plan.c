@@ -165,6 +165,13 @@ static uint32_t round_everyone(const struct replica_round *round)
            replicas_below(round->replicas, round_may_begin_store(round) ? round->awaited : 0);
 }
 
+uint32_t replica_round_awaited(const struct replica_round *round)
+{
+    if (round->awaited == 0 || !round_may_begin_store(round))
+        return round->awaited;
+    return 32u - (uint32_t)__builtin_clz(round_everyone(round) | round->known);
+}
+
 /* Returns this replica and those in its roster. */
 static uint32_t round_own_replicas(const struct replica_round *round)
 {

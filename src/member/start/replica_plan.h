@@ -20,9 +20,9 @@
  * cluster may just be growing, so it waits for silent replicas only briefly. With `awaited` or `needs_request`, a recovered
  * store waits for them without a limit, but only until it has started once. Later it is a store like any other, and may shrink.
  *
- * A store may also begin while the replicas are too few to use all volumes. Replica 0 belongs to every such store, and the earlier
- * one returns when the replicas grow. So with `needs_request`, every replica with data first asks replica 0, and waits while that
- * has another store. A member must be able to start while replica 0 is down, so it waits for that answer only briefly.
+ * These rules hold if the count of replicas, or `awaited`, covers all volumes; the Helm chart sees to that. An operator may still
+ * bring in the volumes of another store. To notice that, every replica with data and `needs_request` first asks replica 0, and
+ * waits while that has another store. A member must be able to start while replica 0 is down, so it waits for silence only briefly.
  *
  * NO EMPTY SUCCESSOR. Replicas that have all lost their data look like new ones. With `needs_request`, replica 0 founds an
  * empty cluster only while another program sends it GET /roster?found. That program ends when a cluster exists, and nothing
@@ -123,6 +123,10 @@ enum replica_step { REPLICA_WAIT = 1, REPLICA_FOUND, REPLICA_JOIN, REPLICA_ALL_E
 /* Returns true if the replica has the data of a recovered store that has never started. When the
  * replica starts, the caller stores own->identity durably, and passes it as started_store later. */
 bool replica_round_has_new_store(const struct replica_round *round);
+
+/* Returns the value of `awaited` for the next start of a replica that stops while it waits. Another
+ * store may have grown to more replicas meanwhile, and those must then answer too. */
+uint32_t replica_round_awaited(const struct replica_round *round);
 
 /* Returns true if a replica with data must ask others before it starts. */
 bool replica_round_is_due(const struct replica_round *round);

@@ -203,6 +203,19 @@ static void a_request_founds_only_while_it_lasts(void **state)
     assert_int_equal(play(".ee", "", ""), REPLICA_FOUND);
 }
 
+static void a_waiting_store_remembers_how_far_another_has_grown(void **state)
+{
+    (void)state;
+    begin(3, 0, true);
+    assert_int_equal(replica_round_awaited(&asker), 0);
+    asker.awaited = 2;
+    assert_int_equal(replica_round_awaited(&asker), 3);
+    assert_int_equal(play(".mm..", "1v2v3v4v", ""), REPLICA_WAIT);
+    assert_int_equal(replica_round_awaited(&asker), 5);
+    asker.awaited = 7;
+    assert_int_equal(replica_round_awaited(&asker), 7);
+}
+
 static void a_requester_ends_when_a_cluster_exists(void **state)
 {
     (void)state;
@@ -438,6 +451,7 @@ int main(void)
         cmocka_unit_test(only_unanimous_answers_found),
         cmocka_unit_test(members_of_an_earlier_round_must_answer_too),
         cmocka_unit_test(a_request_founds_only_while_it_lasts),
+        cmocka_unit_test(a_waiting_store_remembers_how_far_another_has_grown),
         cmocka_unit_test(a_requester_ends_when_a_cluster_exists),
         cmocka_unit_test(a_replica_with_data_starts_beside_no_other_store),
         cmocka_unit_test(a_requester_looks_before_it_requests),

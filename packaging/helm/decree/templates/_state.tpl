@@ -10,6 +10,9 @@ What an installation or upgrade finds in the cluster, and what follows from it, 
   task            found, restore or recover, if this revision has a job that begins a store
   mayFound        an installation may ask for an empty store by itself
   act             the variable that has the first word of that job's command
+  revision        the number under which Helm records this revision
+  records         the name of the record that ends the job's request, and that of the job's own record if the chart can see it
+  isPending       that job exists already, and has not ended
   isSpent         that job exists already, and a rollback has brought it back
   once            the job does nothing if its volume has a file that begins like this
   hasBackups      the claim of the backups exists, or will exist
@@ -36,6 +39,24 @@ What an installation or upgrade finds in the cluster, and what follows from it, 
 {{- $members := dig "spec" dict $set | toJson | regexFind "--replicas=[0-9]+" | trimPrefix "--replicas=" | int }}
 {{- $repairs := not (empty (or .Values.restoreFile .Values.recoverPod)) }}
 
+{{- /* After `helm uninstall --keep-history`, an installation continues the numbers, although .Release.Revision is 1. */}}
+{{- $record := print "sh.helm.release.v1." .Release.Name ".v" }}
+{{- $last := 0 }}
+{{- range $kind := list "Secret" "ConfigMap" }}
+{{- if $.Release.IsInstall }}
+{{- range (lookup "v1" $kind $space "").items }}
+{{- if hasPrefix $record .metadata.name }}
+{{- $last = max $last (trimPrefix $record .metadata.name | atoi) }}
+{{- end }}
+{{- end }}
+{{- else if lookup "v1" $kind $space (print $record (sub $.Release.Revision 1)) }}
+{{- $last = sub $.Release.Revision 1 }}
+{{- end }}
+{{- end }}
+{{- $revision := max (add1 $last) .Release.Revision }}
+{{- $records := list (print $record (add1 $revision)) (ternary (print $record $revision) "" (gt $last 0)) | compact }}
+{{- $followsRequest := eq (add1 $request.revision) $revision }}
+
 {{- /* The claim of the backups shows that a store has existed, unless the user has made it before the first installation. */}}
 {{- $backups := lookup "v1" "PersistentVolumeClaim" $space (include "decree.backupClaim" .) }}
 {{- /* An upgrade of a parent chart may bring this one in. */}}
@@ -46,7 +67,7 @@ What an installation or upgrade finds in the cluster, and what follows from it, 
 {{- $isAsked := eq (int .Values.newStoreRevision) .Release.Revision }}
 {{- /* An upgrade may mend what has kept the first pods from starting. It replaces the job that still waits for them. */}}
 {{- $waits := false }}
-{{- if and $request.founder (not (hasKey $spent (get $request "act"))) (eq $ready 0) }}
+{{- if and $request.founder $followsRequest (not (hasKey $spent (get $request "act"))) (eq $ready 0) }}
 {{- $job := lookup "batch/v1" "Job" $space $request.founder }}
 {{- $waits = and $job (not (dig "status" "conditions" list $job)) }}
 {{- /* A sidecar keeps a job from ending, although its request is over. */}}
@@ -65,10 +86,14 @@ What an installation or upgrade finds in the cluster, and what follows from it, 
 {{- $task := ternary (ternary "recover" "restore" (empty .Values.restoreFile)) (ternary "found" "" $founds) $repairs }}
 {{- $act := ternary (print "ACT_" (randNumeric 12)) "ACT" $sees }}
 {{- $isSpent := false }}
+{{- $isPending := false }}
 {{- if $repairs }}
-{{- with lookup "batch/v1" "Job" $space (print $name "-" $task) | toJson | regexFind "ACT_[0-9]{12}" }}
+{{- $job := lookup "batch/v1" "Job" $space (print $name "-" $task) }}
+{{- with toJson $job | regexFind "ACT_[0-9]{12}" }}
 {{- $act = . }}
-{{- $isSpent = ne (add1 $request.revision | int) $.Release.Revision }}
+{{- $records = regexFindAll (print $record "[0-9]+") (toJson $job.spec) -1 | default list | uniq }}
+{{- $isSpent = not $followsRequest }}
+{{- $isPending = empty (dig "status" "conditions" list $job) }}
 {{- end }}
 {{- end }}
 
@@ -81,6 +106,7 @@ What an installation or upgrade finds in the cluster, and what follows from it, 
 {{- dict "sees" $sees "set" $set "running" $running "ready" $ready "members" $members "repairs" $repairs
   "shrinks" (and (not $repairs) (gt $running 0) (gt $members (int .Values.replicas)))
   "mayFound" $mayFound "task" $task "act" (ternary $act "" (ne $task "")) "isSpent" $isSpent "once" $once
+  "revision" (toString $revision) "records" $records "isPending" $isPending
   "hasBackups" (not (empty (or .Values.backup.enabled $backups)))
   "earlier" (without (regexFindAll "ACT_[0-9]{12}" (keys $secret | toJson) -1 | default list | uniq) $act) | toJson }}
 {{- end }}
@@ -92,6 +118,31 @@ envFrom:
   - configMapRef: {name: {{ $name }}-request}
   - secretRef: {name: {{ $name }}-spent, optional: true}
   - configMapRef: {name: {{ $name }}-rollback, optional: true}
+  {{- if not (include "decree.state" . | fromJson).sees }}
+  - secretRef: {name: {{ $name }}-sizes, optional: true}
+  {{- end }}
+{{- end }}
+
+{{/* With these two, a job acts only while its revision is the latest; see store.yaml. Both take the list `records`. */}}
+{{- define "decree.recordEnv" -}}
+- {name: DECREE_UNLESS, value: /etc/decree/helm/later-revision}
+{{- if rest . }}
+- {name: DECREE_ONLY_IF, value: /etc/decree/helm/own-revision}
+{{- end }}
+{{- end }}
+
+{{- define "decree.recordVolume" -}}
+- name: helm
+  projected:
+    sources:
+      {{- range $index, $record := . }}
+      {{- range list "secret" "configMap" }}
+      - {{ . }}:
+          name: {{ $record }}
+          optional: true
+          items: [{key: release, path: {{ ternary "later" "own" (eq $index 0) }}-revision-{{ lower . }}}]
+      {{- end }}
+      {{- end }}
 {{- end }}
 
 {{/* The pod of a job that requests an empty store. Takes the context, and the beginning of the files that stop the job, or "". */}}
@@ -121,14 +172,25 @@ spec:
         {{- include "decree.peerFlags" . | nindent 8 }}
       {{- if $state.sees }}
       {{- include "decree.requestEnv" . | nindent 6 }}
+      env:
+        {{- include "decree.recordEnv" $state.records | nindent 8 }}
+      {{- else }}
+      envFrom:
+        - secretRef: {name: {{ include "decree.name" . }}-sizes, optional: true}
       {{- end }}
-  {{- if or .Values.tls.enabled $state.hasBackups }}
+  {{- if or .Values.tls.enabled $state.hasBackups $state.sees }}
       volumeMounts:
+        {{- if $state.sees }}
+        - {name: helm, mountPath: /etc/decree/helm, readOnly: true}
+        {{- end }}
         {{- if $state.hasBackups }}
         - {name: backups, mountPath: /backups}
         {{- end }}
         {{- include "decree.tlsMounts" (list . "peer") | indent 8 }}
   volumes:
+    {{- if $state.sees }}
+    {{- include "decree.recordVolume" $state.records | nindent 4 }}
+    {{- end }}
     {{- if $state.hasBackups }}
     - name: backups
       persistentVolumeClaim: {claimName: {{ include "decree.backupClaim" . | quote }}}

@@ -65,6 +65,11 @@
 {{- fail (print "the job " $name "-" $task " is from a rollback, and does nothing. Delete it to " $task " again, or set restoreFile=,recoverPod= to start the members") }}
 {{- end }}
 
+{{- /* After this upgrade, that job would succeed without doing anything. */}}
+{{- if $state.isPending }}
+{{- fail (print "the job " $name "-" $state.task " has not ended. Wait for it, or delete it, and upgrade again") }}
+{{- end }}
+
 {{- /* Pods with another name would find neither their claims nor their cluster. */}}
 {{- if not $state.set }}
 {{- range (lookup "apps/v1" "StatefulSet" $space "").items }}

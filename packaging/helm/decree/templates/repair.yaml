@@ -32,15 +32,22 @@ spec:
             - {name: DECREE_WAIT_FOR_REPLICAS, value: {{ int .Values.replicas | quote }}}
             {{- if $state.sees }}
             - {name: DECREE_ONCE, value: {{ ternary "/backups" "/var/lib/decree" (eq $task "restore") }}/{{ $state.once }}}
+            {{- include "decree.recordEnv" $state.records | nindent 12 }}
             {{- end }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/decree}
+            {{- if $state.sees }}
+            - {name: helm, mountPath: /etc/decree/helm, readOnly: true}
+            {{- end }}
             {{- if .Values.restoreFile }}
             - {name: backups, mountPath: /backups}
             {{- end }}
       volumes:
         - name: data
           persistentVolumeClaim: {claimName: {{ $claim }}}
+        {{- if $state.sees }}
+        {{- include "decree.recordVolume" $state.records | nindent 8 }}
+        {{- end }}
         {{- if .Values.restoreFile }}
         - name: backups
           persistentVolumeClaim: {claimName: {{ include "decree.backupClaim" . | quote }}}

@@ -1,11 +1,15 @@
 {{- /* SPDX-License-Identifier: MIT */}}
 {{- /*
 A store begins only by a job, which founds, restores or recovers it. decree then lets it start only when all other replicas are
-empty. So the volumes never have two stores that serve.
+empty. checks.yaml refuses the job if a claim has no pod that could answer. So the volumes never have two stores that serve.
 
-A rollback brings back the job of an earlier revision, which must not act again. So the job leaves a trace on the volume that it
-has, and does nothing when it finds that trace. Volumes can be lost, so the first word of its command is also a variable, ACT_x.
-With the value --version, the job succeeds and does nothing. Three objects set that variable:
+A rollback brings back the job of an earlier revision, which must not act again. Helm records each revision before it changes any
+object, also without hooks. So the job mounts the record of the revision after its own, and does nothing if that exists. Helm
+deletes its oldest records, so the job of an upgrade also demands its own record. The job only looks at the names of these files.
+It also leaves a trace on the volume that it has, in case Kubernetes starts its pod twice.
+
+Helm can keep its records elsewhere, and an image of 0.3.0 ignores them. So the first word of the job's command is also a variable,
+ACT_x. With the value --version, the job succeeds and does nothing. Three objects set that variable:
 
   NAME-request   has the real command
   NAME-spent     notes each request, and each upgrade sets the variables of all earlier ones to --version. Kubernetes adds
@@ -14,10 +18,11 @@ With the value --version, the job succeeds and does nothing. Three objects set t
 
 The output of `helm template` cannot tell a first installation from a later one, so it always has a founding job, unless
 manualFounding is set. That job runs again only if it is deleted or its pod changes, and backups or its own trace stop it then.
+That output cannot see claims either. So NAME-sizes collects all numbers of replicas, and a new store waits for the highest.
 */}}
 {{- $name := include "decree.name" . }}
 {{- $state := include "decree.state" . | fromJson }}
-{{- $request := dict "act" $state.act "revision" (toString .Release.Revision) }}
+{{- $request := dict "act" $state.act "revision" $state.revision }}
 {{- $spent := dict }}
 {{- $rollback := dict }}
 {{- range $state.earlier }}
@@ -50,8 +55,18 @@ apiVersion: v1
 kind: Secret
 metadata:
   {{- include "decree.metadata" (list . "store" (print $name "-spent")) | nindent 2 }}
+  # A rollback can follow `helm uninstall --keep-history`.
+  annotations: {helm.sh/resource-policy: keep}
 stringData: {{ toJson $spent }}
 {{- else }}
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  {{- include "decree.metadata" (list . "store" (print $name "-sizes")) | nindent 2 }}
+  # The claims outlive the release too.
+  annotations: {helm.sh/resource-policy: keep, argocd.argoproj.io/sync-options: Delete=false}
+stringData: {DECREE_HAD_REPLICAS_{{ int .Values.replicas }}: "true"}
 {{- if and $state.mayFound (not $state.repairs) }}
 {{- $pod := include "decree.founder" (list . (print $name "-backup-")) }}
 ---
