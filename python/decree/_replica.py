@@ -49,7 +49,7 @@ class Replica(Options):
     ids_by_name         a new cluster orders its founders by name, so their lists may differ in order; default: in Replicated
     prepare_quorum, vote_quorum     default: majorities
     heartbeat, election_timeout     in seconds
-    value_bytes_max     of one command; at most 40 MiB; default: 2 MiB
+    value_bytes_max     of one command; at most 40 MiB in Python, although C allows 63 MiB; default: 2 MiB
     journal_bytes       a saved state replaces a larger journal; at least 1 MiB; default: 64 to 512 MiB
     without_registers   turns the registers off
     register_versions   kept of each key; default: all
