@@ -122,7 +122,8 @@ void client_exchange(struct client *client, struct grpc_client_call *call, uint6
  * fails. */
 bool client_find_token(struct client *client, uint64_t timeout_ms, struct reply *failure);
 
-/* Forgets the token. The next call logs in, unless another client has a newer token. */
+/* Forgets the token. The next call logs in again, unless a client that shares this login has got a
+ * newer token meanwhile. */
 void client_drop_token(struct client *client);
 
 /* Returns true if the call should be repeated after a new login, and then drops the token. That

@@ -47,9 +47,9 @@ struct fs_direct_ops {
     /* Frees an appender. No write may be under way. */
     void (*destroy)(struct fs_appender *appender);
 
-    /* Closes the present file, and prepares to append to this one from offset up to end, which is a
-     * multiple of the block size. After an error, the file has to be written through the page
-     * cache. */
+    /* Closes the appender's present file, and prepares to append to the file at `path`, from
+     * `offset` up to `end`. `end` is a multiple of the block size. After an error, the file has to
+     * be written through the page cache. */
     int (*attach)(struct fs_appender *appender, const char *path, uint64_t offset, uint64_t end);
 
     /* Writes the pieces at offset, which is at the end of the last write, or a few zeros later.

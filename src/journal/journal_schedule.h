@@ -91,7 +91,7 @@ enum job_type {
     JOB_FETCH,
     JOB_SEND,        /* reads a piece of a checkpoint for a peer */
     JOB_END_SENDING, /* closes the checkpoint that was being sent */
-    JOB_PERMIT,      /* notes in the identity that checkpoints are permitted */
+    JOB_PERMIT,      /* records in the file "identity" that checkpoints are permitted */
     JOB_CUT,         /* deletes a few of the replaced segments */
     JOB_SEAL,
     JOB_ORDER_SEGMENT,

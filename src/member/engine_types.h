@@ -66,10 +66,13 @@ enum engine_event_type {
     /* The node is repaired. It did not vote until the others had begun a new era; see RENEWAL in
      * member_repair.h. */
     ENGINE_EVENT_RENEWED,
-    ENGINE_EVENT_RECOVERED,    /* the new cluster is durable; see engine_recovery() */
-    ENGINE_EVENT_LEAD_RETURNS, /* this leader hands over to peer, which has a higher rank */
-    ENGINE_EVENT_PEER_DIFFERS, /* `peer` differs at `slot` from this node and a majority. */
-    ENGINE_EVENT_DISPUTE,      /* peer differs at slot, and no side has a majority */
+    ENGINE_EVENT_RECOVERED, /* the new cluster is durable; see engine_recovery() */
+    /* This leader hands over to `peer`, which has a higher priority for leading. */
+    ENGINE_EVENT_LEAD_RETURNS,
+    /* At `slot`, the state of `peer` differs from that of this node and a majority. */
+    ENGINE_EVENT_PEER_DIFFERS,
+    /* At `slot`, the state of `peer` differs from this node's, and neither state has a majority. */
+    ENGINE_EVENT_DISPUTE,
     ENGINE_EVENT_DISPUTE_ENDS,
     ENGINE_EVENT_SWITCHED, /* The machine has switched to engine_version() at `slot`. */
     /* The machine has trouble; see engine_machine_trouble(). This is repeated from time to time. */
@@ -167,7 +170,8 @@ struct engine_progress {
     /* The number of register versions that were found to be lost since the start. It is set only
      * for this node itself. */
     uint64_t registers_lost;
-    /* The member's registers have been behind for too long to blame only recent writes. */
+    /* The member's registers have lagged for longer than new writes normally need to arrive; see
+     * CATCH_UP_LATE_RETRIES. */
     bool registers_are_late;
 };
 

@@ -120,7 +120,8 @@ struct greeting { /* what a node reports of itself to a peer, and what it rememb
     uint64_t identity, former, epoch; /* These describe the sender's latest roster. */
     uint64_t applied_epoch;
     decree_slot applied;
-    /* The era for which the sender has copied the log and the registers, or 0. */
+    /* After a change of voters, each voter must copy the log and the registers. This is the
+     * roster's `era` when the sender last finished such a copy, or 0. */
     uint64_t moved_era;
     uint64_t folder, doubt;
     struct greeting_mark mark;

@@ -130,7 +130,9 @@ struct catch_up_progress {
     /* The number of versions that the member has not confirmed. It may already have some of
      * them. */
     uint64_t behind;
-    bool is_late; /* The member has been behind for so long that recent writes do not explain it. */
+    /* The member has been behind for longer than new writes normally need to arrive; see
+     * CATCH_UP_LATE_RETRIES. */
+    bool is_late;
 };
 
 /* ---- for the owner of the core, after START. `run` is any number that differs for each start of

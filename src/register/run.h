@@ -90,8 +90,9 @@ void run_drop_orphans(struct run *run);
  * counts as empty. Call this after run_drop_orphans(), and only if the last version is empty. */
 uint64_t run_empty_from(const struct run *run);
 
-/* Selects the undecided vote at the index `last`, and the votes that it follows, to be proposed in
- * this ballot. Call it after run_drop_orphans(). */
+/* Selects the votes to propose in `ballot`, by setting run->begin and run->end. They are the
+ * undecided vote at the index `last`, and the votes below it on which it depends; see COMPLETION
+ * above. Call this after run_drop_orphans(). */
 void run_select(struct run *run, uint32_t last, struct decree_ballot ballot);
 
 #endif

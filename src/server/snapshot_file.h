@@ -41,8 +41,9 @@ int snapshot_file_load(const char *path, const struct kv_options *options, struc
  * SNAPSHOT_TOKEN_BYTES. Errors: INVALID, if the result is too long. */
 int snapshot_base_token(const char *token, const uint8_t *sum, char *ret_token, char *sentence);
 
-/* Sets *ret_found if the data directory was restored from a snapshot, and derives the cluster's
- * real token from the one that the user has given. Errors: INVALID, IO, CORRUPT. */
+/* Sets *ret_found if the data directory was restored from a snapshot. Writes the cluster token to
+ * ret_token: snapshot_base_token() derives it from the user's `token` and that snapshot, if there
+ * is one. Errors: INVALID, IO, CORRUPT. */
 int snapshot_base_find(const char *data_dir, const char *token, char *ret_token, bool *ret_found,
                        char *sentence);
 

@@ -18,8 +18,9 @@ struct etcd_snapshot {
      * without its index. */
     bool leaves_values;
     uint64_t skipping_bytes;
-    /* A member that takes over the database sets this logger. It is NULL when a command reads the
-     * file. */
+    /* A member that takes over etcd's data directory sets this logger, which receives the progress.
+     * The file is then treated as etcd's own database, not as a saved snapshot. Commands leave it
+     * NULL. */
     const struct logger *logger;
     /* etcd_snapshot_read() fills the following fields. */
     bool has_sum;

@@ -174,8 +174,8 @@ int kv_propose(struct grpc_call *call, const struct command *command, kv_applied
     return kept_call_offered(call, kv_ask(call, command, kv_on_applied));
 }
 
-/* Adds up the deleted keys of all ops. result->ops also has the results of nested txns, so
- * `count` grows whenever the loop meets one. */
+/* Adds up the deleted keys of all ops. result->op_count counts only the outermost ops, but
+ * result->ops also has those of nested txns. So each nested txn extends the loop by its own ops. */
 void kv_report_deletion(const struct grpc_call *call, int error, const struct kv_result *result)
 {
     uint64_t keys;

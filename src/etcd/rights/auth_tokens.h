@@ -21,7 +21,9 @@ struct auth_tokens {
     struct backend *backend;
     uint64_t life_ms; /* the lifetime of simple tokens */
     uint64_t started_ns;
-    uint64_t store_changes; /* the backend's store_changes when the table was last used */
+    /* The value of backend->store_changes when `table` was last used. If the two differ, the store
+     * has been replaced, and the tokens in `table` must be forgotten. */
+    uint64_t store_changes;
     /* wasted_ns is the time spent on invalid JWTs during one second. wasted_second says which
      * second of the uptime that is. */
     uint64_t wasted_ns, wasted_second;

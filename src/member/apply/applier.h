@@ -134,8 +134,9 @@ struct applier {
     size_t head_at;
 };
 
-/* Opens the machine. The caller must have set the first five pointers of the struct, and
- * view->standing. If this call or a later one fails, has_failed is set, and a started node ends. */
+/* Opens the machine. The caller must have set the fields from `view` to `versions`, and
+ * view->standing. If this call or a later one fails, it sets has_failed. If the node has already
+ * started, the failure also ends the node. */
 void applier_open(struct applier *applier, const struct engine_disk *config,
                   const struct decree_machine_versions *versions);
 

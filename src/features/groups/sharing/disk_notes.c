@@ -105,8 +105,8 @@ void disk_notes_see(struct disk_notes *notes, decree_node_id process, uint64_t d
     note->heard_ns = now_ns;
 }
 
-/* If the table of notes is full, a report about an unknown process is dropped. Hearsay never
- * evicts another note. */
+/* If the table of notes is full, a report about an unknown process is dropped. Only a report from
+ * that process itself may evict another note; see disk_notes_see(). */
 void disk_notes_hear(struct disk_notes *notes, decree_node_id process, uint64_t disk)
 {
     uint32_t index = notes_index(notes, process);

@@ -229,7 +229,7 @@ bool shared_log_leave(struct shared_log *log, struct log_share *share)
     return true;
 }
 
-/* ---- cuts (rule 3) ---- */
+/* ---- discarding the beginning of the shared journal (rule 3 of shared_log.h) ---- */
 
 void shared_log_begin_cut(struct shared_log *log)
 {

@@ -102,6 +102,11 @@ enum migration_kind {
  * authentication was on before. */
 enum migration_touch { MIGRATION_UNTOUCHED = 0, MIGRATION_WAS_OPEN, MIGRATION_HAD_USERS };
 
+/* The numbers in the state of a migration.
+ *
+ * The order BACK may name another etcd, which could be an unrelated cluster. So that etcd is "on
+ * trial" until the way back begins to change it. If the way back is called off before then, the
+ * earlier `source` and source_id are restored. */
 #define MIGRATION_NUMBERS(X)                                                                  \
     X(phase)           /* enum migration_phase */                                             \
     X(attempt)         /* rises with each change of phase; 0: never migrated */               \
@@ -119,11 +124,11 @@ enum migration_touch { MIGRATION_UNTOUCHED = 0, MIGRATION_WAS_OPEN, MIGRATION_HA
     X(passwords_revision) /* etcd has the passwords that were set up to this auth revision */ \
     X(holds)              /* compactions keep the history above `floor` */                    \
     X(floor)              /* a revision, plus 1 */                                            \
-    X(delay_ms)           /* see MIGRATION_GAP; in FOLLOWING, 1 holds streams back */         \
+    X(delay_ms)           /* see MIGRATION_GAP and migration_relays_streams() */              \
     X(touch)              /* enum migration_touch */                                          \
     X(owes_renewals)      /* etcd may end long leases earlier than their clients expect */    \
-    X(is_on_trial)        /* the order BACK has named an etcd that is still untried */        \
-    X(former_id)          /* source_id is reset to this if that etcd fails */                 \
+    X(is_on_trial)        /* the etcd in `source` is on trial; see above */                   \
+    X(former_id)          /* the value of source_id before the trial */                       \
     X(secret_high)        /* with secret_low: the password of the user that locks etcd */     \
     X(secret_low)
 

@@ -63,8 +63,8 @@ struct takeover_claim {
     bool drops_writes; /* the operator accepts the loss of missing writes */
     uint8_t sum[TAKEOVER_SUM_BYTES]; /* the SHA-256 of the store made from the database */
     uint64_t base_bytes;
-    /* This is 0 until the member has the agreed base on its disk. Then it is the
-     * takeover_plan.digest of the plan that chose this base. */
+    /* Says for which plan the member is ready. It is 0 at first. When the member has stored the
+     * data with which the new cluster begins (step 3 above), it is that plan's `digest`. */
     uint64_t ready;
     uint32_t lost_count;
     uint64_t lost[DECREE_MEMBERS_MAX]; /* the operator says that these members will not come */
