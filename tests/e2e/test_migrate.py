@@ -33,14 +33,15 @@ class Sides:
         self.folder, self.process, self.flags, self.cluster = folder, None, [], None
         self.address, self.peer = (f"127.0.0.1:{port}" for port in free_ports(2))
 
-    def start(self, *arguments, count=1, tls=False):
+    def start(self, *arguments, count=1, tls=False, running=None):
         self.cluster = Cluster(self.folder, count, ["--bcrypt-cost", "4", *arguments])
         if tls:
             self.flags = self.cluster.with_tls().tls_flags
         self.url = f"http{'s' * tls}://{self.address}"
         self.etcd_client = rpc.Client(self.address, self.cluster.nodes[0].client.tls)
         self.client = self.cluster.nodes[0].client
-        self.cluster.started()
+        self.cluster.start(*self.cluster.nodes[:running])
+        self.cluster.wait_for_leader()
         return self
 
     def start_etcd(self, *arguments, is_locked=False):
@@ -86,6 +87,15 @@ def sides(tmp_path):
     sides.stop_etcd()
     sides.cluster.print_logs()
     sides.cluster.close()
+
+
+def test_checks_wait_for_members_that_are_starting(sides):
+    sides.start(count=3, running=2).start_etcd()
+    words = [DECREE, "migrate", "--check", "--from", sides.url, "--endpoints", sides.cluster.nodes[0].endpoint]
+    with subprocess.Popen(words, stderr=subprocess.PIPE, text=True) as command:
+        assert "waiting for all members" in command.stderr.readline()
+        sides.cluster.start(sides.cluster.nodes[2])
+        assert "etcd fits into decree" in command.stderr.read() and command.wait() == 0
 
 
 def test_checks_name_each_obstacle_and_change_nothing(sides):

@@ -32,6 +32,8 @@
 #define REPLAYED_REVISIONS_MAX 1000000
 /* The command ends after so long without an answer of decree. */
 #define LOST_MS 120000u
+/* Members that were started together have told each other their releases within this time. */
+#define STARTING_MS 10000u
 
 static const struct client_row CALLS[] = {
     CLIENT_ROW("/decree.v1.Migration/Order", decree__v1__migration_order,
@@ -652,11 +654,30 @@ static int keep_showing(struct run *run)
     return status;
 }
 
+/* A cluster that has just been started does not know the releases of its members yet. This waits a
+ * while for that, so that the checks do not report it as an obstacle. */
+static enum grpc_status await_members(struct run *run)
+{
+    enum grpc_status code = GRPC_OK;
+
+    for (unsigned waited_ms = 0; code == GRPC_OK && waited_ms < STARTING_MS; waited_ms += POLL_MS) {
+        if (run->report->room == NULL || run->report->room->all_can_migrate || !is_in(run, "none"))
+            break;
+        if (waited_ms == LINE_MS)
+            fprintf(stderr, "waiting for all members of decree to report their releases\n");
+        uv_sleep(POLL_MS);
+        code = ask_status(run);
+    }
+    return code;
+}
+
 static int carry_out(struct run *run)
 {
     const struct migrate_arguments *arguments = &run->arguments;
     enum grpc_status code = ask_status(run);
 
+    if (code == GRPC_OK && (arguments->from != NULL || arguments->to != NULL))
+        code = await_members(run);
     if (code == GRPC_OK && (run->report->room == NULL || run->report->phase[0] == '\0'))
         code = GRPC_UNIMPLEMENTED;
     if (code != GRPC_OK)
