@@ -302,6 +302,14 @@ def test_the_fallback_with_the_highest_revision_is_saved(make_cluster, tmp_path)
     assert b"needle" not in (tmp_path / "file").read_bytes()
 
 
+def test_rotation_warns_of_a_file_outside_its_pattern(make_cluster, tmp_path):
+    node = make_cluster(1).started().nodes[0]
+    for name in ("backup", "db-1"):
+        words = [DECREE, "snapshot", "save", tmp_path / name, "--rotate=db-*", "--keep=2", "--endpoints", node.endpoint]
+        done = subprocess.run(words, timeout=120, capture_output=True, text=True, check=True)
+        assert ("does not match --rotate" in done.stderr) == (name == "backup")
+
+
 def test_rotation_reads_what_stays_and_trusts_no_date(make_cluster, tmp_path):
     node = make_cluster(1).started().nodes[0]
 

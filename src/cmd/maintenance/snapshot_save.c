@@ -2,6 +2,7 @@
 /* snapshot_save.c -- decree snapshot save: writes the server's stream to a file, and checks the
  * SHA-256 at its end. */
 #include <argp.h>
+#include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -189,6 +190,17 @@ static int save_once(struct saving *saving, const struct save_arguments *argumen
     return status;
 }
 
+static void warn_if_outside_series(const struct save_arguments *arguments)
+{
+    const char *slash = strrchr(arguments->file, '/');
+
+    if (fnmatch(arguments->pattern, slash != NULL ? slash + 1 : arguments->file, FNM_PERIOD) != 0)
+        fprintf(
+            stderr,
+            "warning: the file's name does not match --rotate, so later saves will not count it. "
+            "Give each snapshot a new name that matches\n");
+}
+
 /* Saves the snapshot. With --rotate, if the disk is full, it deletes old snapshots and tries
  * again. Each time it frees at least as much as the failed attempt had written, so few attempts
  * are needed.
@@ -216,6 +228,7 @@ static int save(struct saving *saving, const struct save_arguments *arguments)
     /* After a save to a pipe, keep the old snapshots: no new file replaces them. */
     if (status != EXIT_OK || saving->target.part[0] == '\0')
         return status;
+    warn_if_outside_series(arguments);
     return snapshot_series_trim(arguments->file, arguments->pattern, arguments->kept_count);
 }
 
