@@ -304,7 +304,7 @@ class Upgrader:
         others = {progress.announced.get(peer, [progress.code])[0] for peer in peers} - {self._machine.code}
         if others and not self._has_warned:
             self._has_warned = True
-            self._session.logger.warning("the class has the code %s at this member, but the cluster has used %s. Until all "
+            self._session.logger.warning("the class has the code %s at this member, and %s at other members. Until all "
                                          "members have the same code, each call runs at the member that takes it, and takes as "
                                          "long as a save",
                                          self._machine.code, " and ".join(sorted(map(str, others))))

@@ -51,7 +51,8 @@ static const char doc[] =
     "  decree events --figures\n"
     "  decree events --json\n"
     "\n"
-    "Times are in UTC, by the clock of each member. An event that repeats quickly is shown once, at its last time.\n"
+    "Times are in UTC, by the clock of each member. If events of one kind come quickly, the last one stands for "
+    "several, with their count.\n"
     "\n"
     "Exit status: 0 a member answered; 1 the members refused; 64 wrong command line; 69 no member answered.";
 
