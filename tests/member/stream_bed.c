@@ -240,6 +240,15 @@ static int take_finish(void *context, void *take)
     return EXCHANGE_DONE;
 }
 
+static bool take_spare(void *context, void *take, const uint8_t *command, size_t size)
+{
+    (void)command;
+    (void)size;
+    assert_int_equal(((struct stream *)take)->at, 0);
+    ((struct node *)context)->spares++;
+    return true;
+}
+
 static int take_switch(void *context, void *take, decree_slot slot)
 {
     struct node *node = context;
@@ -389,6 +398,7 @@ void open_engine(struct node *node)
                      .give_size = give_size,
                      .give_end = give_end,
                      .take_begin = take_begin,
+                     .take_spare = take_spare,
                      .take_next = take_next,
                      .take_finish = take_finish,
                      .take_switch = take_switch,

@@ -48,6 +48,7 @@ struct node {
     unsigned abstentions;
     bool has_order, has_finish, wants_checkpoint, has_local, saves_locally, is_failing;
     unsigned gives, open_gives, takes, whole_takes, checkpoints, pieces_read;
+    unsigned spares; /* the calls of take_spare */
     uint64_t taken;
     decree_slot machine_slot;
     uint8_t checkpoint[4096];

@@ -177,6 +177,17 @@ static void a_whole_state_replaces_what_cannot_be_mended_while_commands_come(voi
     assert_in_range(n5->takes, 1, 2);
 }
 
+static void the_machine_sees_the_waiting_commands_that_a_state_replaces(void **state)
+{
+    (void)state;
+    n5->is_damaged = true;
+    propose(3);
+    run(SECOND_NS);
+    n5->is_failing = true;
+    RUN_UNTIL(has_caught_up(n5));
+    assert_int_equal(n5->spares, 3);
+}
+
 static void a_leader_whose_commands_wait_passes_the_lead_on(void **state)
 {
     (void)state;
@@ -355,6 +366,7 @@ int main(void)
         CASE(commands_wait_for_a_part),
         CASE(a_leader_whose_commands_wait_passes_the_lead_on),
         CASE(a_whole_state_replaces_what_cannot_be_mended_while_commands_come),
+        CASE(the_machine_sees_the_waiting_commands_that_a_state_replaces),
         CASE(a_damaged_member_votes_while_a_minority_is_stuck),
         CASE(a_damaged_member_votes_however_many_learners_are_stuck),
         CASE(a_member_without_a_checkpoint_keeps_its_state),

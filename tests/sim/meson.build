@@ -116,7 +116,8 @@ damaged_states = ['--etcd', '--calm', '--drill', '0', '--roster', '1', '--nodes'
   '--checkpoint-bytes', '1k', '--tail-bytes', '0', '--segment-bytes', '16k', '--log-slots-max', '16', '--crash', '400ms',
   '--partition', '1s', '--partition-time', '4s', '--election', '100ms', '--seconds', '20s', '--write-fails', '10%']
 # In the first run, a member takes a state with a damaged value. In the second it refuses one, because the write of its file fails.
-foreach seed : ['3', '181']
+# In the third, the only good copy of the value is in a vote of the member that takes the state.
+foreach seed : ['3', '181', '21']
   test('sim-etcd-damaged-state-seed-' + seed, simulate, suite: 'sim', timeout: 180, args: [damaged_states, '--seed', seed])
 endforeach
 # In this run, only a damaged member knows the first decisions, and its journal no longer has them.

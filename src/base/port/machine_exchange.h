@@ -106,6 +106,11 @@ struct machine_exchange {
      * hint must ask for the whole state. Returns a handle for the other take functions, or NULL
      * if it cannot begin now. */
     void *(*take_begin)(void *context, bool wants_all, struct exchange_hint *hint);
+    /* Shows the machine a command that this member has but has not applied, and will drop for the
+     * new state. The command may have the last good copy of data that are damaged in the stream.
+     * It may be undecided. All these calls come before the first take_next, and the bytes are valid
+     * until take_end. Returns false when out of memory. May be NULL. */
+    bool (*take_spare)(void *context, void *take, const uint8_t *command, size_t size);
     /* Consumes some of the next bytes, and sets ret_taken to their number. Returns an enum
      * exchange_step. MORE and DONE mean the same here: the engine calls again with the remaining
      * bytes. WAIT slows the sender down. The present state stays as it is. */

@@ -183,6 +183,13 @@ static void *joint_take_begin(void *context, bool wants_all, struct exchange_hin
                       hint);
 }
 
+static bool joint_take_spare(void *context, void *take, const uint8_t *command, size_t size)
+{
+    const struct machine_exchange *store = &((struct joint_exchange *)context)->store;
+
+    return store->take_spare(store->context, ((struct joint_stream *)take)->store, command, size);
+}
+
 static void *joint_mend_begin(void *context, struct exchange_hint *hint)
 {
     const struct machine_exchange *store = &((struct joint_exchange *)context)->store;
@@ -275,6 +282,7 @@ struct machine_exchange joint_exchange_port(struct joint_exchange *joint)
         .give_size = joint_give_size,
         .give_end = joint_give_end,
         .take_begin = joint_take_begin,
+        .take_spare = joint->store.take_spare != NULL ? joint_take_spare : NULL,
         .take_next = joint_take_next,
         .take_finish = joint_take_finish,
         .take_switch = joint_take_switch,

@@ -609,7 +609,7 @@ static void *load_begin(void *context)
 {
     struct kv_backend *backend = context;
 
-    return kv_stores_load_begin(&backend->stores);
+    return kv_stores_load_begin(&backend->stores, NULL);
 }
 
 static int load_next(void *context, void *load, const uint8_t *data, size_t size)

@@ -8,6 +8,7 @@
 #include "bytes.h"
 #include "delta.h"
 #include "image.h"
+#include "spare_values.h"
 
 /* When a peer asks for the records of a damaged slab, one slice sends this many bytes. */
 #define RECORDS_BYTES (256u << 10)
@@ -32,7 +33,8 @@ struct kv_giving {
 struct kv_taking {
     struct kv_loading *image;
     struct delta_taker *delta;
-    bool has_base;
+    struct spare_values spares;
+    bool has_base, takes_damage;
     bool mends; /* The bytes are records for the repair of a damaged slab. */
 };
 
@@ -176,6 +178,7 @@ static void *take_begin(void *context, bool wants_all, struct exchange_hint *hin
 
     if (taking == NULL)
         return NULL;
+    taking->takes_damage = takes_damage;
     taking->has_base = !wants_all && delta_base_of(backend->stores.kv, &base);
     writer_init(&writer, hint->bytes, sizeof(hint->bytes));
     if (taking->has_base || takes_damage)
@@ -187,6 +190,14 @@ static void *take_begin(void *context, bool wants_all, struct exchange_hint *hin
     }
     hint->size = (size_t)(writer.at - hint->bytes);
     return taking;
+}
+
+static bool take_spare(void *context, void *take, const uint8_t *command, size_t size)
+{
+    struct kv_taking *taking = take;
+
+    (void)context;
+    return !taking->takes_damage || spare_values_add(&taking->spares, command, size);
 }
 
 static void *mend_begin(void *context, struct exchange_hint *hint)
@@ -248,7 +259,7 @@ static int take_records(struct kv_mending *mending, const uint8_t *data, size_t 
 static int take_form(struct kv_stores *stores, struct kv_taking *taking, uint8_t form)
 {
     if (form == FORM_IMAGE)
-        taking->image = kv_stores_load_begin(stores);
+        taking->image = kv_stores_load_begin(stores, &taking->spares);
     else if (form == FORM_DELTA && taking->has_base)
         taking->delta = delta_taker_new(stores->kv);
     else
@@ -333,6 +344,7 @@ static void take_end(void *context, void *take)
     if (taking->image != NULL)
         (void)kv_stores_load_end(&((struct kv_backend *)context)->stores, taking->image, false);
     delta_taker_free(taking->delta);
+    spare_values_release(&taking->spares);
     free(taking);
 }
 
@@ -349,6 +361,7 @@ struct machine_exchange kv_exchange_port(struct kv_backend *backend)
                                      .give_size = give_size,
                                      .give_end = give_end,
                                      .take_begin = take_begin,
+                                     .take_spare = take_spare,
                                      .take_next = take_next,
                                      .take_finish = take_finish,
                                      .take_switch = take_switch,

@@ -101,7 +101,7 @@ static void loading_free(struct kv_loading *loading)
     free(loading);
 }
 
-struct kv_loading *kv_stores_load_begin(struct kv_stores *stores)
+struct kv_loading *kv_stores_load_begin(struct kv_stores *stores, struct spare_values *spares)
 {
     struct kv_loading *loading = calloc(1, sizeof(*loading));
     struct kv_options options = stores->port.options(stores->port.context);
@@ -115,7 +115,7 @@ struct kv_loading *kv_stores_load_begin(struct kv_stores *stores)
         loading_free(loading);
         return NULL;
     }
-    image_loader_replace(loading->loader, &stores->kv);
+    image_loader_replace(loading->loader, &stores->kv, spares);
     return loading;
 }
 

@@ -47,9 +47,10 @@ int kv_stores_renew(struct kv_stores *stores);
 
 /* These load a saved store, like the load functions of struct decree_machine. After
  * kv_stores_load_end() has returned 0 with accept, stores->kv is the new store. Only readers that
- * pin the old store may still use pointers into it. */
+ * pin the old store may still use pointers into it. `spares` is for image_loader_replace(). */
 struct kv_loading;
-struct kv_loading *kv_stores_load_begin(struct kv_stores *stores);
+struct spare_values;
+struct kv_loading *kv_stores_load_begin(struct kv_stores *stores, struct spare_values *spares);
 int kv_stores_load_next(struct kv_stores *stores, struct kv_loading *loading, const uint8_t *data,
                         size_t size);
 int kv_stores_load_end(struct kv_stores *stores, struct kv_loading *loading, bool accept);

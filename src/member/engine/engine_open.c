@@ -45,6 +45,7 @@ static void engine_connect_parts(struct engine *engine)
     engine->holder.machine = engine->taker.machine = &engine->machine;
     engine->saver.exchange = engine->giver.exchange = engine->taker.exchange = &engine->exchange;
     engine->giver.peers = engine->taker.peers = engine->abstention.peers = &engine->peers;
+    engine->taker.holder = &engine->holder;
     engine->transfer.loader = engine->taker.loader = &engine->loader;
     engine->scrubber.checks = &engine->compare.checks;
 }

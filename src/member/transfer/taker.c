@@ -2,7 +2,11 @@
 /* taker.c -- receives a peer's state, as a stream; see taker.h. */
 #include "taker.h"
 
+#include <stdlib.h>
+
 #include "arithmetic.h"
+#include "array.h"
+#include "repair.h"
 
 /* When the sender is silent for this long, another peer may take over. */
 #define MOVING_NS UINT64_C(3000000000)
@@ -99,6 +103,11 @@ static void taker_end_stream(struct taker *taker)
     if (taking->take != NULL)
         taker->exchange->take_end(taker_context(taker), taking->take);
     taking->take = NULL;
+    while (taking->spare_count > 0)
+        decree_value_unref(taking->spares[--taking->spare_count]);
+    free(taking->spares);
+    taking->spares = NULL;
+    taking->spare_room = 0;
 }
 
 void taker_abandon(struct taker *taker)
@@ -294,6 +303,41 @@ void taker_on_message(struct taker *taker, decree_node_id from,
         taker_on_piece(taker, message, bytes);
 }
 
+static bool taker_lend_spare(struct taker *taker, struct decree_value *command)
+{
+    struct taking *taking = &taker->taking;
+
+    if (!ARRAY_RESERVE(taking->spares, taking->spare_room, taking->spare_count + 1, 64))
+        return false;
+    taking->spares[taking->spare_count++] = decree_value_ref(command);
+    return taker->exchange->take_spare(taker_context(taker), taking->take, command->data,
+                                       command->size);
+}
+
+/* Shows the machine the commands that the new state replaces: those that wait for a repair, and
+ * this member's votes. Later votes do not matter, because a quorum had voted for each command before
+ * the sender applied it. Returns false when out of memory. */
+static bool taker_lend_spares(struct taker *taker)
+{
+    const struct holder *holder = taker->holder;
+    decree_slot applied = taker->view->applied;
+    decree_slot last = min_u64(taker->loader->slot,
+                               applied + paxos_config(taker->paxos)->log_slots_max);
+
+    for (size_t i = holder->first; i < holder->end; i++)
+        if (!taker_lend_spare(taker, holder->commands[i].value))
+            return false;
+    for (decree_slot slot = applied + 1; slot <= last; slot++) {
+        const struct decree_pvalue *vote = paxos_vote(taker->paxos, slot);
+
+        if (vote != NULL && vote->command.value != NULL &&
+            (vote->command.incarnation & DECREE_CONFIGURES) == 0 &&
+            !taker_lend_spare(taker, vote->command.value))
+            return false;
+    }
+    return true;
+}
+
 /* Reads the first piece of a stream, which has the state of the Paxos core. Returns false if the
  * stream has ended, or the machine needs none of it. */
 static bool taker_take_head(struct taker *taker, const uint8_t *data, size_t size)
@@ -303,6 +347,8 @@ static bool taker_take_head(struct taker *taker, const uint8_t *data, size_t siz
     bool needs_slots = taking->need == TAKER_NEEDS_SLOTS;
     int error = loader_add_head(taker->loader, taker->paxos, data, size);
 
+    if (error == 0 && taker->exchange->take_spare != NULL && !taker_lend_spares(taker))
+        error = DECREE_NOMEM;
     if (error != 0) {
         taker_end(taker, error);
         return false;

@@ -33,6 +33,7 @@
 #ifndef DECREE_MEMBER_TAKER_H
 #define DECREE_MEMBER_TAKER_H
 
+#include "holder.h"
 #include "loader.h"
 #include "peers.h"
 
@@ -79,6 +80,9 @@ struct taking { /* a state that is being received */
     /* When a peer first offered its state after the present sender fell silent, or 0. */
     uint64_t rival_ns;
     struct exchange_hint hint;
+    /* The machine borrows these commands since take_spare, so each has a reference. */
+    struct decree_value **spares;
+    size_t spare_count, spare_room;
 };
 
 struct taker {
@@ -88,6 +92,7 @@ struct taker {
     const struct decree_machine *machine;
     const struct machine_exchange *exchange;
     const struct decree_paxos *paxos;
+    const struct holder *holder;
     struct loader *loader;
 
     uint64_t requests;

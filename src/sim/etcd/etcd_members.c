@@ -469,6 +469,13 @@ static void prefetch_unwrapped(void *context, const struct decree_value *const *
     kv_exchange_port(context).prefetch(context, unwrapped, count);
 }
 
+static bool store_take_spare(void *context, void *take, const uint8_t *command, size_t size)
+{
+    return size <= SIM_MACHINE_COMMAND_BYTES ||
+           kv_exchange_port(context).take_spare(context, take, command + SIM_MACHINE_COMMAND_BYTES,
+                                                size - SIM_MACHINE_COMMAND_BYTES);
+}
+
 /* Sends the store's stream in small portions, so that commands and faults come between them. */
 static int store_give_next(void *context, void *give, uint8_t *data, size_t size, size_t *ret_size)
 {
@@ -504,6 +511,7 @@ static struct machine_exchange guest_exchange(void *context, struct sim_node *no
                                             .owner = member};
     member->joint.store.prefetch = prefetch_unwrapped;
     member->joint.store.give_next = store_give_next;
+    member->joint.store.take_spare = store_take_spare;
     member->joint.store.take_switch = store_take_switch;
     member->joint.other.load_end = own_load_end;
     return joint_exchange_port(&member->joint);

@@ -2,6 +2,7 @@
 /* image_damage_test.c -- a store with damaged values can still send its image. In the copy,
  * these values stay marked as damaged until they are repaired. */
 #include "slab_member.h"
+#include "spare_values.h"
 
 /* Restarts the member with one flipped bit in its slab file. Returns false if that bit is not in
  * a live value. */
@@ -33,13 +34,14 @@ static enum snapshot_error pass_state(struct member *sender, struct image_loader
     return error;
 }
 
-static void replace_store(struct member *receiver, struct member *sender)
+static void replace_store(struct member *receiver, struct member *sender,
+                          struct spare_values *spares)
 {
     struct kv_options options = options_of(receiver);
     struct image_loader *loader = image_loader_new(&options);
     struct kv *kv;
 
-    image_loader_replace(loader, &receiver->kv);
+    image_loader_replace(loader, &receiver->kv, spares);
     assert_int_equal(pass_state(sender, loader, &kv), SNAPSHOT_OK);
     kv_free(receiver->kv);
     receiver->kv = kv;
@@ -99,7 +101,7 @@ static void check_empty_receiver(struct member *sender)
     struct member *receiver = member_new(2, LIMITS);
     struct kv_damage damage;
 
-    replace_store(receiver, sender);
+    replace_store(receiver, sender, NULL);
     assert_true(kv_damage_next(receiver->kv, 0, &damage));
     assert_true(digest_of(receiver->kv) == digest_of(sender->plain));
     assert_int_equal(spoiled_reads_of_all(receiver), 1);
@@ -123,7 +125,7 @@ static void check_receiver_with_a_copy(struct member *sender)
     struct member *receiver = member_with_a_file();
     struct kv_damage damage;
 
-    replace_store(receiver, sender);
+    replace_store(receiver, sender, NULL);
     assert_false(kv_damage_next(receiver->kv, 0, &damage));
     assert_true(hash_of(receiver->kv) == hash_of(sender->plain));
     member_free(receiver);
@@ -133,6 +135,69 @@ static void a_receiver_keeps_its_own_whole_copy(void **state)
 {
     (void)state;
     for_each_damaged_sender(check_receiver_with_a_copy);
+}
+
+/* Expects that the receiver gets a state without damage, if it has the sender's commands from
+ * first_command on. */
+static void expect_whole_state(struct member *receiver, struct member *sender, size_t first_command)
+{
+    struct spare_values spares = {.all = NULL};
+    struct kv_damage damage;
+
+    assert_true(spare_values_add(&spares, (const uint8_t *)"malformed", 9));
+    for (size_t i = first_command; i < sender->count; i++)
+        assert_true(spare_values_add(&spares, sender->log[i].data, sender->log[i].size));
+    replace_store(receiver, sender, &spares);
+    assert_false(kv_damage_next(receiver->kv, 0, &damage));
+    assert_true(hash_of(receiver->kv) == hash_of(sender->plain));
+    spare_values_release(&spares);
+    member_free(receiver);
+}
+
+static void check_receiver_with_commands(struct member *sender)
+{
+    expect_whole_state(member_new(2, LIMITS), sender, 0);
+}
+
+static void a_receiver_takes_the_value_from_a_command_that_it_has_not_applied(void **state)
+{
+    (void)state;
+    for_each_damaged_sender(check_receiver_with_commands);
+}
+
+/* Both members have one put. Only the sender applies the command, and its value rots there. */
+static void check_last_command(const struct command *command)
+{
+    struct member *sender = member_new(1, LIMITS), *receiver = member_new(2, LIMITS);
+
+    put_number(sender, 1, 200, 0);
+    put_number(receiver, 1, 200, 0);
+    apply_both(sender, command);
+    checkpoint(sender);
+    assert_true(restart_with_flip(sender, only_file(sender)->size - 100));
+    expect_whole_state(receiver, sender, 1);
+    member_free(sender);
+}
+
+static void the_value_may_be_in_either_branch_of_a_nested_txn(void **state)
+{
+    static const uint8_t value[200] = {7};
+    struct command put = {.op = COMMAND_PUT,
+                          .u.put = {.key = text("a"), .value = {value, sizeof(value)}}};
+    struct command inner = {.op = COMMAND_TXN, .u.txn = {.success = &put, .success_count = 1}};
+    struct command_compare fails = {.key = text("a"), .number = 5};
+
+    (void)state;
+    check_last_command(&(struct command){
+        .op = COMMAND_TXN,
+        .u.txn = {.compares = &fails, .compare_count = 1, .failure = &inner, .failure_count = 1}});
+}
+
+static void a_value_that_a_put_has_kept_comes_from_the_old_store(void **state)
+{
+    (void)state;
+    check_last_command(&(struct command){.op = COMMAND_PUT,
+                                         .u.put = {.key = text("key0001"), .ignore_value = true}});
 }
 
 static void check_receiver_without_files(struct member *sender)
@@ -153,6 +218,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_value_stays_damaged_at_the_receiver_until_it_is_mended),
         cmocka_unit_test(a_receiver_keeps_its_own_whole_copy),
+        cmocka_unit_test(a_receiver_takes_the_value_from_a_command_that_it_has_not_applied),
+        cmocka_unit_test(the_value_may_be_in_either_branch_of_a_nested_txn),
+        cmocka_unit_test(a_value_that_a_put_has_kept_comes_from_the_old_store),
         cmocka_unit_test(a_receiver_that_cannot_mark_the_value_refuses_the_image),
     };
 

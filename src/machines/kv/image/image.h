@@ -91,7 +91,8 @@
  * DAMAGE. A store with damaged values must still be able to write an image. Otherwise a peer that needs its state could never
  * vote. So version 4 copies the large values of damaged slabs unchecked, each with the sum that it had when it was written.
  * The loader checks each such value against its sum. If they differ, it takes an intact copy from the store that it is
- * replacing, if that has one. Otherwise the value stays damaged, as in the writer's store: each read of it fails, the digests
+ * replacing, or from the commands that this store has not applied (spare_values.h).
+ * Otherwise the value stays damaged, as in the writer's store: each read of it fails, the digests
  * of both stores are equal, and any peer with an intact copy can mend it (kv_mend.h).
  *
  * TRUST. An image may come over a network. The loader checks the checksums; all sizes, numbers and
@@ -147,9 +148,11 @@ struct image_loader *image_loader_new(const struct kv_options *options);
 void image_loader_free(struct image_loader *loader); /* NULL is fine */
 
 /* Names the store that the new one will replace, so that the loader can take intact copies of
- * damaged values from it. Call this before the first bytes. The pointer is borrowed, and read at
- * each use. */
-void image_loader_replace(struct image_loader *loader, struct kv *const *present);
+ * damaged values from it. `spares` has more such copies, or is NULL. Call this before the first
+ * bytes. Both pointers are borrowed, and read at each use. */
+struct spare_values;
+void image_loader_replace(struct image_loader *loader, struct kv *const *present,
+                          struct spare_values *spares);
 
 /* Frees the loader before its end, or after an error. Returns the partly loaded store, or NULL.
  * The caller may only free that store, with kv_free_some(). */

@@ -67,9 +67,11 @@ void image_loader_free(struct image_loader *loader)
     free(loader);
 }
 
-void image_loader_replace(struct image_loader *loader, struct kv *const *present)
+void image_loader_replace(struct image_loader *loader, struct kv *const *present,
+                          struct spare_values *spares)
 {
     loader->records.damage.present = present;
+    loader->records.damage.spares = spares;
 }
 
 struct kv *image_loader_abandon(struct image_loader *loader)

@@ -24,11 +24,12 @@ struct image_leased { /* a slab's records that belong to a lease */
     uint32_t count, capacity;
 };
 
-struct image_damage {          /* the loader's state for damaged values; see DAMAGE in image.h */
-    bool is_allowed;           /* The version of the image allows damaged values. */
-    struct kv *const *present; /* the store that will be replaced; may be NULL */
-    struct byte_buffer sums;   /* the checksums of the values in the slab that is being filled */
-    struct lost_value *lost;   /* the damaged values in the slab that is being filled */
+struct image_damage {            /* the loader's state for damaged values; see DAMAGE in image.h */
+    bool is_allowed;             /* The version of the image allows damaged values. */
+    struct kv *const *present;   /* the store that will be replaced; may be NULL */
+    struct spare_values *spares; /* the values that this store has not applied; may be NULL */
+    struct byte_buffer sums;     /* the checksums of the values in the slab that is being filled */
+    struct lost_value *lost;     /* the damaged values in the slab that is being filled */
     size_t lost_count, lost_capacity;
 };
 
@@ -112,8 +113,8 @@ static inline uint64_t image_records_hash(const struct kv *kv, uint64_t mark)
 /* ---- image_load_damage.c ---- */
 
 /* Compares the values of a complete slab with damage->sums. It replaces damaged values with the
- * copies in damage->present, and lists the others in damage->lost. Returns false when out of
- * memory. */
+ * copies in damage->present or damage->spares, and lists the others in damage->lost. Returns false
+ * when out of memory. */
 bool image_damage_check(struct image_damage *damage, uint8_t *records, uint32_t size);
 void image_damage_release(struct image_damage *damage);
 

@@ -9,12 +9,17 @@
 
 #define ODD_FACTOR UINT64_C(0x9e3779b97f4a7c15)
 
+uint64_t slab_join_sums(uint64_t head_sum, uint64_t value_sum)
+{
+    uint64_t sum = (head_sum ^ value_sum) * ODD_FACTOR;
+
+    return sum ^ sum >> 32;
+}
+
 uint64_t slab_apart_sum(struct kv_bytes head, struct kv_bytes value)
 {
-    uint64_t sum = quick_checksum(head.data, head.size) ^ quick_checksum(value.data, value.size);
-
-    sum *= ODD_FACTOR;
-    return sum ^ sum >> 32;
+    return slab_join_sums(quick_checksum(head.data, head.size),
+                          quick_checksum(value.data, value.size));
 }
 
 uint64_t slab_record_sum(const uint8_t *bytes, size_t size, const struct record *record)

@@ -21,6 +21,9 @@
 uint64_t slab_apart_sum(struct kv_bytes head, struct kv_bytes value);
 uint64_t slab_record_sum(const uint8_t *bytes, size_t size, const struct record *record);
 
+/* Works like slab_apart_sum(), for a caller that has the quick checksums of both parts. */
+uint64_t slab_join_sums(uint64_t head_sum, uint64_t value_sum);
+
 /* These are for a slab in memory. slab_sum_record() adds the new record between `offset` and
  * slab->used to the slab's sum, and returns the record's sum. slab_sum_records() sums all records,
  * which must be complete. */

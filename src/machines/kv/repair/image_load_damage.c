@@ -6,6 +6,7 @@
 #include "image_load_inside.h"
 #include "kv_mend.h"
 #include "slab_sums.h"
+#include "spare_values.h"
 
 /* Moves *at past the entries of earlier revisions. Returns true if the next entry has this revision. */
 static bool find_sum(const struct byte_buffer *sums, size_t *at, struct revision revision,
@@ -27,24 +28,71 @@ static bool find_sum(const struct byte_buffer *sums, size_t *at, struct revision
     return false;
 }
 
-/* Copies an undamaged value from the current store, which may have the last good copy and is about
- * to be freed. That store need not be trusted, because the checksum decides. */
-static bool copy_value(const struct kv *present, const struct slab_item *wanted, uint8_t *ret_value)
+/* A search for an intact copy of a damaged value. */
+struct search {
+    const struct slab_item *wanted;
+    uint8_t *value; /* The copy is written here. */
+    bool is_found;
+};
+
+/* A candidate need not be trusted, because the checksum decides. */
+static void search_try(struct search *search, struct kv_bytes candidate)
 {
-    struct revision_range range = {wanted->record.revision, wanted->record.revision};
+    const struct slab_item *wanted = search->wanted;
+
+    if (candidate.size != wanted->record.value.size ||
+        slab_apart_sum(wanted->head, candidate) != wanted->sum)
+        return;
+    memcpy(search->value, candidate.data, candidate.size);
+    search->is_found = true;
+}
+
+static void search_same_record(struct search *search, const struct kv *present)
+{
+    struct revision_range range = {search->wanted->record.revision,
+                                   search->wanted->record.revision};
     struct byte_buffer given = {.data = NULL};
     struct record found;
-    bool is_found;
 
     (void)kv_mend_give(present, &range, 1, &given);
-    is_found = !given.failed && given.size > 0 &&
-               kv_record_check(given.data, given.data + given.size, &found) != NULL &&
-               found.value.size == wanted->record.value.size &&
-               slab_apart_sum(wanted->head, found.value) == wanted->sum;
-    if (is_found)
-        memcpy(ret_value, found.value.data, found.value.size);
+    if (!given.failed && given.size > 0 &&
+        kv_record_check(given.data, given.data + given.size, &found) != NULL)
+        search_try(search, found.value);
     byte_buffer_release(&given);
-    return is_found;
+}
+
+static void search_on_pair(void *context, const struct kv_pair *pair)
+{
+    search_try(context, pair->value);
+}
+
+/* A put with ignore_value repeats the value that its key had before. So the present store may have
+ * the value of a record that is newer than that store. */
+static void search_same_key(struct search *search, const struct kv *present)
+{
+    const struct record *record = &search->wanted->record;
+    struct kv_range_result ignored;
+
+    if (kv_is_complete(present) && record->revision.main > kv_revision(present))
+        (void)kv_range(present, &(struct kv_range_request){.key = record->key}, search_on_pair,
+                       search, &ignored);
+}
+
+/* Looks for the value in all that the new store will replace, because the last good copy may be
+ * there. Returns true if the value is repaired. */
+static bool search_all(struct search *search, const struct image_damage *damage)
+{
+    const uint8_t *spare = damage->spares == NULL
+                               ? NULL
+                               : spare_values_find(damage->spares, search->wanted);
+
+    if (spare != NULL)
+        search_try(search, (struct kv_bytes){spare, search->wanted->record.value.size});
+    if (!search->is_found && damage->present != NULL)
+        search_same_record(search, *damage->present);
+    if (!search->is_found && damage->present != NULL)
+        search_same_key(search, *damage->present);
+    return search->is_found;
 }
 
 bool image_damage_check(struct image_damage *damage, uint8_t *records, uint32_t size)
@@ -58,8 +106,7 @@ bool image_damage_check(struct image_damage *damage, uint8_t *records, uint32_t 
         item.head = (struct kv_bytes){records + at, item.size - item.record.value.size};
         if (!find_sum(&damage->sums, &next_sum, item.record.revision, &item.sum) ||
             slab_item_is_whole(&item) ||
-            (damage->present != NULL &&
-             copy_value(*damage->present, &item, records + at + item.head.size)))
+            search_all(&(struct search){&item, records + at + item.head.size, false}, damage))
             continue;
         if (!ARRAY_RESERVE(damage->lost, damage->lost_capacity, damage->lost_count + 1, 16))
             return false;
