@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* retention.c -- see retention.h. */
+/* retention.c -- decides which old files of a backup are deleted; see retention.h. */
 #include "retention.h"
 
 #include <decree/error.h>
@@ -81,6 +81,8 @@ static int retention_test(struct retention *retention, size_t index)
     return retention->port->restore(retention->context, &moment);
 }
 
+/* Returns the time until a snapshot is tested again, after a test with this result. A snapshot that
+ * has passed needs another test only if the files before it could not be deleted. */
 static int64_t retention_retry_ms(const struct retention *retention, int error)
 {
     if (error == DECREE_IO || error == DECREE_NOMEM)
@@ -89,7 +91,8 @@ static int64_t retention_retry_ms(const struct retention *retention, int error)
                                                                       : RETRY_MS;
 }
 
-/* The oldest files go first, so that the backup stays usable if the process is killed. */
+/* Deletes the files before first_kept. The oldest ones go first,
+ * so that the backup stays usable if the process is killed. */
 static void retention_delete(struct retention *retention, uint64_t oldest, uint64_t first_kept)
 {
     for (uint64_t file = oldest; file < first_kept; file++)
@@ -97,6 +100,8 @@ static void retention_delete(struct retention *retention, uint64_t oldest, uint6
             return;
 }
 
+/* The newest snapshot that is due is tested first, because it replaces the most files. If it fails,
+ * an older one may still replace some. */
 void retention_scan(struct retention *retention, const uint64_t *files, size_t file_count)
 {
     const struct retention_port *port = retention->port;

@@ -15,15 +15,18 @@
 
 #include "backup_moments.h"
 
-/* The owner's clock and folder. Errors are those of decree/error.h. */
+/* The retention reaches its owner's clock and folder through these functions. A number names both a
+ * file of changes and its snapshot. Errors are those of decree/error.h. */
 struct retention_port {
+    /* Returns the time of a monotonic clock. */
     int64_t (*steady_ms)(void *context);
-    /* Gives the size and the sum of a snapshot. Errors: NOT_FOUND, or IO if it cannot be read. */
+    /* Reads the size and the checksum of a snapshot. Returns NOT_FOUND if the file has no snapshot,
+     * and IO if the snapshot cannot be read. */
     int (*identify)(void *context, uint64_t file, struct backup_full *ret_full);
     /* Fills retention.moments from only the files `first` to `last`. Returns CORRUPT if one of them
      * is damaged or missing, or if the snapshot of the first is lost. */
     int (*read)(void *context, uint64_t first, uint64_t last);
-    /* Restores the moment as a test. */
+    /* Restores the store of this moment as a test, and discards it. */
     int (*restore)(void *context, const struct backup_moment *moment);
     /* Deletes a snapshot and then its changes, if they exist. Returns false if it cannot. */
     bool (*remove)(void *context, uint64_t file);
@@ -39,13 +42,14 @@ struct retention { /* The owner sets the first four fields, and zeroes the rest.
     const struct backup_moments *moments;
     int64_t keep_ms;
 
-    struct aged_snapshot *snapshots; /* sorted by file number */
+    struct aged_snapshot *snapshots; /* The known snapshots are sorted by their numbers. */
     size_t count;
 };
 
 /* Notes new snapshots, and deletes the files that are due. `files` has the numbers of the files of
  * changes, in ascending order. At the first scan, retention->moments should be filled from all
- * files. At later ones it must be empty. */
+ * files, because the ages of the snapshots come from it. At later scans it must be empty, so that a
+ * new snapshot starts with the age 0. */
 void retention_scan(struct retention *retention, const uint64_t *files, size_t file_count);
 void retention_release(struct retention *retention);
 

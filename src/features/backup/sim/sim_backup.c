@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_backup.c -- see sim_backup.h. */
+/* sim_backup.c -- simulates the folder of a backup, and checks its retention; see sim_backup.h. */
 #include "sim_backup.h"
 
 #include <inttypes.h>
@@ -21,11 +21,13 @@ struct sim_file {
     int64_t complete_revision;
     bool is_deleted;
     bool is_spoiled; /* The snapshot looks right, but cannot be loaded. */
-    /* The running retention has known the snapshot since this time. 0 means that it does not. */
+    /* The retention first read the snapshot at this time. It is 0 if the retention has not read it
+     * since its last start. */
     int64_t known_ms;
 };
 
-/* The backup could restore this revision, which was its newest one until this true time. */
+/* A promise names a revision that the backup was able to restore. That revision was the newest one
+ * until the simulator's time until_ms, so it must be kept for keep_ms after that time. */
 struct promise {
     int64_t revision, until_ms;
 };
@@ -38,8 +40,10 @@ struct sim_backup {
     uint64_t sum;              /* the checksum of the last header or frame */
     struct backup_place whole; /* the end of the newest file's last whole frame */
     int64_t date_ms;           /* The follower's wall clock is this far ahead. */
-    bool is_first, is_new_chain, is_full;
-    bool has_sound_snapshot; /* The newest chain has a snapshot that can be loaded. */
+    bool is_first;             /* The next message is the first one of its stream. */
+    bool is_new_chain;         /* The present stream does not continue the earlier files. */
+    bool is_full;              /* The run has needed more than FILES_MAX files. */
+    bool has_sound_snapshot;   /* The newest chain has a snapshot that can be loaded. */
 
     struct retention retention;
     struct backup_moments moments;
@@ -60,6 +64,7 @@ static uint64_t folder_now_ns(const struct sim_backup *backup)
     return backup->owner.cluster->world->now_ns;
 }
 
+/* The time begins at 1, because a known_ms of 0 has a meaning of its own. */
 static int64_t folder_now_ms(void *context)
 {
     return 1 + (int64_t)(folder_now_ns(context) / SIM_MILLISECOND);
@@ -74,6 +79,8 @@ static struct backup_full file_full(const struct sim_file *file)
 
 /* ---- writing ---- */
 
+/* The last stream may have ended in the midst of a revision, so the frames after the last whole one
+ * are dropped. */
 void sim_backup_begin_stream(struct sim_backup *backup, bool is_new_chain)
 {
     backup->files[backup->newest].changes.size = (size_t)backup->whole.end;
@@ -106,7 +113,8 @@ static void folder_append(struct sim_backup *backup, const struct backup_frame *
         backup->whole = (struct backup_place){.end = changes->size, .sum = backup->sum};
 }
 
-/* `frame` is the last one of the file. It is whole, and not late. */
+/* Gives the snapshot to the newest file, if that has none and covers the snapshot's revision.
+ * `frame` is the file's last frame. It must have BACKUP_WHOLE, and must not have BACKUP_LATE. */
 static void folder_offer_snapshot(struct sim_backup *backup, struct backup_frame frame,
                                   struct saved_snapshot snapshot)
 {
@@ -129,6 +137,7 @@ static void folder_offer_snapshot(struct sim_backup *backup, struct backup_frame
     folder_append(backup, &frame);
 }
 
+/* Notes that the backup can restore this revision now. */
 static void folder_promise(struct sim_backup *backup, int64_t revision)
 {
     size_t count = backup->promise_count;
@@ -237,7 +246,8 @@ static bool folder_has_snapshot(void *context, uint64_t file, const struct backu
 
 /* ---- the checker ---- */
 
-/* The operator moves a spoiled snapshot away, as the error of a restore advises. */
+/* The checker treats a spoiled snapshot as missing. A real operator would move it away, because the
+ * error of a restore advises that. */
 static bool folder_has_sound_snapshot(void *context, uint64_t file, const struct backup_full *full)
 {
     return folder_has_snapshot(context, file, full) &&
@@ -266,6 +276,7 @@ static void folder_check_revision(struct sim_backup *backup, int64_t revision)
             revision, fault, backup->retention.keep_ms);
 }
 
+/* Checks that the retention has not deleted too much (rule 1 in sim_backup.h). */
 static void folder_check_promises(struct sim_backup *backup)
 {
     for (size_t i = 0; i < backup->promise_count; i++)
@@ -273,6 +284,7 @@ static void folder_check_promises(struct sim_backup *backup)
             folder_check_revision(backup, backup->promises[i].revision);
 }
 
+/* Checks that the retention has not deleted too little (rule 2 in sim_backup.h). */
 static void folder_check_leftovers(struct sim_backup *backup)
 {
     for (uint64_t number = 2; number <= backup->newest; number++) {
@@ -348,6 +360,7 @@ static const struct retention_port port = {.steady_ms = folder_now_ms,
                                            .remove = port_remove,
                                            .on_failed_test = port_on_failed_test};
 
+/* Starts the retention as a new process would, which knows only what the files say. */
 static void folder_start_retention(struct sim_backup *backup)
 {
     retention_release(&backup->retention);

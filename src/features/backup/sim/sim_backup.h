@@ -1,15 +1,20 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_backup.h -- the folder of the simulated follower, with the shipped retention and its checker.
+/* sim_backup.h -- keeps the files of the simulated follower, lets the shipped retention delete the
+ * old ones, and checks what is left.
  *
  * The files have the shipped format, and stay in memory. As in `decree backup`, a new stream begins
  * a new file if the present one has its snapshot. Some snapshots cannot be loaded, and some reads
- * fail. The retention is restarted, also in the midst of a deletion or with a date years ahead.
+ * fail. The retention is restarted at random, sometimes in the midst of a deletion. The follower's
+ * wall clock may jump ahead by a year between two streams.
  *
- * The checker "retention" judges by the true time. After each deletion, the moments of the last
- * keep_ms must still be restored. After each scan, no file may be left before a sound snapshot that
- * the retention has known for keep_ms.
+ * The checker "retention" uses the simulator's time, and not that wall clock. It has two rules:
  *
- * The folder only listens to the follower and has its own random numbers, so it changes no run.
+ *  1. After a deletion, it must still be possible to restore each moment of the last keep_ms.
+ *  2. If the retention has known a snapshot for keep_ms, and that snapshot can be loaded, a scan must
+ *     delete the files before it.
+ *
+ * The folder only listens to the follower and has its own random numbers, so the rest of a run is the
+ * same with it as without it.
  */
 #ifndef DECREE_BACKUP_SIM_BACKUP_H
 #define DECREE_BACKUP_SIM_BACKUP_H
@@ -21,7 +26,7 @@
 struct saved_snapshot {
     struct kv_bytes bytes;
     bool is_native;
-    int64_t revision; /* 0 if there is no snapshot */
+    int64_t revision; /* This is 0 if there is no snapshot. */
 };
 
 struct sim_backup_owner {
@@ -41,8 +46,9 @@ void sim_backup_free(struct sim_backup *backup); /* NULL is fine */
 /* Call this before each stream. is_new_chain says that the stream does not continue the backup. */
 void sim_backup_begin_stream(struct sim_backup *backup, bool is_new_chain);
 
-/* Appends a message of the stream. The snapshot becomes that of the newest file if it fits there.
- * Its bytes must last as long as the folder. */
+/* Appends a message of the stream to the newest file. If that file has no snapshot yet, and covers
+ * the revision of `snapshot`, it gets this one. The snapshot's bytes are borrowed until
+ * sim_backup_free(). */
 void sim_backup_add(struct sim_backup *backup, const Decree__V1__BackupChanges *changes,
                     struct saved_snapshot snapshot);
 
