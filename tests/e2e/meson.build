@@ -34,7 +34,7 @@ e2e_thorough = ['admin_tools', 'auto_join', 'backup_doubts', 'backup_faults',
 e2e_thorough += ['relay_restarts', 'restored_slabs']
 e2e_thorough += ['changing_limit']
 e2e_thorough += ['damaged_states', 'lone_damage', 'small_disks']
-e2e_thorough += ['freeing_room']
+e2e_thorough += ['freeing_room', 'unread_lists']
 
 # These need ports and mounts of their own.
 e2e_sandboxed = ['as_etcd', 'cert', 'demo', 'files', 'finding_servers', 'folders', 'full_disk', 'machines', 'partition', 'readme',
@@ -46,7 +46,8 @@ e2e_first = ['backup', 'backup_faults', 'etcdctl_habits', 'kill', 'lease', 'lock
 
 foreach name : e2e_usual + e2e_thorough
   test('e2e-' + name, e2e_python, suite: ['e2e', 'processes'] + (name in e2e_thorough ? ['thorough'] : []),
-    timeout: name in ['backup_doubts', 'backup_faults', 'memory', 'small_disks'] ? 900 : 180, priority: name in e2e_first ? 1 : 0,
+    timeout: name in ['backup_doubts', 'backup_faults', 'memory', 'small_disks', 'unread_lists'] ? 900 : 180,
+    priority: name in e2e_first ? 1 : 0,
     depends: [decree_exe, decree_archive, decree_shared, failing_disk, silent_resolver, wrong_clock],
     env: e2e_environment + {'FAILING_DISK': failing_disk.full_path(), 'SILENT_RESOLVER': silent_resolver.full_path(),
       'WRONG_CLOCK': wrong_clock.full_path()},
