@@ -414,6 +414,17 @@ static void choose_store(struct sim_options *options)
         options->slab_rot = random_between(&prng, 200000, 900000);
 }
 
+/* Draws the rules by which a server saves work. Simulated clients write far less than real ones, so
+ * a small burst must count as a high rate. */
+static void choose_pace(struct sim_options *options)
+{
+    struct prng prng;
+
+    prng_init(&prng, checksum("pace", 4, options->seed));
+    options->hasty_records = random_magnitude(&prng, 4, 4096);
+    options->timer_slack = 1;
+}
+
 static void choose_operator(struct sim_options *options)
 {
     struct prng prng;
@@ -474,6 +485,7 @@ void sim_options_draw_etcd(struct sim_options *options, uint64_t seed)
         spare_cluster(options);
     options->reload = options->watchers > 0 ? choose_fault(&prng, 200 * MS, 2000 * MS) : 0;
     choose_store(options);
+    choose_pace(options);
     choose_operator(options);
 }
 
@@ -508,6 +520,10 @@ static const char *check_store_and_operator(const struct sim_options *options)
         return "backup, outage, auto-join and recover must be 0 or 1";
     if (options->backup != 0 && options->snapshot == 0)
         return "backup needs snapshot";
+    if (options->timer_slack > (options->etcd ? 1 : 0))
+        return "timer-slack needs --etcd, and must be 0 or 1";
+    if (options->hasty_records > RANDOM_MILLION)
+        return "hasty-records must be at most 1000000";
     if (options->drill > (options->etcd ? SIM_DRILLS : 0))
         return "drill needs --etcd, and must be at most 10";
     return NULL;

@@ -102,6 +102,7 @@
     X(checkpoint_bytes, BYTES, "size of a journal that is replaced by a checkpoint; 0: never")    \
     X(tail_bytes, BYTES, "size of the replaced part of the journal that is kept for peers")       \
     X(spare_bytes, BYTES, "size of further segments that are kept for reuse; 0: none is reused")  \
+    X(hasty_records, COUNT, "records per idle-time from which segments get no zeros; 0: never")   \
     X(exchange, CHANCE, "share of starts with local checkpoints and streams; with a roster")      \
     X(slab_bytes, BYTES, "memory of slabs beyond which they move to files; with --etcd")          \
     X(slab_rot, CHANCE, "share of starts that find flipped bits in a slab file")                  \
@@ -114,6 +115,7 @@
     X(depose, DURATION, "mean time until a leader is cut off and replaced at once; with --etcd")  \
     X(reload, DURATION, "mean time until a member loads its own store anew; with --etcd")         \
     X(stop, DURATION, "mean time between orderly stops of a member; with --etcd")                 \
+    X(timer_slack, COUNT, "1: timed tasks run as late as a server lets them; with --etcd")        \
     X(leaf_keys, COUNT, "keys at which a leaf of the index splits; 0: 64; with --etcd")           \
     X(key_bytes, BYTES, "padding of each key; with --etcd")                                       \
     X(odd_values, CHANCE, "share of puts with an empty or a very large value; with --etcd")       \

@@ -95,7 +95,8 @@ test('sim-migration-seeds-1..320', simulate, args: ['--migration', '--seeds', '1
 test('sim-migration', import('python').find_installation(), suite: further_seeds, timeout: 180, args: [files('test_migration.py'), simulate])
 
 # Single runs that once failed. These options take away what their seeds have come to draw since.
-etcd_alone = ['--etcd', '--leaf-keys', '0', '--key-bytes', '0', '--odd-values', '0', '--dead-link', '0', '--snapshot', '0', '--inspect', '0',
+even_pace = ['--timer-slack', '0', '--hasty-records', '0']
+etcd_alone = even_pace + ['--etcd', '--leaf-keys', '0', '--key-bytes', '0', '--odd-values', '0', '--dead-link', '0', '--snapshot', '0', '--inspect', '0',
   '--outage', '0', '--auto-join', '0', '--recover', '0', '--drill', '0']
 without_files = etcd_alone + ['--exchange', '0', '--slab-bytes', '0', '--spare-bytes', '0', '--value-bytes', '2k']
 other_faults_off = ['--change', '0', '--wipe', '0', '--damage', '0', '--old-copy', '0', '--diverge', '0', '--founders', '0',
@@ -122,17 +123,18 @@ foreach seed : ['3', '181', '21']
 endforeach
 # In this run, only a damaged member knows the first decisions, and its journal no longer has them.
 test('sim-etcd-slab-rot-seed-23', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '23', '--nodes', '3', '--slab-rot', '90%',
-  '--slab-bytes', '40k', '--checkpoint-bytes', '1k', '--power', '150ms', '--partition', '200ms', '--value-bytes', '4k', other_faults_off])
+  '--slab-bytes', '40k', '--checkpoint-bytes', '1k', '--power', '150ms', '--partition', '200ms', '--value-bytes', '4k', other_faults_off,
+  even_pace])
 # In this run, two members are damaged beyond mending, and each first asks the other for its state.
 test('sim-etcd-seed-290004280', simulate, suite: 'sim', timeout: 180, args: [rot_alone, '--seed', '290003908', '--keys', '6',
   '--slab-rot', '80%', '--checkpoint-bytes', '4k', '--checkpoint-crash', '20%', '--crash', '300ms', '--partition', '700ms',
   '--compact', '150ms', '--spare-bytes', '64k'])
 # In this run, a start finds damage in its journal while commands wait for a damaged slab file.
-test('sim-etcd-seed-429', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '429'])
+test('sim-etcd-seed-429', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '429', even_pace])
 # In this run, a leader that needs no other vote is cut off, and only its own diagnosis still names it.
-test('sim-etcd-seed-1544', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '1544'])
+test('sim-etcd-seed-1544', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '1544', even_pace])
 # In this run, accepted damage brings back a lease, and the journal has a put that had failed for lack of it.
-test('sim-etcd-seed-40033', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '40033', '--drill', '8'])
+test('sim-etcd-seed-40033', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '40033', '--drill', '8', even_pace])
 
 test('register-seeds-1..170', simulate, args: ['--registers', '--seeds', '1..170'], suite: 'sim', timeout: 180, priority: 1)
 foreach range : ['171..340', '341..500']

@@ -284,6 +284,8 @@ static struct schedule_limits draw_limits(struct sim_journal *journal)
         .tail_bytes = journal->tail_bytes,
         .spare_bytes = journal->options->spare_bytes,
         .fill_bytes = journal->options->segment_bytes / 4 / FS_BLOCK_BYTES * FS_BLOCK_BYTES,
+        .hasty_records = (uint32_t)journal->options->hasty_records,
+        .record_bytes = 256,
         .fetch_slots = 64,
         .may_go_back = journal->options->exchange != 0};
 }

@@ -684,6 +684,8 @@ static uint64_t guest_turn(void *context, struct sim_node *node)
     member->is_busy = next_ms <= now_ms;
     if (!member->is_busy)
         members->on_rest(members->context, node->id, kv_revision(member->backend.stores.kv));
+    if (members->options->timer_slack != 0)
+        next_ms = tasks_latest_ms(etcd_tasks(member->etcd));
     if (!list_alone(&member->jobs) && member->job_ms < next_ms)
         next_ms = member->job_ms;
     next_ms = job_ms < next_ms ? job_ms : next_ms;
