@@ -3,8 +3,8 @@
 #include "tasks.h"
 
 #include "arithmetic.h"
+#include "time_units.h"
 
-#define MS_NS UINT64_C(1000000)
 /* A turn ends after this time or this many steps, so that the loop soon reads its sockets again. */
 #define TURN_NS UINT64_C(1000000)
 #define TURN_STEPS 4096u

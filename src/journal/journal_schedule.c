@@ -9,6 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "array.h"
+
 /* A failed write is retried after this time. The pause then doubles, up to a second. */
 #define RETRY_FIRST_NS (10 * MS_NS)
 /* The file "members" is tried again at most this often in a second. */
@@ -151,15 +153,8 @@ static bool record_list_add(struct record_list *list, const struct decree_record
     uint32_t needed = list->count + count;
 
     assert(needed >= count);
-    if (needed > list->capacity) {
-        uint32_t capacity = needed > 2 * list->capacity ? needed : 2 * list->capacity;
-        struct decree_record *larger = realloc(list->records, capacity * sizeof(*larger));
-
-        if (larger == NULL)
-            return false;
-        list->records = larger;
-        list->capacity = capacity;
-    }
+    if (!ARRAY_RESERVE(list->records, list->capacity, needed, 1))
+        return false;
     for (uint32_t i = 0; i < count; i++) {
         list->records[list->count] = records[i];
         list->records[list->count++].lsn = first_lsn + i;

@@ -5,8 +5,7 @@
 
 #include "arithmetic.h"
 #include "core.h"
-
-#define SECOND_NS UINT64_C(1000000000)
+#include "time_units.h"
 
 /* A leader that gets nothing decided resigns after PATIENCE_NS or after PATIENCE_ELECTIONS
  * election timeouts, whichever is longer. It waits so long because the cause may be a dead

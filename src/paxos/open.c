@@ -8,8 +8,8 @@
 
 #include "core.h"
 #include "rest.h"
+#include "time_units.h"
 
-#define MS_NS UINT64_C(1000000)
 #define MIB (1024u * 1024u)
 #define TABLES 12u
 #define TABLE_ALIGNMENT 64u

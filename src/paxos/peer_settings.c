@@ -4,7 +4,8 @@
 
 #include <assert.h>
 
-#define MS_NS UINT64_C(1000000)
+#include "time_units.h"
+
 #define LOGARITHM_BITS 5u
 #define HEARTBEAT_SHIFT (2 * LOGARITHM_BITS)
 

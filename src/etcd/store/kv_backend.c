@@ -22,12 +22,12 @@
 #include "memory_budget.h"
 #include "slab_folder.h"
 #include "snapshot.h"
+#include "time_units.h"
 
 /* While jobs work on the slab files, they are polled at this interval. */
 #define JOBS_CHECK_MS 2u
 /* Slab files that could not be written or read are tried again at this interval. */
 #define RETRY_FILES_MS 2000u
-#define MS_NS UINT64_C(1000000)
 
 static struct kv_backend *kv_backend_of(struct backend *backend)
 {

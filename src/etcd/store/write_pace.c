@@ -3,8 +3,8 @@
 #include "write_pace.h"
 
 #include "arithmetic.h"
+#include "time_units.h"
 
-#define SECOND_NS UINT64_C(1000000000)
 /* If a write comes later than the rate allows, up to this much of the unused time is credited to
  * the following writes. */
 #define LATE_NS (SECOND_NS / 50)

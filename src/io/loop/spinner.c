@@ -5,7 +5,7 @@
 #include <poll.h>
 #include <sched.h>
 
-#define MS_NS UINT64_C(1000000)
+#include "time_units.h"
 
 static uint64_t spinner_limit_ns(const struct spinner *spinner)
 {
