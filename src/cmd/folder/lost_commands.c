@@ -86,9 +86,7 @@ static size_t log_writes(const struct place *place, const char *name, const stru
                     field_of("range_end", op->u.delete_range.range_end).text);
     if (op->op != COMMAND_TXN)
         return op->op == COMMAND_PUT || op->op == COMMAND_DELETE_RANGE;
-    reader_init(&reader, body->items.data, body->items.size);
-    for (size_t i = 0; i < body->compare_count; i++)
-        (void)command_read_compare(&reader);
+    command_seek_ops(&reader, body);
     for (size_t i = 0; i < body->success_count + body->failure_count; i++) {
         struct command inner = command_read_op(&reader);
 

@@ -301,4 +301,7 @@ struct command_lease_grant command_read_lease(struct reader *reader);
 struct kv_bytes command_read_url(struct reader *reader);
 int64_t command_read_id(struct reader *reader);
 
+/* Sets the reader to the first op of a decoded txn, behind its compares. */
+void command_seek_ops(struct reader *reader, const struct command_txn_body *body);
+
 #endif

@@ -292,6 +292,13 @@ struct command command_read_op(struct reader *reader)
     return read_op(reader, 1);
 }
 
+void command_seek_ops(struct reader *reader, const struct command_txn_body *body)
+{
+    reader_init(reader, body->items.data, body->items.size);
+    for (size_t i = 0; i < body->compare_count; i++)
+        (void)command_read_compare(reader);
+}
+
 bool command_decode(const uint8_t *data, size_t size, struct command *ret_command)
 {
     struct command command;

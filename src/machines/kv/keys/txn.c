@@ -301,9 +301,7 @@ static size_t perform_txn(struct kv *kv, const struct command_txn_body *body, si
 
     assert(*path_at < kv->path_count);
     *ret_succeeded = kv->path[(*path_at)++] != 0;
-    reader_init(&reader, body->items.data, body->items.size);
-    for (size_t i = 0; i < body->compare_count; i++)
-        (void)command_read_compare(&reader);
+    command_seek_ops(&reader, body);
     if (!*ret_succeeded)
         skip_ops(&reader, body->success_count);
     count = *ret_succeeded ? body->success_count : body->failure_count;
@@ -338,9 +336,7 @@ static bool any_op(const struct command_txn_body *body, bool (*is)(const struct 
 {
     struct reader reader;
 
-    reader_init(&reader, body->items.data, body->items.size);
-    for (size_t i = 0; i < body->compare_count; i++)
-        (void)command_read_compare(&reader);
+    command_seek_ops(&reader, body);
     for (size_t i = 0; i < body->success_count + body->failure_count; i++) {
         struct command op = command_read_op(&reader);
 

@@ -105,9 +105,7 @@ static bool doubts_add_writes(struct kv_doubts *doubts, const struct command *op
         doubts_add_key(doubts, op->u.delete_range.key, op->u.delete_range.range_end);
     if (op->op != COMMAND_TXN)
         return op->op != COMMAND_RANGE;
-    reader_init(&reader, body->items.data, body->items.size);
-    for (size_t i = 0; i < body->compare_count; i++)
-        (void)command_read_compare(&reader);
+    command_seek_ops(&reader, body);
     for (size_t i = 0; i < body->success_count + body->failure_count; i++) {
         struct command inner = command_read_op(&reader);
 

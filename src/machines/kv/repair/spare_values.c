@@ -20,9 +20,7 @@ static bool add_txn(struct spare_values *spares, const struct command_txn_body *
 {
     struct reader reader;
 
-    reader_init(&reader, txn->items.data, txn->items.size);
-    for (size_t i = 0; i < txn->compare_count; i++)
-        (void)command_read_compare(&reader);
+    command_seek_ops(&reader, txn);
     for (size_t i = 0; i < txn->success_count + txn->failure_count; i++) {
         struct command op = command_read_op(&reader);
 
