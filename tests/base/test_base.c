@@ -93,6 +93,28 @@ static void test_checksums_of_all_sizes_are_xxh3_whole_and_in_parts(void **state
     assert_true(sum == UINT64_C(0x2ea3040567b64810));
 }
 
+/* Short pieces take the plain loop, and long ones that of checksum_avx2.h if the processor has it. */
+static void test_checksums_do_not_depend_on_the_sizes_of_pieces(void **state)
+{
+    static uint8_t data[70000];
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(data); i++)
+        data[i] = (uint8_t)(i * i % 251);
+    for (size_t seed = 0; seed < 64; seed++) {
+        const size_t pieces[] = {100 + seed, 1 + 131 * seed};
+        struct checksum_stream stream;
+        size_t at = seed;
+
+        checksum_begin(&stream, seed);
+        for (size_t i = 0; at + pieces[i] <= sizeof(data); i = 1 - i) {
+            checksum_add(&stream, data + at, pieces[i]);
+            at += pieces[i];
+        }
+        assert_true(checksum_end(&stream) == checksum(data + seed, at - seed, seed));
+    }
+}
+
 static void test_every_error_has_a_name_and_a_sentence(void **state)
 {
     (void)state;
@@ -187,6 +209,7 @@ int main(void)
         cmocka_unit_test(test_checksum_sees_each_bit_and_the_seed),
         cmocka_unit_test(test_checksum_is_xxh3),
         cmocka_unit_test(test_checksums_of_all_sizes_are_xxh3_whole_and_in_parts),
+        cmocka_unit_test(test_checksums_do_not_depend_on_the_sizes_of_pieces),
         cmocka_unit_test(test_every_error_has_a_name_and_a_sentence),
         cmocka_unit_test(test_error_texts_are_formatted_and_cut),
         cmocka_unit_test(test_a_logger_writes_from_its_level_up_and_cuts_details),

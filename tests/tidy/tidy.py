@@ -99,6 +99,7 @@ PURE_SYMBOLS = re.compile(
     r"^(mem(cpy|move|set|cmp|chr)|str(len|nlen|cmp|ncmp|chr|rchr|str|toul|toull)|(m|c|re)alloc|free|abort|qsort|bsearch"
     r"|str(n?casecmp|c?spn|sep|toll)|explicit_bzero|qsort_r|__isoc23_strto(ul|ull|ll)|__ctype_b_loc|protobuf_c_\w+"
     r"|v?snprintf|XXH\w+|decree_\w+|__assert_fail|__stack_chk_fail|__\w+_chk|_GLOBAL_OFFSET_TABLE_"
+    r"|__cpu_model"  # The compiler notes the processor's features there. They change the speed of a checksum, never its result.
     r"|__(popcount|clz|ctz|mul|div|udiv|mod|umod)[dt]i[234]|__(a|ub|t)san_\w+|__asan\w*|__sanitizer_\w+|__tsan_\w+|__ubsan\w*)$")
 
 # The sources of libdecree, but for src/os/. They use what ISO C and POSIX have on Linux, macOS and FreeBSD alike.
