@@ -16,8 +16,8 @@ struct burst {
     bool goes_on;
 };
 
-/* Returns true during a burst. Its beginning is noticed at once, and its end BURST_CHECK_NS
- * later. */
+/* Returns true during a burst. `bytes` is the total count so far. The beginning of a burst is
+ * noticed at once, and its end BURST_CHECK_NS later. */
 static inline bool burst_goes_on(struct burst *burst, uint64_t bytes, uint64_t now_ns)
 {
     bool is_fast = bytes >= burst->checked_bytes + BURST_BYTES_PER_CHECK_MIN;

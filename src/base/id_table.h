@@ -12,12 +12,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct id_link {          /* a field of the owner's struct */
+struct id_link {          /* Each struct that is stored in the table embeds one of these links. */
     struct id_link *next; /* in the same bucket */
     int64_t id;
 };
 
-struct id_table {  /* empty if all but the seed is zero */
+struct id_table {  /* A table is empty if all its fields but `seed` are zero. */
     uint64_t seed; /* the seed of the hash (random_seed.h); set it before the first entry */
     struct id_link **buckets;
     size_t bucket_count, count; /* bucket_count is a power of two, or 0 */

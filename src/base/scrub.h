@@ -6,7 +6,8 @@
 
 #include <stdint.h>
 
-/* Work is measured in bytes. Each record counts as its size plus this amount. */
+/* The work of a scrub is measured in bytes. Checking a record counts as its size plus this
+ * amount. */
 #define SCRUB_RECORD_WORK 512u
 
 struct scrub_slice {

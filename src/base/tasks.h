@@ -34,8 +34,9 @@
 /* One clock that never goes back, read in two ways. Its start is arbitrary, but not 0. */
 struct task_clock {
     void *context;
-    uint64_t (*now_ms)(void *context); /* This is cheap, and may not advance during a turn. */
-    uint64_t (*now_ns)(void *context); /* This is exact. */
+    /* Reads the clock cheaply. The result may stay the same during a turn. */
+    uint64_t (*now_ms)(void *context);
+    uint64_t (*now_ns)(void *context); /* Reads the exact time. */
     /* The queue calls this outside of turns, when the next turn may have become earlier. It may
      * be NULL if the owner calls tasks_next_ms() after everything that it does. */
     void (*wake)(void *context);
@@ -67,8 +68,8 @@ struct tasks {
     uint64_t bulk_ended_ns; /* when the last turn with bulk work ended */
     /* Bulk work that is not urgent rests until this time; see tasks_rest_ms(). */
     uint64_t rested_ns;
-    /* The last `writes` that tasks_note_writes() got, and the time until which clients count as
-     * writing. */
+    /* `writes` is the counter that tasks_note_writes() was last given. Clients count as writing
+     * until writes_end_ms. */
     uint64_t writes, writes_end_ms;
     bool is_turning, is_stopped, has_bulk;
     /* The tasks in `retries` have used up the last turn, so the other tasks come first in the

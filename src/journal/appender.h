@@ -10,7 +10,7 @@ struct appender_device {
     /* Opens the file so that each write is durable when it ends. Sets the appender's `file`, `unit`
      * and `filled_end`. */
     int (*open)(struct fs_appender *appender, const char *path);
-    /* Begins to write this many bytes of the buffer, from `skipped` on. */
+    /* Begins to write `bytes` bytes of the buffer, starting at the offset appender->skipped. */
     int (*submit)(struct fs_appender *appender, size_t bytes, int event);
     /* Returns the number of bytes that the submitted write has written, an error, or
      * -EINPROGRESS. */
@@ -27,7 +27,8 @@ struct fs_appender {
     size_t buffer_bytes;    /* whole blocks, and at least FS_AHEAD_BYTES */
     uint64_t buffer_offset; /* the file offset of the buffer's first byte */
     size_t unit;            /* the smallest unit that the device can write, in bytes */
-    /* The last write has left out this many bytes at the start of the buffer. */
+    /* The last write began at this offset in the buffer. The bytes before it were on the disk
+     * already. */
     size_t skipped;
     uint64_t end; /* no write passes this offset */
     /* From this offset on, the file's space is allocated, but was never written. */

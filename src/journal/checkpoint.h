@@ -103,12 +103,12 @@ enum checkpoint_stage {
     CHECKPOINT_NONE = 0,
     /* Contents can be added in this stage. The next step writes the header, and syncs. */
     CHECKPOINT_COMPLETE,
-    CHECKPOINT_CHECK, /* reads a part back */
+    CHECKPOINT_CHECK, /* The next step reads a part of the file back, to verify it. */
     CHECKPOINT_NAME,
     /* The file has its final name, so a start would load it. The next step deletes the names of
      * older checkpoints. */
     CHECKPOINT_REMOVE,
-    CHECKPOINT_FREE /* frees a part of the space of the previous checkpoint */
+    CHECKPOINT_FREE /* The next step frees a part of the previous checkpoint's disk space. */
 };
 
 /* A writer of a checkpoint file. It is all zero while nothing is being written. */

@@ -47,12 +47,15 @@ struct checkpoint_policy {
     /* If not 0, a checkpoint is due when the journal has grown by this much. With 0, the
      * threshold depends on the size of the last checkpoint. */
     uint64_t chosen_bytes;
-    uint64_t weight; /* Each byte counts this many times. It is more than 1 in a simulation. */
+    /* Each byte counts this many times towards the next checkpoint. A simulation sets more than 1,
+     * because it writes little. */
+    uint64_t weight;
     struct journal_state state; /* the state as last reported to the journal's owner */
     uint64_t checkpoint_bytes;  /* the size of the last checkpoint */
     uint64_t rewritten_bytes;   /* the size of the records appended again for that checkpoint */
     uint64_t state_bytes;       /* the size of a checkpoint that began now; 0 if unknown */
-    /* After a failure, the next checkpoint waits until a restart would read more than this. */
+    /* After a checkpoint has failed, the next one waits until a restart would read more than this
+     * many bytes of the journal. */
     uint64_t after_bytes;
     uint64_t after_ns; /* After a failure, an urgent checkpoint waits at most until this time. */
     struct burst burst;

@@ -221,7 +221,8 @@ void disk_journal_keep_spares(struct disk_journal *journal, uint64_t bytes);
 bool disk_journal_has_checkpoint(const struct disk_journal *journal);
 /* Returns the size of the loaded checkpoint. */
 uint64_t disk_journal_checkpoint_bytes(const struct disk_journal *journal);
-/* Returns the first lsn that no checkpoint replaces, which is 1 before any cut. */
+/* Returns the lsn of the first record that no checkpoint replaces. It is 1 until a checkpoint has
+ * replaced any. */
 decree_lsn disk_journal_needed_lsn(const struct disk_journal *journal);
 
 /* Reports that about this many bytes of old records were appended again. Such records are not

@@ -44,16 +44,18 @@ struct disk_journal {
     struct store_error death; /* the error of that sync */
     uint64_t dropped_bytes;   /* the size of the torn tail that recovery has dropped */
 
-    int file;              /* the segment that is written to */
-    uint64_t segment;      /* the number of that segment */
-    uint64_t segment_size; /* its length, without the table at the end of a reused file */
-    uint64_t offset;       /* where its next frame begins */
+    int file;         /* the segment that is written to */
+    uint64_t segment; /* the number of that segment */
+    /* The length of that segment, without the table that ends a reused file (format.h). */
+    uint64_t segment_size;
+    uint64_t offset; /* where its next frame begins */
     /* After a failed write, the bytes from `offset` up to here may not be zero. Otherwise this is
      * 0. */
     uint64_t dirty_end;
     uint64_t chain;  /* the checksum that ends the last frame */
     uint64_t synced; /* the position up to which the journal is durable */
-    uint64_t sealed; /* the value of `synced` that the seal (format.h) on disk has */
+    /* The value of `synced` that was last recorded on disk, in the seal (format.h). */
+    uint64_t sealed;
     decree_lsn written_lsn, synced_lsn;
     uint64_t segment_last;         /* highest number of a segment that is made */
     struct segment_table segments; /* all segments up to the one that is written to */

@@ -34,7 +34,9 @@ struct end_mark_file {
     struct fs *fs;
     int file;
     uint64_t incarnation;
-    uint64_t durable_segment; /* the segment of the last mark that was written to both copies */
+    /* The file has two copies of the mark. This is the segment that the journal had reached when
+     * both were last written. */
+    uint64_t durable_segment;
 };
 
 /* Reads the file's two marks, and returns the later intact one, or zeros. Errors: IO, NOMEM. */

@@ -37,7 +37,9 @@ struct journal_driver {
     struct journal_ops ops; /* the executor adds close() */
     struct journal_executor executor;
     struct journal_jobs jobs;
-    atomic_bool has_news; /* This flag lets a poll without news skip the lock. */
+    /* The workers may have results for the owner. While this is false, driver_poll() need not take
+     * the lock. */
+    atomic_bool has_news;
 
     /* The lock protects these fields. */
     struct journal_schedule schedule;
@@ -71,7 +73,8 @@ bool driver_poll(struct journal_driver *driver);
 /* The owner calls this to delete the segments that stay only for peers or for reuse. */
 void driver_trim(struct journal_driver *driver);
 
-/* The owner calls this to wait for its own write, and to make the workers end. */
+/* Waits for a direct write that the owner's thread has begun, and tells the workers to end. Call it
+ * on the owner's thread. */
 void driver_stop(struct journal_driver *driver);
 
 /* Drops all references. Call it when no worker runs. The disk then belongs to the caller again. */

@@ -49,8 +49,9 @@
 
 /* The limits of the schedule. A simulation is short and small, so it uses smaller ones. */
 struct schedule_limits {
-    uint64_t idle_ns;   /* records that nobody waits for are written after this time */
-    uint64_t second_ns; /* the unit of the pauses after failures */
+    uint64_t idle_ns; /* records that nobody waits for are written after this time */
+    /* The length of one second. The pauses before retries are multiples or fractions of it. */
+    uint64_t second_ns;
     /* A checkpoint that is being sent stays open until the peer has been silent for this long. */
     uint64_t hold_ns;
     /* If not 0, a checkpoint is due when the journal has grown by this much. With 0, the
@@ -60,8 +61,8 @@ struct schedule_limits {
     uint64_t weight;
     /* This many bytes of replaced segments are kept for members that are a little behind. */
     uint64_t tail_bytes;
-    /* This many more bytes of replaced segments are kept until they are reused. With 0, no segment
-     * is reused. */
+    /* In addition to tail_bytes, this many bytes of replaced segments are kept, so that their files
+     * can be reused. With 0, no file is reused. */
     uint64_t spare_bytes;
     uint64_t fill_bytes; /* One step of preparing a new segment writes this many zeros. */
     /* If this many records arrive within idle_ns, new segments are only allocated, and not filled
@@ -143,16 +144,19 @@ struct job_outcome {
      * or the checkpoint. */
     uint64_t bytes;
     bool is_direct, wants_segment; /* the state of the journal after a write */
-    bool lacks_segment;            /* the frame needs the segment that is being made */
+    /* The write must wait for the next segment, which is still being prepared. */
+    bool lacks_segment;
     /* The segment or the checkpoint is complete, or JOB_ORDER_SEGMENT has ordered a segment. */
     bool is_complete;
-    bool is_named;    /* The checkpoint has its final name, so a start would load it. */
-    bool has_flushed; /* the step has kept the disk busy */
-    bool is_damaged;  /* The checkpoint that is being sent is damaged. */
+    bool is_named; /* The checkpoint has its final name, so a start would load it. */
+    /* After this step, no written bytes of the checkpoint are only in the page cache. The worker
+     * may then pause, to leave the disk to the journal. */
+    bool has_flushed;
+    bool is_damaged; /* The checkpoint that is being sent is damaged. */
     /* The number and the digest of the checkpoint that is being sent. They are 0 if none is
      * open. */
     uint64_t number, digest;
-    struct journal_sizes sizes; /* the journal's sizes after a sync, a fetch or a cut */
+    struct journal_sizes sizes; /* The journal's sizes after JOB_SYNC, JOB_FETCH or JOB_CUT. */
 };
 
 struct job {
@@ -221,7 +225,9 @@ struct journal_schedule {
     uint64_t written_bytes; /* the size of all frames since the start */
     bool is_unsealed;
     struct {
-        decree_lsn lsn; /* the last synced record at the last measurement */
+        /* The rate of writes is measured from time to time. This was the last synced record at the
+         * latest measurement. */
+        decree_lsn lsn;
         uint64_t bytes; /* written_bytes at that measurement */
         uint64_t ns;    /* the time of that measurement */
         /* Before that measurement, records arrived at the rate of limits.hasty_records or
@@ -276,8 +282,10 @@ struct journal_schedule {
 
     /* Only the owner's thread changes the following fields and the job of WORKER_OWNER, so it reads
      * them without a lock. */
-    bool is_flushed;   /* the owner calls flush(); see journal_thread.h */
-    bool flush_is_due; /* a sync is wanted, and the writer was not woken */
+    bool is_flushed; /* the owner calls flush(); see journal_thread.h */
+    /* The owner has asked for a sync, which schedule_flush() has yet to start. The writer's thread
+     * was not woken for it. */
+    bool flush_is_due;
     uint32_t direct_refusals;
     uint64_t direct_ns; /* the earliest time of a direct write */
     struct checkpoint_policy policy;
@@ -296,7 +304,8 @@ struct schedule_news {
      * longer in use, so the owner may drop them. */
     decree_lsn synced, released;
     bool has_trouble, has_report;
-    /* The code 0 means that writes succeed again. If `fatal` is set, the journal has failed. */
+    /* Why writes fail, if has_trouble is set. The code 0 means that they succeed again. If `fatal`
+     * is set, the journal has failed for good. */
     struct store_error trouble;
     /* This is the result of the last schedule_checkpoint(). The code 0 means success. */
     struct store_error report;
@@ -345,8 +354,8 @@ void schedule_stop(struct journal_schedule *schedule);
  * gets the records. */
 struct job *schedule_flush(struct journal_schedule *schedule, uint64_t now_ns);
 
-/* Notes how long a JOB_DIRECT has blocked the owner. Returns true if that was so long that the
- * writer takes over for a while. */
+/* Notes how long a JOB_DIRECT has blocked the owner's thread. Returns true if that was too long;
+ * the writer's thread then does all writes for a while. */
 bool schedule_note_wait(struct journal_schedule *schedule, uint64_t began_ns, uint64_t now_ns);
 
 /* Returns what has happened since the last call. The owner calls it after it was woken. */

@@ -17,10 +17,13 @@ struct slot_index {
     /* The array is indexed by slot / SLOT_INDEX_CHUNK_SLOTS - first_chunk. A chunk without slots is
      * NULL. */
     uint64_t **chunks;
-    uint64_t first_chunk; /* slots before it are not found */
+    /* The number of the chunk in chunks[0]. Lookups find no slot of an earlier chunk. */
+    uint64_t first_chunk;
     uint64_t chunk_count;
-    uint64_t lowest;    /* positions before it are not found */
-    uint32_t low_slots; /* the room in the chunk that begins at slot 0 */
+    /* The journal before this position is deleted, so lookups return no earlier position. */
+    uint64_t lowest;
+    /* The chunk that begins at slot 0 grows on demand. It now has room for this many slots. */
+    uint32_t low_slots;
 };
 
 /* Frees the index. A zeroed struct is an empty index. */
@@ -30,7 +33,7 @@ void slot_index_release(struct slot_index *index);
 void slot_index_set(struct slot_index *index, decree_slot slot, uint64_t position);
 uint64_t slot_index_get(const struct slot_index *index, decree_slot slot);
 
-/* Forgets all positions before this one, because the journal was cut there. */
+/* Forgets all positions before this one, because that part of the journal was deleted. */
 void slot_index_cut(struct slot_index *index, uint64_t position);
 
 #endif

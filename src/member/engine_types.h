@@ -20,9 +20,13 @@ enum engine_difference {
     ENGINE_PEER_WITHOUT_REGISTERS,
     /* This node lacks slots that the peer has only in a checkpoint, and cannot load one. */
     ENGINE_NEEDS_LOAD,
-    ENGINE_WITHHOLDS, /* the peer needs this node's checkpoint, but a voter has another state */
-    ENGINE_ABSTAINS,  /* the peer needs this node's state, which is damaged; see abstention.h */
-    ENGINE_NO_COMMON_VERSION /* a new cluster waits, because the peer has only other versions */
+    /* The peer needs this node's checkpoint. This node does not send it, because its state differs
+     * from a voter's and may be wrong. */
+    ENGINE_WITHHOLDS,
+    ENGINE_ABSTAINS, /* the peer needs this node's state, which is damaged; see abstention.h */
+    /* A new cluster cannot begin, because this node and the peer support no common version of the
+     * state machine. */
+    ENGINE_NO_COMMON_VERSION
 };
 
 /* Why a node takes no further part. Its owner should close it. */
@@ -34,7 +38,9 @@ enum engine_fate {
     ENGINE_FATE_EMPTIED,
     ENGINE_FATE_FOREIGN,    /* The data directory belongs to another member or another cluster. */
     ENGINE_FATE_SUPERSEDED, /* a new cluster was recovered from this one */
-    ENGINE_FATE_OUTDATED,   /* a peer knows of later records; the next start repairs the node */
+    /* The data directory is an old copy: a peer knows of records that it lacks. The next start
+     * repairs the node. */
+    ENGINE_FATE_OUTDATED,
     /* The node differs from a majority (engine_compare.h). The next start repairs it. */
     ENGINE_FATE_DIVERGED,
     /* The scrub has found damage in the node's state in memory. The next start builds that state
@@ -44,7 +50,7 @@ enum engine_fate {
     ENGINE_FATE_UNFIT   /* its program cannot run a version of the machine (versions.h) */
 };
 
-/* A higher rank should lead rather than a lower one; see preference.h. */
+/* A member's priority for becoming the leader. Higher ranks are preferred; see preference.h. */
 enum engine_rank { ENGINE_RANK_LAST = -1, ENGINE_RANK_NORMAL, ENGINE_RANK_FIRST };
 
 enum engine_event_type {
@@ -59,12 +65,12 @@ enum engine_event_type {
     ENGINE_EVENT_REPAIR_WAITS,
     /* No member has a copy of `slot`. This is repeated from time to time. */
     ENGINE_EVENT_REPAIR_FAILS,
-    /* Versions of registers are lost at all members. `slot` has their number. */
+    /* Versions of registers are lost at all members. The field `slot` says how many. */
     ENGINE_EVENT_VERSIONS_LOST,
     /* The node is repaired from the records of all members, and has applied up to `slot`. */
     ENGINE_EVENT_REPAIRED,
-    /* The node is repaired. It did not vote until the others had begun a new era; see RENEWAL in
-     * member_repair.h. */
+    /* The node is repaired. It did not vote until the others had begun a new configuration, in
+     * which its lost votes do not matter; see RENEWAL in member_repair.h. */
     ENGINE_EVENT_RENEWED,
     ENGINE_EVENT_RECOVERED, /* the new cluster is durable; see engine_recovery() */
     /* This leader hands over to `peer`, which has a higher priority for leading. */
@@ -138,7 +144,9 @@ struct engine_switch { /* how far a switch to some version has come */
 struct machine_trouble {
     enum machine_trouble_kind kind;
     int error;
-    decree_slot slot, log;         /* the slots of the machine's last command, and of the log's */
+    /* `slot` is the slot of the machine's last command, and `log` that of the log's last
+     * command. */
+    decree_slot slot, log;
     char text[MACHINE_TEXT_BYTES]; /* the call that has failed, and why */
     uint32_t version;              /* for MACHINE_UNFIT: the version that is needed */
     struct version_range range;    /* for MACHINE_UNFIT: the versions that the program has */

@@ -67,7 +67,8 @@
 #include "journal.h"
 #include "roster.h"
 
-/* A greeting may report no higher incarnation, because the registers allow none. */
+/* The highest incarnation (count of a node's starts) that a greeting may report. The registers have
+ * only 24 bits for that number. */
 #define GREETING_INCARNATION_MAX (UINT64_C(1) << 24)
 #define SAMPLES_IN_NOTE 16u
 /* A checkpoint is sent in pieces of this size. Its file has pieces of the same size, so nothing is
@@ -88,8 +89,10 @@ void packed_release(struct packed *packed);
 
 /* ---- notes: greetings, and checksums for the comparison of members ---- */
 
-struct greeting_mark {    /* how far a node's journal has come */
-    uint64_t run;         /* a random number for this start; never 0 in the sender's own mark */
+struct greeting_mark { /* how far a node's journal has come */
+    /* A random id for one start of the node. It is never 0 when a sender describes its own
+     * journal. */
+    uint64_t run;
     uint64_t incarnation; /* 0: the sender does not report its journal's progress yet */
     decree_lsn lsn;       /* the last durable record */
 };
@@ -101,8 +104,8 @@ struct greeting { /* what a node reports of itself to a peer, and what it rememb
     bool can_exchange;
     bool is_fresh;                /* see standing.h */
     bool is_volatile, lacks_base; /* see engine_members.h */
-    /* The sender has lost records, and asks the leader to begin a new era; see RENEWAL in
-     * member_repair.h. */
+    /* The sender has lost records. It asks the leader for a new configuration, in which its lost
+     * votes do not matter; see RENEWAL in member_repair.h. */
     bool wants_renewal;
     bool leads_first, leads_last;  /* The sender's priority for leading; see preference.h. */
     bool is_stalled;               /* The sender leads, but gets nothing decided; see stall.h. */
@@ -136,7 +139,7 @@ struct greeting { /* what a node reports of itself to a peer, and what it rememb
 struct sample {
     decree_slot slot;
     uint64_t digests[SAMPLE_PARTS];
-    /* In a message, this has a bit for each of the digests that a majority of the voters shares. */
+    /* In a message, bit i is set if a majority of the voters has the same digests[i]. */
     uint32_t backed;
 };
 
@@ -170,7 +173,8 @@ const struct decree_value *note_unpack(const struct decree_message *message);
 
 struct heartbeat_extra {
     bool greets; /* the sender's release has greetings */
-    /* To an earlier release, has_checkpoint means only that the sender can load. */
+    /* The sender can load a checkpoint, and has one itself. An earlier release that receives
+     * has_checkpoint reads it only as can_load. */
     bool can_load, has_checkpoint;
 };
 
@@ -187,7 +191,9 @@ static inline bool hand_over_is_requested(const struct decree_message *hand_over
     return hand_over->count > 0;
 }
 
-struct stamp { /* the short form of the sender's struct greeting_mark */
+/* Says how far the sender's journal is durable. Votes carry this short form of struct
+ * greeting_mark, so that peers can detect an old copy of the sender's data (marks.h). */
+struct stamp {
     decree_lsn lsn;
     uint64_t run; /* only the bits of STAMP_RUN_MASK */
 };

@@ -27,7 +27,8 @@ struct view {
     uint64_t now_ns;
     uint64_t incarnation;
     bool is_started;
-    bool is_busy;    /* the effects of the cores are borrowed, so no core may be stepped */
+    /* The engine is still reading the cores' output, so no core may be given an event. */
+    bool is_busy;
     bool is_writing; /* the journal is working on a checkpoint */
     bool can_load;   /* The member can load a peer's checkpoint. */
     /* The machine implements machine_exchange.h. */
@@ -39,8 +40,8 @@ struct view {
      * (holder.h). It is 0 if the machine lacks none. */
     decree_slot held_slot;
     decree_lsn persisted; /* the last durable record, in the journal's numbers */
-    decree_lsn awaited;   /* the last record that a sync was asked for, in the same numbers */
-    /* A bit for the seat of this member, and of each member that gets messages. */
+    decree_lsn awaited;   /* The journal was asked to sync up to this lsn. */
+    /* This member and the members that it sends to, as a set of roster_seat_bit(). */
     uint32_t seats;
     enum feature_level level;      /* the feature level that all members have */
     struct version_range versions; /* the versions that this program's machine can run */

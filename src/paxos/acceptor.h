@@ -31,7 +31,7 @@
 
 struct acceptor {
     struct decree_ballot promised;
-    /* The latest promise that is durable. Messages name no later one. */
+    /* The highest promise that is durable. The acceptor's messages never report a higher one. */
     struct decree_ballot durable;
     struct log *log;
 };

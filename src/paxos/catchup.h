@@ -34,7 +34,8 @@ struct catchup {
     uint64_t waited_ns;
     /* How long this node waits for missing decisions before it asks for them. */
     uint64_t grace_ns;
-    /* This node asks for nothing, because its host fetches a snapshot or the decisions. */
+    /* The core sends no requests for missing slots, because its caller fetches a snapshot or the
+     * decisions for it. */
     bool is_guest;
     struct log *log;
 };

@@ -37,7 +37,7 @@ struct commander {
     /* The set of members whose commands were decided since the last commander_flush(). */
     uint32_t origins;
     bool is_prompt; /* All members get each decision at once; see paxos_announce_promptly(). */
-    /* Counts how many batches of proposals in a row have each come soon after the one before. */
+    /* The number of batches of proposals in a row that were sent in quick succession. */
     uint32_t streak;
     uint64_t proposed_ns; /* when the last batch of proposals was sent */
     /* The slots up to this one were already waiting for votes at the last retry. */

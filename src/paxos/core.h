@@ -22,7 +22,8 @@
 struct succession {
     struct decree_ballot ballot; /* the ballot that has ended; all zero: none */
     decree_slot decided;         /* the last decided slot when it ended */
-    /* Until this time, heartbeats may name `ballot` even though the next phase 1 has not begun. */
+    /* Until this time, heartbeats may still report `ballot` as the leading one, even though the
+     * next phase 1 has not begun. */
     uint64_t until_ns;
 };
 

@@ -35,8 +35,8 @@ struct election {
     uint64_t direct_ns; /* When this node last heard from the leader itself. 0 means never. */
     decree_node_id via; /* the member that last reported the leader */
     uint32_t detour;    /* index of the member that election_detour() returned last */
-    /* The ballot that each member's latest heartbeat named. It is all zero if the heartbeat named
-     * none. */
+    /* The leader's ballot, as each member's latest heartbeat has reported it. It is all zero if
+     * that heartbeat reported no leader. */
     struct decree_ballot named[DECREE_MEMBERS_MAX];
     uint64_t named_ns[DECREE_MEMBERS_MAX];
     uint64_t round; /* the round of the last heartbeat that this node has sent */

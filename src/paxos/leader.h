@@ -47,8 +47,8 @@ void leader_deactivate(struct leader *leader, struct outbox *outbox);
  * left, so that new commands can be proposed. */
 bool leader_inherit(struct leader *leader, struct outbox *outbox);
 
-/* Gives the next slot to a command, unless it has one in this ballot. Returns false if there is no
- * room in the log or in the outbox. */
+/* Proposes a command in the next slot, unless the command already has a slot in this ballot.
+ * Returns false if there is no room in the log or in the outbox. */
 bool leader_propose(struct leader *leader, const struct decree_command *command,
                     struct outbox *outbox);
 

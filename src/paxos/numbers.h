@@ -21,10 +21,12 @@
 #define NUMBERS_ROUND_BITS 32u
 
 struct numbers {
-    /* This start skips this many numbers of heartbeat rounds at the beginning of its range. */
+    /* After the node starts, the numbering of its heartbeat rounds skips this many numbers; see
+     * paxos_skip_numbers(). */
     uint64_t skipped_rounds;
     uint64_t recorded; /* the highest incarnation that has a record */
-    /* The lsn of the record for `recorded` until that is durable, and then 0. */
+    /* The lsn of the record that stores the incarnation `recorded`. It becomes 0 when that record
+     * is durable. */
     decree_lsn recorded_lsn;
     uint64_t round_end;   /* heartbeat rounds and read batches stay below this */
     uint64_t ballot_leap; /* The node's next ballot skips this many rounds. */

@@ -27,8 +27,8 @@ struct replica {
     struct decree_pvalue *proposals;
     uint64_t incarnation;
     uint64_t skipped; /* the number of sequences that this start has skipped; see numbers.h */
-    /* The highest incarnation of this node that decided commands show but its journal lacks, or 0;
-     * see paxos_twin(). */
+    /* If not 0, the journal is an old copy: decided commands come from a start of this node that
+     * the journal lacks. This is the highest incarnation of such a start; see paxos_twin(). */
     uint64_t twin;
     /* The sequence of the oldest proposal that is not performed, and the first unused sequence. */
     uint64_t first, next;

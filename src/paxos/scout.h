@@ -37,7 +37,7 @@ struct scout {
     decree_slot last; /* the highest slot that any answer reports as accepted */
     /* For each member, the first slot of the next page of its p1b. */
     decree_slot next[DECREE_MEMBERS_MAX];
-    uint32_t promised; /* members whose answers are complete */
+    uint32_t promised; /* the set of members whose whole p1b has arrived */
     uint64_t moved_ns; /* when the scout started, or last got a new page */
     /* The vote with the highest ballot for each slot, as a ring over (base, base + window]. */
     struct decree_pvalue *pvalues;

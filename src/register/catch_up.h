@@ -63,10 +63,10 @@ struct catch_up_stretch {
 struct catch_up_outgoing {
     bool scans;                /* This node is listing all its versions. */
     struct cell *cell;         /* the key that the listing of all versions has reached */
-    uint64_t version;          /* the version that it has reached in that key */
-    uint64_t scan_left;        /* about how many versions it has left to list */
+    uint64_t version;          /* the version of that key that the listing has reached */
+    uint64_t scan_left;        /* about how many versions remain to be listed */
     uint64_t position;         /* the position of the first change that is not listed yet */
-    bool has_more;             /* the last list has said that another one follows */
+    bool has_more;             /* The last list told the peer that another list follows. */
     struct decree_value *list; /* the list that the peer has not confirmed yet, or NULL */
     uint64_t number, listed;   /* the number of that list, and its count of versions */
     uint64_t due_ns;           /* when the list is sent next */
@@ -118,7 +118,9 @@ struct catch_up {
     size_t at;                  /* the offset of the next catch_up_stretch in that peer's list */
     /* The number of versions that are already handled in the catch_up_stretch at offset `at`. */
     uint64_t passed;
-    bool compacts;    /* The second pass over the list, which compacts, is under way. */
+    /* A peer's list is read twice: first to fetch versions, then to apply its compactions. This is
+     * set during the second pass. */
+    bool compacts;
     bool has_fetched; /* The first pass over the list has begun a get. */
     /* If has_fetched is set, the second pass waits until this journal record is durable. */
     uint64_t record;

@@ -29,9 +29,11 @@ struct cell_version {
     bool decided; /* value is chosen */
     /* A member that this node copies from has a vote for this version; see copy.c. */
     bool reported;
-    /* The vote that was reported is part of a run, and depends on the version below (run.h). */
+    /* That member's vote was proposed together with the version below, and depends on it
+     * (run.h). */
     bool reported_in_run;
-    bool was_chosen; /* a damaged journal has the decision without the value; see copy.c */
+    /* A damaged journal shows that this version was chosen, but has lost the value; see copy.c. */
+    bool was_chosen;
 };
 
 struct operation;
@@ -52,9 +54,12 @@ struct cell {
     struct decree_ballot promised; /* the promise for every version of the key */
     uint64_t first;                /* versions below it are compacted; at least 1 */
     uint64_t forgotten;            /* versions below it stay compacted after a restart */
-    /* The versions below this one are compacted once `chosen` has reached it. 0 means none. */
+    /* A pending compaction: the versions below this one are dropped as soon as `chosen` reaches it.
+     * It is 0 if none is pending. */
     uint64_t first_wanted;
-    uint64_t latest; /* the highest version with a vote, not counting blanks (mark.h), or 0 */
+    /* The highest version with a vote, or 0. Votes for no value ("blanks" in mark.h) do not
+     * count. */
+    uint64_t latest;
     /* No version above this one has ever had a vote from a set with an explicit version; see
      * mark_is_named() in mark.h. */
     uint64_t named;
@@ -62,21 +67,25 @@ struct cell {
     /* an array of `room` entries, of which [start, start + count) are in use */
     struct cell_version *versions;
     uint32_t start, count, room;
-    uint32_t cursors; /* the number of walks that are at this cell, and keep it from being freed */
-    uint64_t record;  /* the last journal record that replies about this key must wait for */
+    /* The number of iterations over all cells that are now at this cell. They keep it from being
+     * freed. */
+    uint32_t cursors;
+    uint64_t record; /* the last journal record that replies about this key must wait for */
 
     /* The following fields belong to the proposer. */
     uint64_t counter;             /* the round of the last ballot since this node started, or 0 */
     struct decree_ballot highest; /* the highest ballot that a refusal has named */
     struct decree_ballot hold;    /* A prepare quorum has promised this ballot for every version. */
-    /* The latest version, as found with the promise for `hold` or appended since. */
+    /* The key's latest version, as the quorum reported it when it promised `hold`, or as this node
+     * has appended it since. */
     uint64_t hold_latest;
     struct decree_ballot hold_chosen; /* the ballot in which hold_latest was chosen */
-    uint64_t hold_named; /* the highest `named` that the quorum reported with its promise */
-    bool hold_deleted;   /* The latest version is a deletion. */
-    bool holds;          /* No other proposer has been seen to compete since `hold` was promised. */
-    /* The operations on this key. The first append is under way, together with those that are
-     * proposed with it. */
+    /* The highest value of the field `named` among the members that have promised `hold`. */
+    uint64_t hold_named;
+    bool hold_deleted; /* The latest version is a deletion. */
+    bool holds;        /* No other proposer has been seen to compete since `hold` was promised. */
+    /* The operations on this key. `appends` has those that write the next version. The first of
+     * them is under way, together with any that share its proposal. */
     struct operation_list appends, others;
     /* These are gets of the latest version: the one under way, and the one that begins after it. */
     struct operation *getting, *get_next;
@@ -90,7 +99,8 @@ struct cell {
     struct timer_node announce_timer;
 };
 
-/* Returns true if the entry, which may be NULL, has a vote that is no blank (mark.h). */
+/* Returns true if the entry, which may be NULL, has a vote. A vote for no value (a "blank" in
+ * mark.h) does not count. */
 static inline bool cell_version_is_filled(const struct cell_version *version)
 {
     return version != NULL && version->value != NULL && !mark_is_blank(version->mark);

@@ -24,17 +24,18 @@
 
 #define FLOOR_KEY "\0floor of promises"
 #define FLOOR_ROUNDS (UINT64_C(1) << 24)
-/* floor_sweep() replaces promises by the floor only if it finds at least this many. */
+/* floor_sweep() frees the cells that hold only a promise when it finds at least this many of
+ * them. */
 #define FLOOR_CELLS_MIN 1024u
 
 struct decree_registers;
 
-/* Raises the promise of a message's cell to the floor, if that can matter. Call it before the
- * acceptor takes in the message. */
+/* Raises the key's promise to the floor, which is the promise for all keys, if that can affect this
+ * message. Call it before the acceptor handles the message. */
 void floor_apply(struct decree_registers *registers, struct cell *cell,
                  const struct decree_register_message *message);
 
-/* Counts the cell if the floor could replace it. Call it after a message or a restored record. */
+/* Counts the cell if floor_sweep() could free it. Call it after a message or a restored record. */
 void floor_count(struct decree_registers *registers, const struct cell *cell);
 
 /* Frees the cells that the floor can replace, if they are many. Call it at the end of a step. */

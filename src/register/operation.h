@@ -46,12 +46,13 @@ enum operation_step {
      * proposed was chosen. A history asks for one version after the other. A set of a given
      * version asks which version is the latest. */
     STEP_LOOK,
-    /* An append prepares the version where it has proposed in vain, and proposes a blank (mark.h)
-     * there. A set of a given version proposes a blank. */
+    /* The operation proposes a vote for no value (a "blank" in mark.h). An append does so at the
+     * version where its own proposal has failed, after a prepare. A set of a given version does so
+     * at the first version that it skips. */
     STEP_SEAL,
     STEP_PROPOSE, /* The operation proposes its own value. */
-    /* A forget has the acceptors drop the old versions. An operation of a copy (resolve.c) asks for
-     * the latest version. */
+    /* In this step, a compaction (forget.c) asks the acceptors to drop the old versions. An
+     * operation that settles a copied version (resolve.c) asks for the latest version. */
     STEP_LAST
 };
 
@@ -83,7 +84,7 @@ struct operation {
     uint32_t limit;
     struct decree_value *value;
     struct decree_register_mark mark;
-    /* An append has proposed its value at this version, or nowhere if it is 0. */
+    /* The version at which an append has proposed its value, or 0 if it has not proposed it. */
     uint64_t tried;
     /* The ballot in which an append has proposed its value, if this node held that ballot before
      * the request arrived. Otherwise it is all zero. */

@@ -35,12 +35,13 @@ struct register_members {
 void registers_set_members(struct decree_registers *registers,
                            const struct register_members *members, uint64_t now_ns);
 
-/* Sets whether all members support runs (run.h), so that this node may propose new ones. At first
- * it may not. It votes for runs and completes them either way. May be called at any time. */
+/* Sets whether all members support runs, which are several versions in one proposal (run.h). Only
+ * then does this node propose new runs; the default is false. It votes for runs and completes them
+ * either way. May be called at any time. */
 void registers_allow_runs(struct decree_registers *registers, bool allowed);
 
-/* Sets whether all members support the kinds of marks (mark.h), so that this node may propose
- * blanks and mark losses. At first it may not. May be called at any time. */
+/* Sets whether all members know enum mark_kind (mark.h). Only then does this node propose votes for
+ * no value, or mark values as lost. The default is false. May be called at any time. */
 void registers_set_upgraded(struct decree_registers *registers, bool upgraded);
 
 /* Estimates the memory of all keys and versions. The records of a REWRITE would be no larger. */

@@ -86,8 +86,8 @@ struct decree_registers {
     /* The incarnation's record is durable, so rounds may begin. */
     bool speaks;
     uint64_t round_serial; /* the serial number of the last round */
-    /* How many more incarnations this start has recorded, to get more numbers; see
-     * register_numbers.h. */
+    /* Each incarnation has a limited range of request numbers. This counts the extra incarnations
+     * that the node has recorded since its start, to extend that range (register_numbers.h). */
     uint64_t incarnations_added;
     /* New ballots carry these random bits instead of the incarnation, unless they are 0. */
     uint64_t ballot_mask;
@@ -107,8 +107,8 @@ struct decree_registers {
      * are unused. When no change is under way it is all zeros, so that any set counts as a
      * quorum of the old voters. */
     struct membership before;
-    /* Members' requests from eras below `fence` are ignored. fence_recorded is the latest value
-     * of `fence` that has a record in the journal. */
+    /* `era` rises with each change of voters. This node ignores members' requests whose era is
+     * below `fence`. fence_recorded is the latest value of `fence` that is in the journal. */
     uint64_t fence, fence_recorded;
     uint64_t incarnation_min; /* the lowest incarnation that this start may take */
     uint64_t salvaged;        /* the last record that was salvaged from a damaged journal, or 0 */

@@ -112,7 +112,7 @@ struct round {
     uint64_t began_ns;
     uint32_t sendings, refusals;
     uint32_t trips; /* round trips begun, in all rounds of the operation */
-    bool stale;     /* no answer counts: the round begins again when its timer expires */
+    bool stale; /* All answers to this round are ignored. It begins again when its timer expires. */
     /* A member has refused the accept, because it lacks the vote for the version below (run.h). */
     bool unsupported;
     /* This round compacts the versions below the deletion in `best`, and its outcome will be

@@ -34,8 +34,8 @@ struct journal_piece {
 /* The node's knowledge of its cluster, which is stored beside the journal. */
 struct journal_members {
     struct decree_value *contents;
-    /* Marks the data directory, so that from now on older releases refuse it if they would
-     * ignore these contents. */
+    /* If set, the journal also marks the data directory, so that releases which would ignore these
+     * contents refuse to open it. */
     bool binding;
     bool repaired; /* The files that were set aside after damage can be deleted. */
     /* Keep the files that were set aside after damage, under other names. After a recovery, they

@@ -55,7 +55,8 @@ struct exchange_hint {
     uint8_t bytes[EXCHANGE_HINT_BYTES_MAX];
 };
 
-/* If this struct is all zeros, peers receive the machine's checkpoints as they are. */
+/* The machine's callbacks for sending and receiving its state. If this struct is all zeros, peers
+ * receive the machine's checkpoint files instead of a stream. */
 struct machine_exchange {
     void *context; /* If this is NULL, the context of the struct decree_machine is used. */
 

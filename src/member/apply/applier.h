@@ -65,11 +65,11 @@ struct pending_votes {
 
 enum stream_state {
     STREAM_NONE = 0,
-    STREAM_GIVE_WAITS, /* The stream waits for the job that begins the save. */
+    STREAM_GIVE_WAITS, /* A stream to a peer waits until the machine has begun to save its state. */
     STREAM_GIVES,
     STREAM_GIVEN, /* The buffer has the last bytes, or the save has failed. */
     STREAM_TAKES,
-    STREAM_TAKEN /* the job that ends the load is in the queue */
+    STREAM_TAKEN /* All bytes have come from the peer, and JOB_LOAD_END is queued. */
 };
 
 /* A transfer of the machine's state. The code calls sending to a peer a "give", and receiving from

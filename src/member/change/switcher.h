@@ -26,7 +26,8 @@
 struct switcher {
     const struct view *view;
     const struct peers *peers;
-    /* These are copied from struct engine_versions. is_automatic is its switches_by_itself. */
+    /* These settings are copied from struct engine_versions. is_automatic is called
+     * machine.switches_by_itself there. */
     bool is_automatic, is_stand_in;
 
     uint32_t wanted;   /* the version that this member's program asks for, or 0 */

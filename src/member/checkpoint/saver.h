@@ -42,12 +42,12 @@ struct saving { /* a checkpoint that is being written */
     bool is_local;
     decree_slot slot;
     uint64_t state_bytes; /* the result of save_size() when the checkpoint began */
-    decree_lsn first_lsn; /* the first record that the journal needs beside the checkpoint */
+    decree_lsn first_lsn; /* The checkpoint replaces the journal's records before this lsn. */
     /* This record must be durable before the checkpoint is finished. It is 0 until it is known. */
     decree_lsn needed_lsn;
     /* Records that the journal still needs after the checkpoint are being appended again. */
     bool appends_again;
-    uint64_t again_bytes; /* the approximate size of the repeated records */
+    uint64_t again_bytes; /* The approximate size of the old records that were appended again. */
     /* The saver does its next short slice of work on the checkpoint at this time. */
     uint64_t next_ns;
     uint64_t given_ns; /* when the last piece was given to the journal */

@@ -15,7 +15,8 @@
 struct compare_witness { /* the latest samples that a peer has sent */
     decree_node_id id;   /* 0 if the entry is unused */
     uint64_t heard_ns;
-    /* The id of the peer's start during which a difference was last reported. */
+    /* A peer that differs is reported only once for each of its starts. This is the id of the start
+     * that was reported last. */
     uint64_t reported_run;
     struct samples_note note;
 };
@@ -25,7 +26,9 @@ struct compare_witness { /* the latest samples that a peer has sent */
 struct objection {
     decree_node_id id; /* 0: none */
     decree_slot slot;  /* the latest slot at which it differed */
-    uint64_t doubt;    /* the voter's standing.doubt at that time */
+    /* The voter's standing.doubt when it differed. That number changes when the voter gives up its
+     * state for a repair. */
+    uint64_t doubt;
 };
 
 struct compare {

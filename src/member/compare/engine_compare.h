@@ -60,16 +60,17 @@ struct engine_checks {
 struct engine_comparison {
     decree_slot agreed;  /* the latest slot at which a majority had this node's digests; 0: none */
     decree_slot differs; /* the slot of the last difference that was reported */
-    enum sample_part part; /* the part that differs there */
-    decree_slot base;      /* commands up to this slot are not compared */
-    const char *rot;       /* the damage that the scrub has found, or NULL */
+    /* Says whether the commands or the states differ in the slot `differs`. */
+    enum sample_part part;
+    decree_slot base; /* commands up to this slot are not compared */
+    const char *rot;  /* the damage that the scrub has found, or NULL */
     bool is_disputed;
     /* The node has ended with ENGINE_FATE_DIVERGED, and its next start will repair it. With a
      * quorum of 1 there is no such repair, so this is false. */
     bool is_repaired_next;
     /* The first comparison since the start has succeeded, or cannot be expected any more. */
     bool is_checked;
-    /* The number of differences that were reported, as an event or as a fate. */
+    /* The number of differences that were reported, by an event or by ending this node. */
     uint64_t differences;
     uint64_t scrubs; /* the number of complete scrubs of the state */
 };

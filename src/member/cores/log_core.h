@@ -40,7 +40,7 @@ struct log_core {
     uint64_t wake_at_ns;
     decree_lsn persisted;   /* the lsn that was reported to the core as durable */
     decree_lsn sync_asked;  /* the journal was asked to sync up to this lsn */
-    decree_lsn sync_wanted; /* A part of the member waits for this record to be durable. */
+    decree_lsn sync_wanted; /* The member waits for the record with this lsn to be durable. */
     bool stepped;           /* The core has handled an event since its effects were last taken. */
     /* A request was refused as FULL, and none was accepted since. */
     bool full_reported;

@@ -110,7 +110,7 @@ struct engine_config {
 
 struct engine_counters {
     uint64_t turns, takes;
-    uint64_t messages_refused; /* dropped, because the core was full */
+    uint64_t messages_refused; /* messages dropped because the core was full */
     uint64_t records, decisions, proposals, reads, register_requests;
     uint64_t checkpoints, transfers; /* checkpoints written, and loaded from peers */
     /* Messages of the log, counted by type. */

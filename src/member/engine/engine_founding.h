@@ -14,7 +14,8 @@
  * identity. That roster does not wait for absent founders. Call this before engine_start(). */
 void engine_found_first(struct engine *engine);
 
-/* Returns true if the last greeting of this peer has another identity, and neither cluster comes from a recovery. */
+/* Returns true if this peer's last greeting names another cluster identity than this node's, and
+ * neither cluster was made by a recovery. */
 bool engine_is_rival(const struct engine *engine, decree_node_id member);
 
 #endif

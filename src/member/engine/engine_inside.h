@@ -52,9 +52,9 @@ struct engine {
     bool is_awaited;
     /* The engine drops the commands that peers send. */
     bool refuses_peers;
-    /* A bit for the seat of each peer that has asked for the same slots before. */
+    /* The peers that are repeating a request for decided slots, as a set of roster_seat_bit(). */
     uint32_t asking_again;
-    /* A bit for the seat of each peer whose last answer said that it cannot vote. */
+    /* The peers whose last answer said that they cannot vote, as a set of roster_seat_bit(). */
     uint32_t not_voting;
     /* When the disk is full, this member may ask a peer for its whole state. This is the id of
      * the last such request. */
@@ -76,7 +76,8 @@ struct engine {
 
     /* The deadline for the next turn of the parts that depend on the roster. */
     uint64_t tick_ns;
-    /* The registers, the peers and the owner do not have the latest roster yet. */
+    /* The roster has changed, and the engine has yet to pass it to the registers, the table of
+     * peers and its owner. */
     bool new_roster;
     /* The registers get no members until a peer has accepted this member's data folder. */
     bool registers_wait;
@@ -86,7 +87,8 @@ struct engine {
     /* The node had diverged, and has been repaired since its start. The files that were set
      * aside for the repair must be kept. */
     bool keeps_files;
-    /* Once this record is durable, a restart also knows the applied roster. */
+    /* When the journal is durable up to this lsn, the latest applied change of members survives a
+     * restart. It is 0 until that sync is requested. */
     decree_lsn applied_lsn;
     /* The repair of this node is complete when this record is durable. It is 0 while that record is
      * not known. */
@@ -184,7 +186,7 @@ void engine_turn_applier(struct engine *engine);
 
 /* ---- engine_checkpoints.c ---- */
 
-/* Asks another voter to lead, if this node does. */
+/* If this node is the leader, it asks another voter to take over. */
 void engine_leave_lead(struct engine *engine);
 
 /* These advance checkpoints and state transfers, after the cores' effects are carried out. Call
@@ -297,7 +299,8 @@ void engine_on_version(struct engine *engine, uint32_t version);
  * loaded it. */
 void engine_on_loaded_version(struct engine *engine);
 
-/* Returns false if the machine must get no further call, because of its version. A started node ends then. */
+/* Returns false if the machine must not be called any more, after an error with its version. If the
+ * node has started, this also ends the node. */
 bool engine_check_versions(struct engine *engine);
 
 /* Call this when the latest roster may have changed. If that roster asks for a switch to another

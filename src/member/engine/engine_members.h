@@ -39,8 +39,8 @@ struct engine_members_config {
      * (ROSTER_HAS_BASE), because a checkpoint has replaced it. So its machine begins empty. If
      * that checkpoint is lost, the node needs a peer's checkpoint. */
     bool lacks_base;
-    /* If set, a single founder spends no slot on a roster before its first change. It has no peer
-     * to recognise. */
+    /* If set, a cluster of one member writes no roster to the log until its members change. That
+     * saves a slot, and the member has no peer to recognise. */
     bool saves_slots;
     /* If set, this node does not send its peers the lists by which they find missing register
      * versions (register/catch_up.h). The lab needs that, because only its user begins requests
@@ -90,7 +90,7 @@ struct engine_progress engine_progress(const struct engine *engine, decree_node_
 struct engine_witness { /* the latest point in a member's journal that this node has seen */
     uint64_t incarnation;
     decree_lsn lsn;
-    bool is_durable; /* This node remembers that after a restart too. */
+    bool is_durable; /* This node has stored that point, and still knows it after a restart. */
 };
 
 struct engine_witness engine_witness(const struct engine *engine, decree_node_id member);

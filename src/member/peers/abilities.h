@@ -17,13 +17,13 @@
 
 #include "peers.h"
 
-/* The sets in this struct have a bit for each seat. */
+/* Each set of members in this struct is a bit mask; see roster_seat_bit(). */
 struct abilities {
     const struct view *view;
     struct effects *out;
 
     uint32_t loading; /* the members that can load a checkpoint, including this one */
-    uint32_t unable;  /* peers that cannot */
+    uint32_t unable;  /* the peers that cannot load one */
     uint32_t without_registers;
     bool peer_has_checkpoint;
 };

@@ -82,12 +82,12 @@ struct marks {
     bool has_lineage;
     /* These say that `lineage` or `peers` must be written to the journal. */
     bool lineage_due, peers_due;
-    /* `peers` is not written to the journal again before this time. */
+    /* The array `peers` is not written to the journal again before this time. */
     uint64_t peers_at_ns;
     decree_lsn peers_lsn; /* the core's lsn of the last record with `peers` */
     bool is_listed;       /* `lineage` includes the present start. */
-    /* The core's lsn of the record that adds the present start to the lineage. It is 0 until that
-     * record is appended. */
+    /* The lsn, in the Paxos core's numbering, of the record that adds the present start to
+     * `lineage`. It is 0 until that record is appended. */
     decree_lsn listed_lsn;
     /* The record at listed_lsn is durable, so this node may tell its peers how far its journal has
      * come. */
@@ -139,8 +139,9 @@ static inline struct stamp marks_stamp(const struct marks *marks)
     return (struct stamp){marks_own(marks).lsn, marks->view->run & STAMP_RUN_MASK};
 }
 
-/* Compares this node's journal with how far a peer has seen it come. Returns false, and ends the
- * node, if the data directory lacks that state, and so is an old copy. */
+/* `seen` is the latest point in this node's journal that the peer `witness` remembers. If the
+ * journal lacks that point, the data directory is an old copy. The function then ends the node, and
+ * returns false. */
 bool marks_compare(struct marks *marks, decree_node_id witness, struct greeting_mark seen);
 
 /* ---- the marks of peers ---- */

@@ -31,7 +31,8 @@ enum peer_state {
 struct peer {
     decree_node_id id;
     enum peer_state state;
-    bool is_member;    /* A peer that is no member is a stranger. */
+    /* The peer is a member of the cluster. The code calls other peers "strangers". */
+    bool is_member;
     uint64_t until_ns; /* A peer that is no member is forgotten at this time. */
     bool needs_answer;
     /* The latest roster lists the peer as a founder that has never started. */

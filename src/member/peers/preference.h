@@ -42,8 +42,9 @@ struct preference {
     struct log_core *log;
 
     enum engine_rank rank;
-    bool is_requested;     /* Somebody has requested the last hand-over that this node has begun. */
-    decree_node_id leader; /* the last known leader */
+    /* This node began its last hand-over because a caller wanted that particular member to lead. */
+    bool is_requested;
+    decree_node_id leader;                           /* the last known leader */
     struct candidate candidates[DECREE_MEMBERS_MAX]; /* indexed by seat */
 
     /* Somebody has asked for this node to lead. chosen_at is the ballot that it had promised then.
@@ -66,7 +67,8 @@ void preference_hand_over(struct preference *preference, decree_node_id to, bool
 /* Handles the leader's request that this node take over. */
 void preference_on_hand_over(struct preference *preference, decree_node_id from, bool is_requested);
 
-/* Marks this leader as one that somebody has asked for; see engine_choose_own_lead(). */
+/* Records that a caller wants this node, which leads already, to stay the leader; see
+ * engine_choose_own_lead(). */
 bool preference_choose_own_lead(struct preference *preference);
 
 /* Records that somebody wants this node to lead, whatever its rank. */

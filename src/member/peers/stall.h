@@ -22,8 +22,8 @@
 #define STALL_SECONDS 5u
 
 struct stall_clock {
-    uint64_t progress; /* a number that rises when the wait ends */
-    uint64_t since_ns; /* 0: nothing waits */
+    uint64_t progress; /* A counter of completed work. The wait ends when it rises. */
+    uint64_t since_ns; /* when the wait began; 0 if nothing waits */
 };
 
 struct stall {

@@ -14,7 +14,8 @@
 
 #include "peers.h"
 
-struct lacking {         /* a peer has asked for slots that were cut from the journal */
+/* Describes a peer that has asked for slots which this node's journal has deleted. */
+struct lacking {
     decree_node_id peer; /* 0: no peer has asked */
     decree_slot applied;
     uint64_t since_ns;

@@ -26,8 +26,8 @@ struct holder {
     size_t first, end, room;
     uint64_t bytes;
     uint64_t next_ns; /* the time of the next attempt to apply */
-    /* At this time a leader whose commands wait asks another member to lead. It is 0 if it is not
-     * set. */
+    /* If this node leads and its commands still wait at this time, it asks another member to lead.
+     * 0 means that no time is set. */
     uint64_t leave_ns;
     bool has_failed; /* a command is lost for lack of memory */
 };

@@ -58,7 +58,8 @@ struct survey {
     uint64_t epoch; /* the epoch of the roster whose members are asked */
     struct decree_ballot promised;
     decree_slot decided, last;
-    /* For each member in doubt, the last slot of its damaged journal. It is 0 for the others. */
+    /* For each member that has lost records too, the last slot of its damaged journal. It is 0 for
+     * the other members. */
     decree_slot damaged_last[DECREE_MEMBERS_MAX];
     decree_slot next;    /* the first slot that is not repaired yet */
     decree_slot missing; /* a slot in which no member has a vote left, or 0 */

@@ -44,7 +44,7 @@ struct shortage_room { /* the free disk space, as the owner has measured it */
     uint64_t beside_bytes; /* A state transfer of this size fits beside the present state. */
     /* A whole state of this size fits if the present one is deleted first. */
     uint64_t instead_bytes;
-    bool is_tight; /* Checkpoints come early, to free room. */
+    bool is_tight; /* Space is so short that checkpoints are written early, to free some. */
     bool is_stuck; /* The journal waits for space. */
     /* A peer's whole state of this size fits beside the present state. This may be more than
      * beside_bytes, because the present state will be replaced, and so needs no room for another
@@ -57,7 +57,8 @@ struct shortage_peers {
     uint32_t able; /* the other voters that are heard, and can vote */
     /* These peers can send their state as a stream, and have applied more than this member. */
     uint32_t ahead;
-    /* These peers can send their state as a stream, and have applied exactly as much. */
+    /* These peers can send their state as a stream, and have applied the same slots as this
+     * member. */
     uint32_t level;
     uint32_t quorum; /* this many voters can elect a leader and decide */
     bool is_needed;  /* This member is a voter, and the `able` ones are not a quorum without it. */
@@ -65,7 +66,8 @@ struct shortage_peers {
 
 enum shortage_verdict { SHORTAGE_TAKE = 1, SHORTAGE_DECLINE, SHORTAGE_GIVE_UP };
 
-struct shortage { /* begins as all zero, and then limits nothing */
+/* This struct begins as all zero. Until the free space is measured, all commands are accepted. */
+struct shortage {
     bool is_measured;
     struct shortage_room room;
     uint64_t admitted_bytes; /* the total size of the commands accepted from peers */
@@ -74,7 +76,8 @@ struct shortage { /* begins as all zero, and then limits nothing */
 
     bool is_paused;
     uint64_t paused_ns;
-    uint64_t lacked_bytes; /* The pause ends when there is room for this many bytes. */
+    /* The member accepts its peers' commands again when it has room for this many bytes. */
+    uint64_t lacked_bytes;
 
     uint32_t asked_seat; /* the seat, minus 1, of the peer that was asked last */
     uint64_t ask_ns;     /* the earliest time of the next request for a state */

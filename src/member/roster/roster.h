@@ -31,8 +31,8 @@
 
 #define ROSTER_SEATS 32u
 #define ROSTER_EPOCH_MAX (INT32_MAX / ROSTER_SEATS)
-/* roster.former has this value if the cluster before a recovery had no identity yet. Real
- * identities are odd. */
+/* roster.former has this value if the cluster before a recovery had no identity yet. It cannot be
+ * mistaken for a real identity, because those are odd numbers. */
 #define ROSTER_FORMER_UNKNOWN 2u
 #define ROSTER_NAME_BYTES 254u /* with the zero at the end */
 #define ROSTER_HOST_BYTES 254u
@@ -52,8 +52,8 @@ enum feature_level {
      * (engine_compare.h). It stores the sum of commands in checkpoints, can list and delete
      * registers, and computes etcd's hash. */
     FEATURES_0_3,
-    /* The release knows what has changed in commands since 0.3.0. Commit ae88db50 is the first with
-     * this level. */
+    /* The release understands the changes that were made to commands after 0.3.0. Commit ae88db50
+     * is the first with this level. */
     FEATURES_0_4,
     FEATURES_OWN = FEATURES_0_4
 };
@@ -96,7 +96,7 @@ struct roster_member {
      * begins a new era (member_repair.h). This field is the value of the member's standing.doubt
      * at its last renewal. */
     uint64_t renewed;
-    uint64_t renewed_era; /* the era that the member's last renewal began */
+    uint64_t renewed_era; /* The value of roster.era that began with this member's last renewal. */
     struct roster_contact contact;
 };
 
@@ -127,8 +127,8 @@ struct roster {
      * 0 if no switch is asked for. */
     uint32_t next_version;
     uint32_t founders; /* the number of founders, whose ids are 1, 2, ... */
-    /* Rises with each change of voters, and when a member that has lost records is renewed
-     * (roster_member.renewed). */
+    /* The era numbers the periods between changes of voters. It also rises when the cluster
+     * readmits a member that has lost records (roster_member.renewed). */
     uint64_t era;
     struct roster_quorums first_quorums, quorums;
     /* During a change of voters (ROSTER_MOVING), these are the quorums of the former voters. They

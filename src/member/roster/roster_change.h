@@ -103,8 +103,8 @@ bool roster_refuse(struct roster_outcome *outcome, enum roster_refusal refusal);
  * caller then sets the new ones. No other change of voters may be under way. */
 void roster_begin_move(struct roster *next);
 
-/* Passes the votes to the joining members once they have caught up, and sets the next quorums.
- * Returns false, and changes nothing, if no such step is due. */
+/* Makes the joining members voters once they have caught up, and sets the next quorums. Returns
+ * false, and changes nothing, if no such step is due. */
 bool roster_advance(struct roster *next, struct roster_health health);
 
 /* Returns true if a change of voters cannot end, because too few of the former voters run. */

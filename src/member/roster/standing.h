@@ -18,8 +18,8 @@
 
 #include "roster.h"
 
-/* When standing.start_bound is raised, it is set this far above the node's incarnation. So the
- * stored bound has to change at only few starts. */
+/* standing.start_bound is a stored upper bound for the node's count of starts (its incarnation).
+ * The bound is set this far ahead, so that only few starts have to raise it. */
 #define STANDING_STARTS 1024u
 
 /* The steps in the repair of a node whose state has differed from a majority's. */

@@ -97,14 +97,19 @@ struct replica_round { /* In each set below, bit i stands for replica i. */
      * 0 means replicas->count. */
     uint32_t awaited;
     bool needs_request; /* an empty cluster is founded only on request */
-    bool is_requester;  /* This program is not a replica; it requests a founding. */
-    bool only_looks;    /* The requester asks the replicas for data, and requests nothing yet. */
+    /* This program is not a replica. It only asks replica 0 to found the cluster. */
+    bool is_requester;
+    /* With is_requester: the program only asks whether the replicas have data, and does not yet ask
+     * them to found a cluster. */
+    bool only_looks;
     uint64_t waited_ms; /* the time since the first round; the caller updates it */
 
     /* This is the set of replicas that any answer has listed as members, in this round or an
      * earlier one. */
     uint32_t known;
-    uint32_t request_rounds; /* A request to found stays valid for so many more rounds. */
+    /* A received request to found the cluster stays valid for this many more rounds of
+     * questions. */
+    uint32_t request_rounds;
 
     /* All others had no data in the previous round. Replica 0 founds the cluster if this round
      * confirms that. */

@@ -67,8 +67,8 @@ struct start {
 int start_find(struct start *start);
 int start_read(struct start *start);
 
-/* Reads the standing of a data directory, without locking it. Errors: NOT_FOUND if it has none;
- * those of members_file_read(). */
+/* Reads the file "members" (standing.h) of a data directory, without locking the directory. Errors:
+ * NOT_FOUND if there is no such file; those of members_file_read(). */
 int start_read_standing(struct fs *fs, const char *folder, struct standing *standing,
                         struct store_error *ret_error);
 

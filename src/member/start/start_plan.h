@@ -41,8 +41,8 @@ struct start_peers {
     int error;               /* not 0 if the questions could not be sent */
     decree_node_id tls_peer; /* a peer that the last attempt could not ask because of TLS, or 0 */
     const char *tls_reason;  /* why TLS has failed; NULL: this member has no certificate */
-    /* The first is a peer whose answer shows that it is an etcd. The second is a peer that is
-     * taking over an etcd's data. 0 means none. */
+    /* The first field names a peer that has answered as an etcd does. The second names a peer that
+     * is taking over an etcd's data. Each is 0 if there is no such peer. */
     decree_node_id etcd_peer, takeover_peer;
     /* The latest roster that a peer has sent. Its count is 0 if none has. */
     struct roster latest;
@@ -52,12 +52,14 @@ struct start_facts {
     struct store_error identity_error, standing_error; /* NOT_FOUND: the folder has no such file */
     struct identity identity;
     struct standing standing;
-    bool is_unused; /* the folder has an identity, but neither a standing nor records */
+    /* The directory has the file "identity", but no file "members" and no records. */
+    bool is_unused;
     /* This start has locked the folder, and has read the standing again since then. */
     bool is_locked;
     /* This start has created the directory's identity file, when it locked the directory. */
     bool is_made;
-    /* Files were set aside earlier. This is known only if the standing is damaged. */
+    /* The directory has files that an earlier start has set aside as damaged. This is checked only
+     * if the file "members" is damaged. */
     bool has_aside;
     struct start_peers peers;
 };
@@ -76,9 +78,9 @@ struct start_plan {
     char token[IDENTITY_TEXT_MAX + 1];
     decree_node_id id;
     struct standing standing;
-    bool is_new;         /* the member has no data */
-    bool joins;          /* The member joins a running cluster, and has its standing from a peer. */
-    bool is_lost;        /* the stored standing is damaged, which only a recovery accepts */
+    bool is_new;  /* the member has no data */
+    bool joins;   /* The member joins a running cluster, and has got the roster from a peer. */
+    bool is_lost; /* The file "members" is damaged. Only a recovery can start without it. */
     bool was_recovering; /* an earlier run has begun a recovery */
     /* The start sets all files aside, because the member has differed from a majority. */
     bool sets_aside;

@@ -61,7 +61,7 @@ struct taking { /* a state that is being received */
     enum taker_state state;
     enum taker_need need;
     decree_node_id from;
-    void *take; /* the machine's handle for it; NULL once it has ended */
+    void *take; /* the result of take_begin(); NULL after take_end() */
     uint64_t request, making;
     decree_slot least; /* a state of an earlier slot is of no use */
     uint64_t bytes, estimate;
@@ -77,7 +77,8 @@ struct taking { /* a state that is being received */
      * quickest_ns is the length of the shortest round so far. */
     uint64_t round_end, round_ns, quickest_ns;
     uint64_t heard_ns, again_ns, next_ns;
-    /* When a peer first offered its state after the present sender fell silent, or 0. */
+    /* The time of the first offer of a state since this transfer stalled, or 0. An offer that comes
+     * an election timeout later ends the stalled transfer. */
     uint64_t rival_ns;
     struct exchange_hint hint;
     /* The machine borrows these commands since take_spare, so each has a reference. */
