@@ -223,7 +223,7 @@ static int journal_roll(struct disk_journal *journal, uint64_t frame_bytes,
     return 0;
 }
 
-/* Puts back the zeros that a failed write may have touched. */
+/* Overwrites with zeros whatever a failed write may have left after the last frame. */
 static int journal_repair(struct disk_journal *journal, struct store_error *error)
 {
     uint64_t size = journal->dirty_end - journal->offset;

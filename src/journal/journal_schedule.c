@@ -13,7 +13,7 @@
 
 /* A failed write is retried after this time. The pause then doubles, up to a second. */
 #define RETRY_FIRST_NS (10 * MS_NS)
-/* The file "members" is tried again at most this often in a second. */
+/* A failed write of the file "members" is retried at most this many times in a second. */
 #define MEMBERS_PER_SECOND 4u
 
 /* After this many refused direct writes in a row, the file system is assumed to refuse them all. */
@@ -92,7 +92,7 @@ static void begin_end(struct journal_schedule *schedule)
     wake(schedule, WORKER_WRITER);
 }
 
-/* Ends all writes and syncs after a fatal error (rule 3). */
+/* Ends all writes and syncs after a fatal error (rule 3 in journal_schedule.h). */
 static void fail(struct journal_schedule *schedule, const struct store_error *error)
 {
     assert(error->fatal);
@@ -192,7 +192,7 @@ void schedule_write(struct journal_schedule *schedule)
 
 static uint64_t write_due_ns(const struct journal_schedule *schedule)
 {
-    /* A failed write is repeated before any later one (rule 1). */
+    /* A failed write is repeated before any later one (rule 1 in journal_schedule.h). */
     if (schedule->batch.count > 0)
         return due_if(!schedule->segment.is_awaited, schedule->trouble.again_ns);
     if (schedule->queued.count == 0)
@@ -274,7 +274,7 @@ static void note_pace(struct journal_schedule *schedule, uint64_t now_ns)
     schedule->pace.ns = now_ns;
 }
 
-/* Notes that all written records are durable now (rule 2). */
+/* Notes that all written records are durable now (rule 2 in journal_schedule.h). */
 static void note_synced(struct journal_schedule *schedule, const struct job_outcome *outcome,
                         uint64_t now_ns)
 {
@@ -627,10 +627,10 @@ struct job *schedule_next(struct journal_schedule *schedule, enum worker worker,
     uint64_t until_ns = NEVER;
 
     assert(worker != WORKER_OWNER && job->type == JOB_NONE);
-    /* After a failure, only JOB_FAIL runs (rule 3). */
+    /* After a failure, only JOB_FAIL runs (rule 3 in journal_schedule.h). */
     if (worker == WORKER_WRITER && schedule->failure.code != 0)
         end = JOB_FAIL + 1;
-    /* Only one of the writer and the owner uses the segments at a time (rule 2). */
+    /* The writer and the owner never use the segments together (rule 2 in journal_schedule.h). */
     if (worker == WORKER_WRITER && is_lent(schedule)) {
         until_ns = lender_sleeps_until(schedule, now_ns);
         end = first;

@@ -385,7 +385,7 @@ static int check_no_salvage(struct recovery *recovery)
                            directory.path);
 }
 
-/* Puts zeros over what is behind offset, in a segment that is loaded and open for writing. */
+/* Overwrites the bytes after `offset` with zeros. The segment is loaded and open for writing. */
 static int mend_rest(struct recovery *recovery, int file, uint64_t offset)
 {
     uint64_t used_end, mark;

@@ -203,7 +203,7 @@ static void replica_perform(struct replica *replica, const struct decree_pvalue 
         replica_complete(replica, &decided->command, outbox);
 }
 
-/* This keeps invariants R2 and R3: it delivers only decided slots, in order and without gaps. */
+/* Delivers only decided slots, in order and without gaps (R2 and R3 in invariants.h). */
 bool replica_deliver(struct replica *replica, struct outbox *outbox)
 {
     struct log *log = replica->log;

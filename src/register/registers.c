@@ -392,7 +392,7 @@ static bool registers_settle_one(struct decree_registers *registers)
     if (!message_queue_take(&outbox->to_proposer, &queued) &&
         !message_queue_take(&outbox->to_acceptor, &queued))
         return register_outbox_release_held(outbox);
-    /* if memory runs out it is lost, as on a network */
+    /* If memory runs out, the message is lost, as it might be on a network. */
     (void)registers_deliver(registers, &queued.message);
     queued_message_drop(&queued);
     return true;

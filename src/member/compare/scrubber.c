@@ -9,7 +9,8 @@
 #define WORK_PER_MS 8192u
 #define WORK_PER_COMMAND 8u
 #define WORK_PER_SLICE_MAX (UINT64_C(8) << 20)
-#define QUIET_COMMANDS 25u /* A node counts as quiet up to this many commands in a second. */
+/* A node counts as quiet, and scrubs at full speed, with up to this many commands in a second. */
+#define QUIET_COMMANDS 25u
 /* At least this many election timeouts lie between the beginnings of two passes. */
 #define REST_ELECTIONS 2u
 #define SLICE_MS_MAX 200u

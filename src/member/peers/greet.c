@@ -218,7 +218,7 @@ bool greet_recognise(struct peers *peers, struct peer *peer)
         return false;
     if (greeting->recognises)
         marks_witness(peers->marks, (struct peer_mark){peer->id, greeting->mark, true});
-    /* Greet the peer again, so that it can record this node's mark. */
+    /* Greet the peer again, so that it can record how far this node's journal has come. */
     if (peer->state != PEER_RECOGNISED && peers->marks->gives_marks)
         peer->needs_answer = true;
     peer->state = PEER_RECOGNISED;

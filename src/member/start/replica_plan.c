@@ -21,7 +21,7 @@ static int replica_expand(const char *pattern, uint32_t number, struct cluster_m
     size_t size = 0;
     int error;
 
-    /* The number is not longer than the mark that it replaces. */
+    /* The number is not longer than the placeholder REPLICA_MARK that it replaces. */
     assert(strlen(pattern) < sizeof(text));
     for (const char *at = pattern; *at != '\0';) {
         if (strncmp(at, REPLICA_MARK, strlen(REPLICA_MARK)) == 0) {
@@ -183,7 +183,7 @@ static uint32_t round_own_replicas(const struct replica_round *round)
     return listed;
 }
 
-/* Returns true for a replica with data whose roster has most replicas. */
+/* Returns true if this replica has data, and its roster lists a majority of the replicas. */
 static bool round_has_majority(const struct replica_round *round)
 {
     uint32_t everyone = round_everyone(round);
