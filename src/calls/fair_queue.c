@@ -6,8 +6,8 @@
 
 #include "arithmetic.h"
 
-/* One call is charged the credit of at most this many rounds. Otherwise a read that was interrupted
- * by a pause of the whole process would shut its client out for as long. */
+/* Limits the charge for one call, in rounds of credit. Reads are charged by time. Without a limit,
+ * a pause of the whole process during a read would shut its client out for as long again. */
 #define DEBT_ROUNDS_MAX 1024u
 
 /* ---- the table of shares ---- */

@@ -21,27 +21,34 @@
 
 /* A connection that has had no open ticket for this long may be forgotten. */
 #define FAIR_IDLE_MS 1000u
-/* The table of shares has a fixed size. At 10,000 busy connections, a search visits five shares. */
+/* The number of buckets in the hash table of shares, which never grows. With 10,000 busy
+ * connections, a search visits five shares. */
 #define FAIR_BUCKETS 1024u
 
 /* The account of a client, or of one of its connections. */
 struct fair_share {
     uint64_t key;
-    struct fair_share *next;   /* the next share in the same bucket */
-    struct fair_share *client; /* NULL if this is a client's share */
-    struct list_link turn;     /* its place in the round, while a ticket of it waits */
-    struct list_link waiting;  /* a connection's waiting tickets, or a client's round */
-    struct list_link age;      /* a connection's place in fair_queue.idle */
+    struct fair_share *next; /* the next share in the same bucket */
+    /* A connection points to its client's share here. In a client's share this is NULL. */
+    struct fair_share *client;
+    /* Links the share into the round-robin list of its parent, while it has a waiting ticket. */
+    struct list_link turn;
+    /* A connection lists its waiting tickets here. A client lists its connections that have waiting
+     * tickets. */
+    struct list_link waiting;
+    struct list_link age; /* a connection's place in fair_queue.idle */
     int64_t credit;
     uint64_t open_cost; /* the cost of all open tickets, whether they wait or not */
-    /* A client counts all its connections, and those that have an open ticket. */
+    /* In a client's share: the number of its connections, and how many of them have an open
+     * ticket. */
     uint32_t connections, busy_connections;
     uint64_t used_ms; /* when the connection became idle */
-    /* The queue's owner judges a connection by these fields, which begin as 0. */
+    /* write_shares.c uses these fields to detect a connection that writes too much. They begin as
+     * 0, and the queue does not read them. */
     uint64_t burst_cost, burst_ms, heavy_until_ms;
 };
 
-/* A call's part in a queue. It begins as all zero. */
+/* A ticket represents one call in a fair queue. It begins as all zero. */
 struct fair_ticket {
     struct list_link link;
     struct fair_queue *waits_in; /* NULL unless the ticket waits */
@@ -70,8 +77,9 @@ struct fair_share *fair_queue_find(struct fair_queue *queue, uint64_t key);
 struct fair_share *fair_queue_add(struct fair_queue *queue, uint64_t key, uint64_t client_key,
                                   uint64_t now_ms);
 
-/* An open ticket counts in open_cost, and keeps its share alive. `cost` is at least 1. Closing a
- * ticket also ends its wait. */
+/* fair_ticket_open() attaches a ticket to a connection's share, and adds `cost`, at least 1, to its
+ * open_cost. The share is not freed while it has an open ticket. fair_ticket_close() undoes this,
+ * and also removes a waiting ticket from the queue. */
 void fair_ticket_open(struct fair_ticket *ticket, struct fair_share *share, uint64_t cost);
 void fair_ticket_close(struct fair_ticket *ticket, struct fair_queue *queue, uint64_t now_ms);
 

@@ -34,7 +34,7 @@
 #define GRPC_ADMISSION_BYTES 304u /* Each call has this much room for the state of admit(). */
 #define GRPC_TOKEN_BYTES_MAX 4096u
 #define GRPC_PATH_BYTES_MAX 127u
-#define GRPC_ROOM_BYTES 5u /* the size of a message's prefix */
+#define GRPC_ROOM_BYTES 5u /* gRPC puts a prefix of this size before each message. */
 
 struct grpc_server;
 struct grpc_head;
@@ -42,12 +42,15 @@ struct grpc_method;
 struct grpc_token;
 struct grpc_wire;
 
-/* The services use this to let a call wait for its turn. A waiting call need not be kept: it leaves
- * the queue when it ends. The server's own deadline does not end it while the queue moves. */
+/* The state of a call that waits for its turn in a fair queue (fair_queue.h). Such a call needs no
+ * grpc_keep(), because it leaves the queue when it ends. The server's own timeout does not end the
+ * call as long as the queue keeps serving others. */
 struct grpc_turn {
     struct fair_ticket ticket;
-    void (*then)(void); /* the service's continuation, cast to this type */
-    uint64_t began_ns;  /* when a heavy write was proposed */
+    /* The function that continues the call. The service casts it to this type, and back. */
+    void (*then)(void);
+    /* When the call's write was proposed. It is set only if is_heavy is (write_shares.h). */
+    uint64_t began_ns;
     bool is_heavy;
 };
 
@@ -57,7 +60,9 @@ struct grpc_call {
     void *context;                    /* the context of the services */
     struct byte_buffer *in, *out;     /* the transport's buffers for the request and the answer */
     const struct grpc_method *method; /* NULL if no method has this path */
-    size_t method_index;              /* set when the call is counted as started */
+    /* The index of `method` in the table of methods. It is set when the metrics count the call as
+     * started. */
+    size_t method_index;
     struct deadline deadline;
     struct grpc_turn turn;
     /* The function that sends the answer once the client has read enough of the earlier ones. It is
@@ -80,14 +85,15 @@ struct grpc_call {
     /* The call was diverted with grpc_detour(), and given back with grpc_end_detour(). */
     bool was_detoured;
     bool requires_leader;
-    bool is_of_decree;  /* the user-agent header says that the client is the decree program */
-    bool has_admission; /* set by admit() when it first writes to admission */
+    bool is_of_decree; /* the user-agent header says that the client is the decree program */
+    /* admit() sets this when it first stores its state in the field `admission`. */
+    bool has_admission;
     /* Flags in which the services note what the call waits for, or has waited for. They start as
      * 0, and survive grpc_offer_again(). */
     uint8_t waits;
     bool is_own;      /* the server makes the call for itself, not for a client */
     bool bad_version; /* The API version that the client names is not valid text. */
-    uint8_t version;  /* the API version that the client names; see grpc_counters.h */
+    uint8_t version;  /* The index of the client's API version in grpc_counters.versions. */
     bool opened;      /* The stream has been passed to its handler. */
     /* The stream's handler has taken a message. */
     bool has_message;
@@ -163,7 +169,8 @@ struct grpc_options {
      * complete, and a stream when it opens. It returns false if it has answered the call itself,
      * or keeps it until grpc_offer_again(). It may get the same call more than once. */
     bool (*admit)(struct grpc_call *call);
-    /* Called once for a call with has_admission, when the call is over for its client. */
+    /* Releases what admit() has set up. It is called once for each call with has_admission, when
+     * the call is answered or its client has gone. */
     void (*dismiss)(struct grpc_call *call);
     /* The owner raises this counter when answers under way may have become invalid, as after a read
      * of damaged data. If it has risen since a call began, spoil() is called before the call's next
@@ -216,7 +223,8 @@ void grpc_offer_again(struct grpc_call *call);
  * Returns 0, or the handler's FULL. */
 int grpc_handle_again(struct grpc_call *call);
 
-/* Returns true if the call's method is a stream, and not one that answers once. */
+/* Returns true if the call's method is a streaming one. A unary method with a stream handler
+ * (answers_once) does not count. */
 bool grpc_is_stream(const struct grpc_call *call);
 
 /* Visits the calls that are streams and were not ended yet. visit may end them. */
@@ -285,7 +293,7 @@ void grpc_log_refused(const struct grpc_call *call, const char *reason);
 void *grpc_decode(struct grpc_call *call, const ProtobufCMessageDescriptor *descriptor,
                   const uint8_t *message, size_t size);
 
-/* Overwrites the request of a call that is no stream, because it holds a password. */
+/* Erases the request of a unary call from memory. Use it for a request that holds a password. */
 void grpc_wipe_request(struct grpc_call *call);
 
 /* Fails a call whose message is not of the type that its method takes. */
@@ -325,7 +333,8 @@ void grpc_answer_in_turn(struct grpc_call *call, void (*answer)(struct grpc_call
 
 /* ---- messages in pieces, for streams and for kept calls ---- */
 
-struct grpc_piece { /* a piece of a message */
+/* A piece is the `size` bytes at the offset `at` of a message that has message_bytes in total. */
+struct grpc_piece {
     const uint8_t *data;
     size_t size, at, message_bytes;
 };

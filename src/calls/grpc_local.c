@@ -31,7 +31,7 @@ struct grpc_local {
     uint32_t refs;
     struct byte_buffer in, out;
     size_t out_taken;                       /* the bytes of `out` that the caller has taken */
-    grpc_local_done *done;                  /* set for a call that is no stream */
+    grpc_local_done *done;                  /* is set for a unary call */
     const struct grpc_local_events *events; /* set for a stream */
     grpc_local_piece *piece;
     /* the bytes that a stream has sent since it last waited for the next turn */
@@ -266,7 +266,7 @@ static void local_start(struct grpc_call *call)
 
 /* ---- calls ---- */
 
-/* Runs a call that is no stream. Its handler may answer, keep the call, or have no room for it. */
+/* Runs a unary call. Its handler may answer, keep the call, or return FULL. */
 static void local_call_run(struct task *task)
 {
     struct grpc_local *local = list_owner(task, struct grpc_local, task);

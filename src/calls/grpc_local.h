@@ -35,8 +35,8 @@ struct grpc_local_request {
     uint64_t timeout_ms; /* the client's deadline; 0: it has none */
     bool requires_leader, is_own;
     bool stays_open;       /* The stream begins without a message; see grpc_local_send(). */
-    grpc_local_done *done; /* for a call that is no stream */
-    void *context;         /* the context of done(), or of the events */
+    grpc_local_done *done; /* receives the result of a unary call */
+    void *context;         /* is passed to done(), or to the callbacks in grpc_local_events */
     /* If this is not NULL, the answer's message is put into this buffer before done() is called,
      * and the caller may keep it. */
     struct byte_buffer *answer;

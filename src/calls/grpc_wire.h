@@ -33,7 +33,8 @@ struct grpc_wire {
     /* Reserves room for size bytes of a stream, which more() then sends. Errors: FULL, NOMEM. */
     int (*room)(struct grpc_call *call, size_t size, uint8_t **ret_room);
     void (*more)(struct grpc_call *call, size_t size);
-    /* Sends a message with its prefix, if it can take the buffer over. May be NULL. */
+    /* Sends the message in `buffer`, which includes its prefix, by taking ownership of the buffer.
+     * Returns false if the wire cannot do that. May be NULL. */
     bool (*take)(struct grpc_call *call, struct byte_buffer *buffer);
     /* Returns true if the call's answer may be sent in pieces. If this is NULL, it always may. */
     bool (*takes_pieces)(const struct grpc_call *call);
@@ -58,11 +59,13 @@ struct grpc_server {
     struct grpc_counters counters;
     struct grpc_meter meter; /* all zero without grpc_set_meter() */
     struct tasks *tasks;
-    struct task tick; /* queued while the wheel has deadlines */
+    /* This task checks for expired deadlines. It is queued while `wheel` has any. */
+    struct task tick;
     struct deadline_wheel wheel;
-    struct list_link streams; /* calls that are streams, from open to gone */
+    struct list_link streams; /* the open streams, until their handler's gone() is called */
     struct list_link locals;  /* local calls whose ends are not reported yet */
-    uint64_t moved_ms;        /* when a handler last took a call that had to wait */
+    /* The last time that a handler accepted a call for which it had returned FULL before. */
+    uint64_t moved_ms;
     struct arena arena;
     struct grpc_token *spare_tokens;
     uint32_t spare_token_count;
@@ -93,7 +96,7 @@ static inline void grpc_call_begin(struct grpc_call *call)
         call->spoils = *call->server->options.spoils;
 }
 
-/* Counts the call with this status, and ends its deadline. */
+/* Counts the call in the metrics as ended with this status, and cancels its deadline. */
 void grpc_call_finish(struct grpc_call *call, enum grpc_status status);
 
 /* The wire calls this when it is done with the call, answered or not. The call lives on while a

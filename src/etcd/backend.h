@@ -30,7 +30,7 @@ enum backend_role {
     BACKEND_LEARNER,
     BACKEND_JOINING,  /* a learner that becomes a voter when it has caught up */
     BACKEND_IN_DOUBT, /* The member has lost records, and does not vote until it is repaired. */
-    BACKEND_GONE      /* it was removed */
+    BACKEND_GONE      /* The member was removed from the cluster. */
 };
 
 struct annex_source;
@@ -66,7 +66,8 @@ struct backend {
     /* Counts how often the store was replaced by one with a later revision. Services that keep
      * revisions or leases between turns check this number for a change. */
     uint64_t store_changes;
-    /* These count the applied commands, their bytes, and the pleas among them (write_shares.h). */
+    /* The number and the total size of the applied commands. `pleas` counts those commands that ask
+     * the members to slow down greedy clients (write_shares.h). */
     uint64_t commands, command_bytes, pleas;
     /* These count leases. One that has expired also counts as revoked. */
     uint64_t leases_granted, leases_revoked, leases_expired;
@@ -168,7 +169,8 @@ struct backend_ops {
      * answer is always yes. */
     bool (*has_disk_room)(struct backend *backend, uint32_t size, uint64_t other_bytes);
 
-    /* Asks another member to lead, if this one does. The message may be lost. */
+    /* If this member is the leader, this asks another member to take over. The request may be
+     * lost. */
     void (*hand_over)(struct backend *backend, uint64_t member_id);
 
     /* Returns the members, which are borrowed until the next turn, or NULL if there is no node
@@ -182,7 +184,8 @@ struct backend_ops {
      * older releases are not locked out. */
     bool (*all_know_users)(struct backend *backend, const char **ret_name);
 
-    /* Returns true if all members certainly run a release whose HashKV gives etcd's number. */
+    /* Returns true if all members are known to run a release whose HashKV computes the same hash as
+     * etcd. */
     bool (*all_hash_as_etcd)(struct backend *backend);
 
     /* Returns true if all members certainly run a release after 0.3.0. */

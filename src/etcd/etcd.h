@@ -49,10 +49,12 @@ struct etcd_options {
     uint32_t request_timeout_ms;  /* 0 selects 7000, as in etcd with its default election timeout */
     uint32_t lease_seconds_min;   /* 0 selects 2, as in etcd with its default election timeout */
     uint32_t snapshot_timeout_ms; /* 0: two minutes; see snapshot_service.h */
-    uint32_t turn_steps_max;      /* see tasks_init() */
-    uint32_t read_turn_ns;        /* see read_shares_init() */
-    uint32_t light_bytes;         /* see write_shares_init() */
-    size_t watch_fragment_bytes;  /* 0: 2 MiB, as etcd */
+    uint32_t turn_steps_max;      /* limits the work of the tasks in one turn; see tasks_init() */
+    uint32_t read_turn_ns;        /* the time for reads in one turn; see read_shares_init() */
+    /* A connection with more bytes of unfinished writes must wait for its turn; see
+     * write_shares_init(). */
+    uint32_t light_bytes;
+    size_t watch_fragment_bytes;    /* 0: 2 MiB, as etcd */
     size_t stream_unsent_bytes_max; /* 0: 1 MiB */
     /* The flags that a new member needs to match this one, each after a space. May be NULL. If the
      * text ends with a slash, the name of the new member completes that path. */

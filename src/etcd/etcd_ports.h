@@ -32,7 +32,7 @@ struct password_work {
     /* An existing hash, whose salt and cost are used again. If it is empty, a random salt is
      * used. */
     char known[PASSWORD_HASH_BYTES + 1];
-    uint32_t cost;                      /* the cost; used only with a new salt */
+    uint32_t cost; /* bcrypt's cost factor, which is used only if `known` is empty */
     char hash[PASSWORD_HASH_BYTES + 1]; /* the result; empty after a failure */
 };
 

@@ -12,9 +12,8 @@
 
 #include "etcd_errors.h"
 
-/* kv_ask() returns this in place of a backend's error if the user lacks a right, or if the call
- * waits for its turn. The operation has not reached the backend, and the call was not kept for it.
- * The handler need not answer the call. */
+/* kv_ask() returns this if it has not proposed the command, because the user lacks a right or the
+ * call must wait for its turn. The call is not kept, and the handler need not answer it. */
 #define KEPT_CALL_NOT_OFFERED 2
 
 /* Says how the backend has responded to the operation of a kept call. */
@@ -66,7 +65,7 @@ uint64_t kept_call_quorum_ms(const struct grpc_call *call);
  * not shorten it. */
 uint64_t kept_call_register_ms(const struct grpc_call *call);
 
-/* Returns true if a request for which the registers have no room may still wait for it. */
+/* When the registers' queue is full, this returns true if the call may keep waiting for room. */
 bool kept_call_may_wait(const struct grpc_call *call);
 
 /* Refuses a request that has waited too long for room in the registers, and logs that. */

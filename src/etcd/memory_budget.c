@@ -74,7 +74,7 @@ struct memory_budget memory_budget_divide(struct memory_supply supply)
 
     budget_for_node(&budget, shared);
     budget_for_clients(&budget, shared, supply.message_bytes);
-    /* A tenth is left for the holes in the heap, for connections and for the kernel. */
+    /* A tenth is left for fragmentation of the heap, for connections and for the kernel. */
     taken = budget_of_buffers(&budget) + shared / 10;
     budget.state = taken < shared - shared / 8 ? shared - taken : shared / 8;
     budget.heap = budget.state + budget.slabs;

@@ -34,11 +34,14 @@ struct memory_budget {
     uint64_t state; /* Above this size of the state, writes are refused. */
     /* Above this size of mapped files, writes are refused too. UINT64_MAX means no bound. */
     uint64_t mapped;
-    uint64_t slabs; /* Above this size of slabs in memory, the store waits for their files. */
-    uint64_t jobs;  /* buffers and plans of the work on slab files */
+    /* When the slabs in memory exceed this size, the store waits until some are written to
+     * files. */
+    uint64_t slabs;
+    uint64_t jobs; /* the memory for the background jobs that work on slab files */
     /* This limits the file pages that stay mapped. The kernel can free them. */
     uint64_t cached;
-    uint64_t heap; /* Above this size, the heap of all stores continues in files. */
+    /* When all stores together have allocated this much, further memory comes from mapped files. */
+    uint64_t heap;
     /* These amounts are for the node. */
     /* This limits the undecided proposals. Four times as much may wait for the journal. */
     uint64_t proposals;
@@ -49,9 +52,10 @@ struct memory_budget {
     uint64_t requests;                    /* requests that have arrived, and are not answered */
     uint64_t answers, connection_answers; /* unsent answers: in all, and of one connection */
     uint64_t stream_answers;              /* unsent answers of one stream */
-    /* A larger answer is never held whole, not even to let a compaction go on. */
+    /* The largest answer that is buffered whole. This limit holds even if a compaction has to wait
+     * until the client has read the answer. */
     uint64_t whole_answer;
-    uint64_t whole_event; /* like whole_answer, for a response of a watch */
+    uint64_t whole_event; /* A watch response above this size moves to a spool (spool.h). */
     uint32_t streams;     /* the number of open calls */
     /* This limits the answers that wait for their clients, and the ranges being sorted. Beyond it
      * they use files. */

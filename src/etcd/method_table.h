@@ -29,7 +29,7 @@ struct ProtobufCServiceDescriptor;
 enum rights_need {
     RIGHTS_NOBODY = 1,
     RIGHTS_USER,
-    RIGHTS_LISTING, /* The method needs a user, unless the list of members is public. */
+    RIGHTS_LISTING, /* The method needs a user, unless --public-member-list is set. */
     /* The method needs a user whose JWT is not outdated. The handler checks the rights on the
      * keys. */
     RIGHTS_KEYS,
@@ -60,14 +60,15 @@ enum rights_wait {
  * services do not all use the same ones. */
 enum rights_wording {
     RIGHTS_CODED = 0,
-    RIGHTS_BARE, /* see etcd_fail_bare() */
-    RIGHTS_RAW,  /* "auth: permission denied", with the code Unknown */
+    /* The error has only etcd's text, usually with the code Unknown; see etcd_fail_bare(). */
+    RIGHTS_BARE,
+    RIGHTS_RAW, /* "auth: permission denied", with the code Unknown */
     /* Like RIGHTS_CODED, but a missing quorum is reported in decree's words, with a remedy. */
     RIGHTS_OWN,
 };
 
-/* Says which of etcd's metrics for totals counts a method's calls. This is in addition to the
- * grpc_server_* metrics, which every method has. */
+/* Says whether the metrics count a method's calls as writes, as reads or as renewals of leases. The
+ * grpc_server_* metrics count the calls of every method anyway. */
 enum method_metric { METHOD_IN_NO_SUM = 0, METHOD_WRITES, METHOD_READS, METHOD_RENEWALS };
 
 /* Says where a request has its keys, for the statistics on which keys cause load. In the
@@ -115,7 +116,9 @@ struct method {
     bool on_learner;
     /* The handler checks the token or certificate after a linearizable read of its own. */
     bool reads_first;
-    bool is_probe; /* The method needs no user, and --max-user-requests does not refuse it. */
+    /* The method is a health check. It needs no user, and --max-user-requests does not refuse
+     * it. */
+    bool is_probe;
     const char *json[METHOD_JSON_PATHS_MAX]; /* its paths in the JSON gateway, below /v3/ */
     enum method_metric metric;
     enum method_keys keys;
@@ -131,8 +134,10 @@ struct method {
     /* Monitoring tools call this method, so its calls are not counted as load unless there are
      * very many. */
     bool observes;
-    const char *audit;        /* its event in the audit log; NULL: it has none */
-    const char *request_type; /* its label in etcd's metrics of requests; NULL: they leave it out */
+    const char *audit; /* the event's name in the audit log; NULL if calls are not audited */
+    /* The method's label in etcd's metrics of requests, or NULL if these do not count the
+     * method. */
+    const char *request_type;
 };
 
 static inline bool method_moves_with_store(const struct method *method)
@@ -228,7 +233,7 @@ static inline bool method_moves_with_store(const struct method *method)
         .json = {"maintenance/downgrade"})                                                         \
                                                                                                    \
     SERVICE(etcdserverpb__auth__descriptor)                                                        \
-    /* Root, or a user that gets itself or its own role. The handlers audit refusals. */           \
+    /* Most need root, but a user may read itself and its roles. Handlers audit refusals. */       \
     UNARY("/etcdserverpb.Auth/AuthEnable", auth_enable_call, .need = RIGHTS_BY_HANDLER,            \
         .reads_first = true, .json = {"auth/enable"}, .audit = "auth_enable",                      \
         .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS, .request_type = "AuthEnable")           \

@@ -25,7 +25,8 @@ enum admit_verdict {
     ADMISSION_REFUSED      /* The feature has answered the call. */
 };
 
-/* Each hook may be NULL, and belongs to one feature at most. The feature may change it at any time. */
+/* Each hook may be NULL. At most one feature may set a given hook, and may change it at any
+ * time. */
 struct service_hooks {
     /* Is called for each call before the caller is identified. */
     enum admit_verdict (*admit)(struct grpc_call *call);

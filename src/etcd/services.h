@@ -40,7 +40,7 @@ struct services {
     struct service_hooks hooks;
     /* The state of each feature; see service_feature.h. */
     void *features[SERVICE_FEATURES_MAX];
-    const char *shared_flags; /* see etcd.h */
+    const char *shared_flags; /* the flags that a new member needs; see etcd_options.shared_flags */
     int64_t lease_seconds_min;
     struct register_load *register_load;
     uint32_t request_timeout_ms;

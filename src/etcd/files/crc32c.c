@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#define POLYNOMIAL 0x82F63B78u /* lowest bit first */
+#define POLYNOMIAL 0x82F63B78u /* Castagnoli's polynomial, with its bits reversed */
 
 #if defined(__x86_64__)
 #define SSE_4_2 (1u << 20)

@@ -46,7 +46,7 @@ struct etcd_database {
     uint64_t bytes;
     char version[ETCD_DATABASE_VERSION_BYTES]; /* empty before 3.6 */
 
-    int64_t revision, compacted; /* the revisions of the store */
+    int64_t revision, compacted; /* the store's current revision, and its compacted revision */
     uint64_t lease_count, alarm_count;
     /* This counts the leases that keys name, but that the file lacks. Only etcd_database_load()
      * sets it. */
@@ -78,8 +78,9 @@ struct etcd_database_options { /* all may be zero */
      * tables: the one in which a check counts the keys, and the one for kv_build_skip_index(). */
     void *(*resize)(void *heap, void *block, size_t size);
     void *heap;
-    /* If this is not 0, the load tries kv_build_skip_index() with a table of at most this many
-     * bytes. That needs `resize`. */
+    /* If this is not 0, the load tries to save the work of building an index
+     * (kv_build_skip_index()). It then checks the changes with a hash table of at most this many
+     * bytes, so `resize` must be set. */
     uint64_t skipping_bytes;
     /* If skips_changes or `take` is set, the changes of keys are not loaded into the store, but
      * everything else is. take() gets the changes in their order, until it returns an error. */

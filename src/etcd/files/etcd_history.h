@@ -11,7 +11,9 @@
 #include "bytes.h"
 #include "kv_walk.h"
 
-#define ETCD_REVISION_BYTES 17u /* the key of a deletion has one more byte */
+/* The size of a revision as a key in etcd's database. The revision of a deletion has one more
+ * byte. */
+#define ETCD_REVISION_BYTES 17u
 #define ETCD_ENTRY_PARTS 5u
 
 struct etcd_history { /* an iterator over the history, which may be copied */

@@ -18,7 +18,7 @@ struct etcd_position {
     bool is_exact;
     /* The bucket "members" can be trusted. Before etcd 3.6 it may be wrong. */
     bool knows_members;
-    bool is_blank; /* no etcd has ever served from it */
+    bool is_blank; /* No etcd has ever served from this database. */
 };
 
 /* Finds the last Raft entry that the database has applied. It reads only a few pages. Errors: as

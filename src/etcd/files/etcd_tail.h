@@ -40,7 +40,7 @@ struct etcd_tail {
     uint64_t committed; /* how many of the missing writes were committed */
 };
 
-/* Returns true if counting may look for keys in the store. */
+/* Returns true if etcd_tail_count() may look up keys in options->kv. */
 bool etcd_tail_needs_keys(const struct etcd_tail_options *options);
 
 /* Counts the missing writes. Errors: NOMEM, and those of payloads.read(). */

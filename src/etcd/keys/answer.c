@@ -31,8 +31,9 @@
 #define STALLED_MS 200u
 /* Once answer.out has this size, further pairs are kept outside of it, as "parts" (answer.h). */
 #define FRAME_BYTES ((size_t)256 << 10)
-/* An answer above this part of budget.whole_answer, at most 2 MiB, is sent while it is read. Reading it
- * twice costs less than new pages for all its bytes. */
+/* An answer larger than budget.whole_answer / STREAMED_PARTS, which is 2 MiB at most, is sent while
+ * it is read. It must then be read twice, first to measure it. That costs less than new pages of
+ * memory for all its bytes. */
 #define STREAMED_PARTS 32u
 
 enum { FIELD_PAIRS = 2, FIELD_MORE, FIELD_COUNT, FIELD_DELETED = 3 };
@@ -330,7 +331,7 @@ struct large_answer {
     bool is_measured;
     struct spool spool;   /* the unsent bytes, while the answer is sent in pieces */
     size_t size;          /* the size of the message while it is sent in pieces; else 0 */
-    size_t counted_bytes; /* its share of large_answers.spooled_bytes */
+    size_t counted_bytes; /* the bytes that this answer adds to large_answers.spooled_bytes */
     uint64_t read_ms;     /* when the client last took a piece */
 };
 
@@ -435,7 +436,8 @@ static void spool_whole(struct large_answer *large, size_t skipped)
     byte_buffer_release(&large->whole);
 }
 
-/* Returns true if the answer's pins delay a compaction, a repair, or the end of a replaced store. */
+/* Returns true if the answer's pins delay a compaction, a repair, or the freeing of a replaced
+ * store. */
 static bool is_in_the_way(const struct large_answer *large)
 {
     struct kv_damage damage;
@@ -665,7 +667,8 @@ static bool member_has_room(struct large_answers *answers, bool has_parts)
                           answers->count < LARGE_ANSWERS_MAX);
 }
 
-/* Returns true if the call may be answered now. A large answer does not pass those that wait. */
+/* Returns true if the call may be answered now. A large answer must not overtake the calls in
+ * large_answers.late. */
 static bool has_room(struct grpc_call *call, bool has_parts)
 {
     struct large_answers *answers = call_services(call)->large_answers;

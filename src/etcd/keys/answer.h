@@ -24,9 +24,11 @@ struct services;
 
 struct large_answers { /* one for each member */
     const struct services *services;
-    unsigned count;         /* the large answers that are being written now */
-    uint64_t spooled_bytes; /* what the answers that clients are reading may spool */
-    uint32_t pins;          /* the number of pins that answers hold on the store */
+    unsigned count; /* the large answers that are being written now */
+    /* The bytes of spool buffers (spool.h) that the answers being sent may need. An answer whose
+     * client has stopped reading does not count. */
+    uint64_t spooled_bytes;
+    uint32_t pins; /* the number of pins that answers hold on the store */
     /* The time since which a compaction has waited for large answers. */
     uint64_t waits_since_ms;
     /* A compaction has waited too long for large answers, so new ones must wait for it. */
@@ -34,7 +36,9 @@ struct large_answers { /* one for each member */
     struct page_counts page_counts;
     struct fair_queue late; /* the calls that wait for room for their answers */
     struct task serving;
-    bool is_serving; /* The present call has had its turn in `late`. */
+    /* True while a call that has just left the queue `late` is answered. That call may pass the
+     * others in the queue. */
+    bool is_serving;
 };
 
 void large_answers_init(struct large_answers *answers, const struct services *services);
@@ -52,7 +56,7 @@ struct answer {
     struct answer_part *parts;
     struct answer_length *lengths;
     size_t part_count, length_count;
-    uint32_t counted_pins; /* this answer's share of large_answers.pins */
+    uint32_t counted_pins; /* how many of large_answers.pins this answer holds */
 };
 
 /* Begins the response to a call of the service KV, and writes its header. */

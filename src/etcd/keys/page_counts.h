@@ -23,7 +23,7 @@
 
 struct page_count {
     uint64_t store;
-    int64_t revision; /* 0: the place is free */
+    int64_t revision; /* 0 marks an unused entry */
     uint64_t count;
     size_t key_size, end_size;
     uint8_t bytes[PAGE_COUNT_KEY_BYTES];

@@ -38,7 +38,7 @@ struct range_sort {
     /* The remaining fields are private to range_sort.c. */
     size_t capacity, keep;
     uint64_t added;
-    struct range_item *merged; /* the destination of the present pass of merges */
+    struct range_item *merged; /* The current pass of the merge sort writes its output here. */
     size_t run;                /* the length of the sorted runs that this pass merges */
     size_t at;                 /* pairs that this pass has sorted or merged */
     /* The rests of the two runs that are being merged are [left, middle) and [right, end). */

@@ -231,7 +231,8 @@ static void reply_leases(struct grpc_call *call, const struct listed *list, size
 /* The state of a LeaseLeases call while its rights are checked. */
 struct listing {
     struct deferred_call deferred;
-    struct listed *list; /* the permitted leases move to its front */
+    /* The leases that pass the check of rights are moved to the front of this array. */
+    struct listed *list;
     size_t count, judged, permitted;
 };
 

@@ -40,20 +40,23 @@ enum lessor_proof { LESSOR_PROOF_NONE, LESSOR_PROOF_ASKED, LESSOR_PROOF_ARRIVED 
 struct lessor {
     struct tasks *tasks;
     struct task turn, tick; /* `turn` is queued while the next turn has work */
-    struct task room;       /* queued after the backend had no room for an expiry */
+    /* Retries after the backend was too full to take the command for an expired lease. */
+    struct task room;
     struct backend *backend;
     bool has_work;     /* The lessor has work other than new renewals. */
     uint64_t clock_ms; /* the host's monotonic clock */
-    uint64_t now_ms;   /* the clock of leases, see lessor_advance_clock() */
+    /* The time by which leases expire. Unlike clock_ms, it leaves out long pauses of the process;
+     * see lessor_advance_clock(). */
+    uint64_t now_ms;
     uint32_t late_ms;
 
     /* ---- the state ---- */
     enum lessor_state state;
-    uint64_t term; /* the term in which this member begins or leads */
+    uint64_t term; /* the term in which this member is the leader */
     /* The value of kv_lease_stamp() when this member began to lead. kv_leases_begun() is higher if
      * another member has begun since. */
     uint64_t stamp;
-    uint64_t led_since_ms; /* when it began to lead, by the clock of leases */
+    uint64_t led_since_ms; /* the value of now_ms when this member began to lead */
     /* The next bucket to visit in a pass over the whole table. Such a pass gives every lease a
      * deadline, or a checkpoint. */
     size_t next_bucket;
@@ -62,7 +65,9 @@ struct lessor {
     bool must_begin_again;
     /* Some leases are missing from `table`, because the store was restored or memory was short. */
     bool entries_missing;
-    uint64_t store_changes; /* the backend's store_changes that the lessor has seen */
+    /* The last seen value of backend.store_changes. A difference means that the store was
+     * replaced. */
+    uint64_t store_changes;
 
     /* ---- leases ---- */
     struct id_table table;
@@ -86,10 +91,11 @@ struct lessor {
     struct list_link renewals_by_age; /* All renewals that have not timed out, oldest first. */
 
     /* ---- lease checkpoints, which record remaining times in the log ---- */
-    int64_t checkpoint_ids[LESSOR_CHECKPOINTS_MAX]; /* leases for the next command */
+    /* The next checkpoint command records the remaining times of these leases. */
+    int64_t checkpoint_ids[LESSOR_CHECKPOINTS_MAX];
     size_t checkpoint_count;
     unsigned checkpoints_left;      /* the commands that this tick may still propose */
-    unsigned checkpoints_under_way; /* the commands that are under way */
+    unsigned checkpoints_under_way; /* checkpoint commands that are proposed, but not completed */
     size_t postponed_count;         /* leases of this turn that found no room in checkpoint_ids */
     bool checkpointing_all;
     /* While checkpointing_all is set, a lease needs no checkpoint if its recorded time is at most
@@ -98,11 +104,14 @@ struct lessor {
 
     /* ---- requests for a lease's remaining time ---- */
     struct list_link questions;
-    uint64_t event_count; /* how many events about leases the log has had */
+    /* Counts the events (enum lease_event) that applied commands have caused. */
+    uint64_t event_count;
 
     /* ---- closing ---- */
     bool is_closing, is_closed;
-    uint64_t close_by_ms; /* the end of the wait for checkpoints, by clock_ms */
+    /* A closing leader waits until this time of clock_ms at most for its lease checkpoints to reach
+     * the log. */
+    uint64_t close_by_ms;
 };
 
 static inline const struct kv *lessor_kv(const struct lessor *lessor)

@@ -42,9 +42,9 @@ struct lock_contender {
     const struct lock_contender_events *events; /* NULL: the caller has left */
     void *context;
     enum contender_state state;
-    bool under_way; /* the backend is working on its operation */
+    bool under_way; /* The contender waits for the backend to complete an operation. */
     bool granted;   /* its lease was granted for this call */
-    bool entered;   /* it has a key */
+    bool entered;   /* The contender's key has been written. */
     bool joined;    /* another call had made the key before */
     bool sets_value;
     bool watching;

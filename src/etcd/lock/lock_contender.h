@@ -32,7 +32,8 @@ struct lock_contender;
 
 struct lock_contenders { /* all contenders of one member */
     struct list_link all;
-    uint32_t joined_count; /* contenders that share the key of another one */
+    /* The number of contenders that wait with a key which another call has created. */
+    uint32_t joined_count;
 };
 
 /* The callbacks that report whether a contender got the lock. Exactly one is called, in a later

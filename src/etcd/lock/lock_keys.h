@@ -21,7 +21,8 @@ struct lock_prefix {
     size_t size;
 };
 
-#define LOCK_LEASE_DIGITS 17u /* a sign, and 64 bits in hex */
+/* The most characters of a lease id in a key: a minus sign and 16 hex digits. */
+#define LOCK_LEASE_DIGITS 17u
 
 /* Writes the prefix to bytes, which must have room for 2 * (name.size + 1) bytes. */
 struct lock_prefix lock_prefix_write(uint8_t *bytes, struct kv_bytes name);

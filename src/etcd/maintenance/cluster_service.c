@@ -34,7 +34,7 @@
 enum peer_urls_verdict {
     PEER_URLS_VALID = 1,
     PEER_URLS_INVALID,
-    PEER_URLS_UNSUPPORTED /* a unix socket */
+    PEER_URLS_UNSUPPORTED /* The URL names a Unix socket. */
 };
 
 struct peer_urls { /* the struct points into itself */

@@ -103,7 +103,7 @@ int maintenance_status_call(struct grpc_call *call, const uint8_t *message, size
 /* The state of an Alarm call. */
 struct pending {
     uint64_t member;
-    uint32_t type; /* for GET; 0 means any type */
+    uint32_t type; /* the type of alarms that a GET lists; 0 means any type */
 };
 
 static struct pending *pending_of(struct grpc_call *call)

@@ -14,7 +14,7 @@
 struct members_observers { /* all zero: none */
     struct grpc_call *calls[MEMBERS_OBSERVERS_MAX];
     size_t count;
-    uint64_t epoch, sent_ns; /* the epoch and the time of the last report */
+    uint64_t epoch, sent_ns; /* the roster's epoch in the last report, and when that was sent */
 };
 
 /* Sends the observing clients a report on the members, if one is due. Call it after each turn of

@@ -28,7 +28,7 @@ struct publisher {
     size_t url_count;
     const struct logger *logger;
     bool is_open;
-    bool under_way;  /* The backend has a command or a read of the publisher. */
+    bool under_way;  /* The publisher waits for the backend to complete a command or a read. */
     bool is_serving; /* the line "serving" was logged */
 };
 

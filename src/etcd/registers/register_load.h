@@ -17,9 +17,10 @@
 #define REGISTER_LOAD_BUCKETS 4096u
 
 struct register_load { /* all zero at first */
-    /* The waiting work for each bucket of keys, in 1/256 of a round trip. */
+    /* Keys are hashed into buckets. Each entry estimates the time that the unfinished requests of
+     * one bucket need, in units of 1/256 of a round trip. */
     uint32_t parts[REGISTER_LOAD_BUCKETS];
-    uint64_t bytes; /* the size of all values */
+    uint64_t bytes; /* the total size of the values in unfinished requests */
 };
 
 /* The load that one request adds. */

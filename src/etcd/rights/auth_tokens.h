@@ -39,8 +39,8 @@ static inline bool auth_tokens_are_jwts(const struct auth_tokens *tokens)
     return tokens->ports->jwt.keys != NULL;
 }
 
-/* Finds the user of a token. Errors: INVALID_AUTH_TOKEN, NO_MEMORY. NO_MEMORY is also returned
- * when invalid JWTs have used up their share of this second. */
+/* Finds the user of a token. Errors: INVALID_AUTH_TOKEN, NO_MEMORY. A member spends only a part of
+ * each second on checking invalid JWTs, and also returns NO_MEMORY when that time is used up. */
 enum etcd_error auth_tokens_verify(struct auth_tokens *tokens, struct kv_bytes text,
                                    struct caller *ret_caller);
 

@@ -33,8 +33,8 @@ struct rights_waiter {
 
 struct barrier_view {
     bool hears_quorum;
-    /* This member hears from a quorum of voters, and none of them has reported more slots than it
-     * has. */
+    /* This member hears from a quorum of voters, and none of them has reported being ahead of it in
+     * the log. */
     bool is_level;
     bool may_lag;
 };

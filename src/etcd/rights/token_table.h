@@ -14,7 +14,7 @@
 #define TOKEN_DIGEST_BYTES 32u
 
 struct user_account {
-    struct user_account *next; /* in its bucket */
+    struct user_account *next; /* the next account in the same hash bucket */
     struct list_link tokens;   /* the least recently used one is first */
     uint32_t token_count;
     /* The table's owner counts the user's open calls here. They keep the account from being
@@ -25,14 +25,14 @@ struct user_account {
 };
 
 struct known_token {
-    struct known_token *next; /* in its bucket */
+    struct known_token *next; /* the next token in the same hash bucket */
     struct list_link link;
     struct user_account *account;
     uint64_t key;        /* the hash key; evenly spread, and not chosen by clients */
     uint64_t revision;   /* the auth revision at the login */
     uint64_t expires_ms; /* by the clock that token_table_sweep() is given */
     uint8_t digest[TOKEN_DIGEST_BYTES];
-    size_t text_size; /* 0 until the token was verified here */
+    size_t text_size; /* The size of `text`. It is 0 until this member has verified the token. */
     uint8_t text[];
 };
 

@@ -6,15 +6,16 @@
 #include "call_share.h"
 #include "write_shares.h"
 
-/* A write waits for the reads of about four turns, so the budget is small while clients write. */
+/* The time that one turn of the loop may spend on reads while clients write. It is short, because a
+ * write waits for the reads of about four turns. */
 #define SHORT_TURN_NS UINT64_C(200000)
-/* Otherwise the budget is this many times larger, which saves system calls. */
+/* While no client writes, reads get this many times more of each turn, which saves system calls. */
 #define LONG_TURN_TIMES 10u
 /* Receiving a call and sending its answer happen elsewhere in the turn, and are not measured. They
  * count as this time, plus a nanosecond for each byte of the answer. */
 #define CALL_NS 1000u
 
-/* Answers a call, and returns its cost. */
+/* Answers a call. Returns the nanoseconds that its client is charged for that. */
 static uint64_t answer_read(struct read_shares *shares, struct grpc_call *call)
 {
     const struct tasks *tasks = shares->services->tasks;
@@ -45,7 +46,7 @@ static void serve_reads(struct task *task)
         tasks_add_first(tasks, task);
 }
 
-/* Without memory for a share, the call is answered at once. */
+/* If the connection's fair_share cannot be allocated, the call is answered at once. */
 void read_shares_answer(struct grpc_call *call, void (*answer)(struct grpc_call *call))
 {
     struct read_shares *shares = call_services(call)->read_shares;

@@ -6,33 +6,39 @@
 #include "call_share.h"
 #include "time_units.h"
 
-/* A write's cost is its size, plus this for each operation. An operation takes the members about
- * as long as so many bytes of a value. */
+/* A write's cost is its size, plus this many bytes for each operation. The members need about as
+ * long for one operation as for this many bytes of a value. */
 #define OPERATION_BYTES 512u
-/* Writes of this cost delay others by less than one sync of a fast disk. */
+/* The default of light_bytes, above which a connection's unfinished writes make it heavy. Writes of
+ * this cost delay others by less than one sync of a fast disk. */
 #define LIGHT_BYTES (UINT64_C(64) << 10)
-/* A light connection may send light_bytes in this time without waiting for the answers. Otherwise
- * a flood would make its neighbours heavy, because their calls pile up behind it. */
+/* A connection stays light if it sends at most light_bytes in this time, even if the answers are
+ * late. Otherwise one client's flood would make the other clients heavy, because their calls pile
+ * up behind it. */
 #define LIGHT_MS 64u
-/* Even at that pace, a connection is heavy with more than this many times light_bytes open. */
+/* A connection is always heavy if its unfinished writes exceed this many times light_bytes, however
+ * slowly it has sent them. */
 #define PILED_LIGHTS 16u
-/* A client's connections count together if it has more than this many, and more than this many times
- * light_bytes open. */
+/* A client's connections are judged together if more than this many have unfinished writes, and
+ * these writes exceed this many times light_bytes. */
 #define CLIENT_LIGHTS 4u
 /* A connection stays heavy for this long, because a greedy client has few open calls just after a
  * batch of answers. */
 #define HEAVY_MS 250u
-/* The smallest wide window, in multiples of light_bytes. It holds enough to keep a fast disk busy. */
+/* The least size of the window while only heavy clients use the log, in multiples of light_bytes.
+ * That is enough to keep a fast disk busy. */
 #define WIDE_LIGHTS 32u
 #define WIDE_SLACK_NS UINT64_C(50000000)
 #define NARROW_SLACK_NS UINT64_C(500000)
-/* A narrow window restarts at this interval, because the leader or the links may have changed. */
+/* A narrow window is measured anew at this interval, because the leader or the links may have
+ * changed. */
 #define RESTART_NS UINT64_C(10000000000)
 /* The log is busy if it applies BUSY_LIGHTS times light_bytes within BUSY_MS. */
 #define BUSY_LIGHTS 8u
 #define BUSY_MS 250u
-/* Pleas are at least PLEA_MS apart. A neighbour that calls less often than every PLEA_MS_MAX does not
- * keep the window narrow. That time covers the renewals of a lease of 5 s. */
+/* Pleas (write_shares.h) are at least PLEA_MS apart. A light client keeps the window narrow only if
+ * it calls at least every PLEA_MS_MAX. That is long enough for a client that renews a lease of 5
+ * s. */
 #define PLEA_MS UINT64_C(200)
 #define PLEA_MS_MAX 2000u
 /* The window stays narrow for this long after the log has become busy, so that pleas come in time. */
@@ -40,8 +46,8 @@
 /* A write of more than this many times light_bytes is huge. Even one such write at a time can keep a
  * disk busy without a pause. */
 #define HUGE_LIGHTS 3u
-/* The rest after a huge write is REST_TIMES as long as the write has waited in queues. The limit keeps
- * the rest short beside the round trip of a far link. */
+/* After a huge write, the queued writes pause for REST_TIMES as long as that write was delayed.
+ * REST_MS_MAX keeps the pause short compared with the round trip to a distant member. */
 #define REST_TIMES 3u
 #define REST_MS_MAX 8u
 
@@ -113,7 +119,8 @@ static void serve_writes(struct task *task)
     serve_writes_soon(shares);
 }
 
-/* Adds a write to the connection's burst, from which the pace of a light connection is deducted. */
+/* Adds a write's cost to the connection's burst_cost. That is a leaky bucket, which drains by
+ * light_bytes in each LIGHT_MS. */
 static void note_burst(const struct write_shares *shares, const struct fair_ticket *ticket,
                        uint64_t now_ms)
 {
@@ -165,7 +172,8 @@ static bool takes_turns(enum command_op op)
            op == COMMAND_LEASE_GRANT;
 }
 
-/* Without memory for a share, the call goes on, and counts for nobody. */
+/* If the connection's fair_share cannot be allocated, the call is admitted, and no client is
+ * charged for it. */
 bool write_shares_admit(struct grpc_call *call, const struct command *command)
 {
     struct write_shares *shares = call_services(call)->write_shares;

@@ -10,9 +10,9 @@
  * as renewals of leases, never wait here.
  *
  * A narrow window costs throughput, so the window widens if the log is busy with heavy clients only.
- * A member that
- * serves a light client while the log is busy proposes a *plea*. Each member that applies the plea
- * narrows its window for a while. So it does not matter at which member the greedy client is.
+ * A member that serves a light client while the log is busy proposes a *plea*. Each member that
+ * applies the plea narrows its window for a while. So it does not matter which member the greedy
+ * client is connected to.
  *
  * A plea is a command that revokes the lease 0. That lease never exists, so a plea changes nothing in the
  * store, also at members of earlier releases.
@@ -25,37 +25,49 @@
 
 struct write_shares {
     const struct services *services;
-    uint64_t light_bytes; /* A connection with more bytes of open writes is heavy. */
+    /* A connection with more bytes of unfinished writes counts as heavy, and its writes must
+     * queue. */
+    uint64_t light_bytes;
     struct fair_queue queue;
     struct write_window window;
     struct task serving, pleading;
-    uint64_t pleas;           /* backend.pleas, as of the last turn */
-    uint64_t last_plea_ms;    /* 0: no plea has come since the log became busy */
-    uint64_t next_plea_ms;    /* No further plea is needed before this time. */
-    uint64_t narrow_until_ms; /* 0: the window is wide */
-    bool is_pleading;         /* This member's plea is under way. */
-    /* When the present measurement of the log's load began, and the cost of all commands until then. */
+    /* The value of backend.pleas in the last turn. A plea is a command that asks all members to
+     * slow down their heavy connections. */
+    uint64_t pleas;
+    /* When the last plea was applied, or 0 if none was since the log became busy. */
+    uint64_t last_plea_ms;
+    uint64_t next_plea_ms; /* This member proposes no plea before this time. */
+    /* Until this time, `window` is kept small to protect light clients. It is 0 while the window is
+     * wide. */
+    uint64_t narrow_until_ms;
+    bool is_pleading; /* This member has proposed a plea that is not completed yet. */
+    /* The log's load is measured in intervals. These are the start of the current interval, and the
+     * total cost of the commands that were applied before it. */
     uint64_t measured_ms, measured_cost;
     uint64_t busy_until_ms; /* The log counts as busy until this time. */
-    /* The writes in the queue wait between these times, even if the window is open. */
+    /* The start and the end of a pause after a very large write. Queued writes wait during the
+     * pause, even if the window has room. */
     uint64_t rest_began_ns, rest_until_ms;
 };
 
-/* light_bytes scales all limits, so that the simulator's small loads reach them. 0 selects the
- * default. */
+/* light_bytes is the size of unfinished writes above which a connection counts as heavy. 0 selects
+ * the default. The other limits are multiples of it, so a small value lets the simulator's small
+ * loads reach them. */
 void write_shares_init(struct write_shares *shares, const struct services *services,
                        uint64_t light_bytes);
 void write_shares_release(struct write_shares *shares);
 
-/* Follows the commands that were applied. Call it in each turn. */
+/* Narrows or widens the window for heavy writes, according to the log's load and to the pleas that
+ * were applied. Call it in each turn. */
 void write_shares_turn(struct write_shares *shares);
 
 /* Returns true if a call may propose its command now. Otherwise the call waits, and its handler
  * returns 0 without an answer. The handler gets the request again when it is the call's turn. */
 bool write_shares_admit(struct grpc_call *call, const struct command *command);
 
-/* Call this if the backend has no room for the command of an admitted call. Returns true if the call
- * now waits for its turn. Otherwise the calls in the queue would take all room that becomes free. */
+/* Call this if the backend has no room for the command of an admitted call. If other calls are
+ * queued, this call joins them, and the result is true. Outside of the queue it would starve,
+ * because the queued calls would take all room that becomes free. */
 bool write_shares_hold(struct grpc_call *call);
 
 /* Reports whether the backend has taken the command of an admitted call. */
@@ -64,8 +76,9 @@ void write_shares_offered(struct grpc_call *call, bool is_taken);
 /* Reports that the backend has completed the command, even if the client has gone. */
 void write_shares_done(struct grpc_call *call);
 
-/* Reports a call that needs the log to be quick, such as a read. If its connection is light and the
- * log is busy, the member proposes a plea. */
+/* Reports a call that suffers when the log is slow, such as a read. If the log is busy and the
+ * call's connection is not heavy itself, the member proposes a plea, which asks all members to slow
+ * down their heavy connections. */
 void write_shares_note_neighbour(const struct grpc_call *call);
 
 #endif

@@ -6,7 +6,8 @@
 
 #include "arithmetic.h"
 
-/* A ratio of two times is a number of such parts. Bytes times nanoseconds could overflow. */
+/* The ratio of two times is computed in units of 1 / PARTS, because multiplying bytes by
+ * nanoseconds could overflow. */
 #define PARTS UINT64_C(256)
 
 void write_window_restart(struct write_window *window, uint64_t bytes_min, uint64_t slack_ns,

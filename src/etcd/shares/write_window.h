@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* write_window.h -- limits the heavy writes that are under way, so that the queues before the links
- * and the journals stay short in time. The caller supplies the time.
+/* write_window.h -- limits the heavy writes that are under way, so that no write waits long
+ * for the network or for a journal. The caller supplies the time.
  *
  * No fixed number of bytes suits both a local disk and a link between continents. So the window is measured,
  * as in TCP's BBR. The quickest write shows the time without a queue. The target is twice that time, plus
@@ -13,9 +13,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct write_window { /* begins as all zero, followed by write_window_restart() */
+struct write_window { /* To initialize a window, zero it and call write_window_restart(). */
     uint64_t bytes, bytes_min;
-    uint64_t used_bytes; /* the writes that are under way */
+    uint64_t used_bytes; /* the total size of the writes that are under way */
     uint64_t slack_ns;
     uint64_t restarted_ns;
     uint64_t quickest_ns; /* the shortest time of a write since the restart */
@@ -23,7 +23,8 @@ struct write_window { /* begins as all zero, followed by write_window_restart() 
     uint64_t period_began_ns, period_bytes;
 };
 
-/* Sets the window to its smallest size, and measures the quickest write anew. */
+/* Shrinks the window to bytes_min, and forgets the shortest time of a write, so that this is
+ * measured again. */
 void write_window_restart(struct write_window *window, uint64_t bytes_min, uint64_t slack_ns,
                           uint64_t now_ns);
 

@@ -34,7 +34,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Without headroom, writes wait this long before they are refused. */
+/* When only the reserved space is left on the disk, writes wait this long before they are
+ * refused. */
 #define DISK_GUARD_WAIT_NS UINT64_C(2000000000)
 
 /* The longest time for which the peers' commands wait for a checkpoint. Without a limit, a failing checkpoint would stop the member. */
@@ -46,14 +47,14 @@
 
 /* The owner's measurements of the disk and of the member's files. All sizes are in bytes. */
 struct disk_facts {
-    uint64_t room;         /* free on the disk of the data folder */
-    uint64_t journal_room; /* free on the disk of the journal, which may be the same */
-    bool is_journal_apart; /* The two disks are not known to be the same. */
+    uint64_t room;         /* the free space on the disk of the data directory */
+    uint64_t journal_room; /* the free space on the journal's disk, which may be the same disk */
+    bool is_journal_apart; /* The journal may be on another disk than the data directory. */
     uint64_t unwritten;    /* the bytes that the journal has yet to write */
     uint64_t segment;      /* the size of the journal's next file */
     uint64_t grown;        /* A checkpoint would shorten the journal by this much. */
     uint64_t unfiled;      /* A checkpoint would write this much to the data folder. */
-    /* A checkpoint would write at most this much of the registers to the journal again. */
+    /* A checkpoint writes the registers to the journal again. That takes at most this much. */
     uint64_t repeated;
     uint64_t largest_file; /* The rewrite of one slab file would write at most this much. */
     uint64_t tombstones;   /* The deletion of all keys would write this much to the data folder. */
@@ -77,7 +78,7 @@ struct disk_guard { /* begins as all zero */
 struct disk_orders {
     uint64_t undecided_bytes; /* the limit for writes that are proposed but not yet applied */
     uint64_t unseen_bytes;    /* the limit for writes that are applied after this measurement */
-    uint64_t rewrite_bytes;   /* The disk has room for a rewrite of this size. */
+    uint64_t rewrite_bytes;   /* The disk has room to rewrite this many bytes of slab files. */
     uint64_t peer_bytes;      /* the limit for commands that peers send after this measurement */
     /* A state transfer of this size fits on the disk beside the member's state. */
     uint64_t beside_bytes;

@@ -22,7 +22,8 @@
 struct kv_backend_rules {
     /* --accept-damaged-values is given. This applies only to a sole member; see kv_losses.h. */
     bool accepts_damage;
-    /* The next two fields apply to changes of members. */
+    /* `strict` is --strict-reconfig-check, and learners_max is --max-learners. Both restrict
+     * changes of members. */
     bool strict;
     uint32_t learners_max;
     uint32_t election_ms;
@@ -70,15 +71,16 @@ struct kv_backend {
     struct kv_stores stores;
     struct kv_mending mending;
     struct kv_losses losses;
-    /* The engine uses kv_exchange.h, so a command that needs damaged records can wait for their
-     * repair. */
+    /* True if a command that needs damaged records can wait for their repair. kv_exchange_port()
+     * sets this. */
     bool can_hold;
     /* Commands are waiting for a repair, or were at the last check. */
     bool has_held;
     struct kv_result result; /* the result of the last applied command */
     struct kv_quota quota;
     struct kv_backend_rules rules;
-    uint64_t era; /* the roster's era, as of the last turn */
+    /* The last seen value of roster.era. When that changes, electing_until_ms is set. */
+    uint64_t era;
     /* After a change of voters, the cluster may still be electing a leader until this time. */
     uint64_t electing_until_ms;
     /* This member's URLs, separated by zero bytes. */

@@ -24,8 +24,8 @@ struct kv_losses { /* all zero: the member accepts no damage */
  * accepted. */
 bool kv_losses_begin(struct kv_losses *losses, struct kv_stores *stores, decree_slot last_slot);
 
-/* Call this instead of kv_losses_begin() when replaying a journal that has a gap, before the
- * first command after the gap. The trial run of a recovery does so. */
+/* Call this instead of kv_losses_begin() when replaying a journal that has a gap, before the first
+ * command after the gap. A recovery does so when it tests the replay. */
 void kv_losses_begin_at_gap(struct kv_losses *losses, struct kv_stores *stores);
 
 /* Returns true if the command of this slot must be applied with kv_losses_apply(). */

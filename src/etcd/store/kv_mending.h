@@ -31,7 +31,7 @@ struct kv_mending {           /* all zero: nothing has been tried */
     /* The slab's records may all have arrived, but the repair must wait until no reader pins the
      * store. */
     bool is_waiting;
-    bool is_held;        /* the last command waits because of the damage */
+    bool is_held;        /* The last command cannot be applied until the damage is repaired. */
     uint32_t state_asks; /* this many more peers will be asked for their state */
     /* Counts how often the member has asked for a state while its store was at state_revision. */
     uint32_t state_attempts;

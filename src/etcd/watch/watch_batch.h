@@ -45,7 +45,9 @@ struct watch_batch {
     size_t bytes_max;
     struct byte_buffer bytes;
     const struct watch_set *set; /* valid only while the batch is collected */
-    uint32_t event; /* the number of the present change's event, while the batch is collected */
+    /* While the batch is collected, this is the index in `events` for the change that is being
+     * examined. */
+    uint32_t event;
 };
 
 /* Fills the batch with the changes of the revisions `first` to `last`, as far as it has room.

@@ -25,22 +25,22 @@ struct watch_group {
  * watch_large.c. */
 struct watch_large {
     struct watch_group *group; /* the group whose watchers are being searched, or NULL */
-    int64_t revision;          /* the revision at which that group waits */
+    int64_t revision;          /* the large revision; `group` waits there until the search ends */
     /* The position of the search in that revision's changes, as for kv_changes_some(). */
     uint64_t place;
-    uint64_t slice_place; /* where the present slice began */
+    uint64_t slice_place; /* the value of `place` when the current slice of the search began */
     /* The watchers that the revision concerns, linked by place_link. The `next` of each is the
      * revision that it has to get. */
     struct list_link watchers;
     struct watcher *served; /* The first of `watchers`, once its response has been begun. */
     uint64_t served_place;
-    bool served_all; /* the watcher gets no further event of this revision */
+    bool served_all; /* `served` gets no further event of this revision. */
     struct byte_buffer out;
     /* The earlier bytes of a very large response, which continues in `out`. */
     struct spool spool;
     size_t event_count;  /* the number of events in `out` */
     int64_t first_sub;   /* the sub revision of the first of these events */
-    const struct kv *kv; /* the pinned store from which they are read, or NULL */
+    const struct kv *kv; /* the pinned store from which the changes are read, or NULL */
 };
 
 struct watch_hub {
@@ -60,8 +60,10 @@ struct watch_hub {
     struct list_link waiting;
     struct watch_large large;
     struct list_link streams; /* all streams, linked by hub_link */
-    uint64_t store_changes;   /* the backend's store_changes that the hub has seen */
-    uint64_t rights_version;  /* rights_version() when the streams were last checked */
+    /* The last seen value of backend.store_changes. A difference means that the store was
+     * replaced. */
+    uint64_t store_changes;
+    uint64_t rights_version; /* rights_version() when the streams were last checked */
     size_t fragment_bytes;
     struct watch_batch batch;
     struct byte_buffer out;  /* the response that is being written */

@@ -11,7 +11,7 @@ struct watch_lag { /* its pointers are valid until the next call of the hub */
     const struct grpc_call *call;
     struct kv_bytes key, range_end;
     uint64_t revisions;
-    bool is_blocked; /* its client does not read */
+    bool is_blocked; /* The watcher lags because its client does not read. */
 };
 
 /* Writes the watchers that lag most to ret_lags, the largest lag first, and returns their number.

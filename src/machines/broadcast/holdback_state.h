@@ -19,7 +19,7 @@
  *      varint  0: no more messages of this origin
  *
  *    varint  0: no more origins
- *    8       the sum
+ *    8       the checksum of the stream
  */
 #ifndef DECREE_BROADCAST_HOLDBACK_STATE_H
 #define DECREE_BROADCAST_HOLDBACK_STATE_H

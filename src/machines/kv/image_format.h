@@ -15,7 +15,9 @@
 #define IMAGE_VERSION_WITH_EXTENSION 2u
 #define IMAGE_VERSION_LIST 3u
 #define IMAGE_VERSION_WITH_DAMAGE 4u
-#define IMAGE_SUM_BYTES 24u /* The size of the entry for one unchecked value, in version 4. */
+/* An image of version 4 has an entry of this size for each value that may be damaged: its revision
+ * and its checksum. */
+#define IMAGE_SUM_BYTES 24u
 #define IMAGE_HEADER_BYTES 24u
 #define IMAGE_HEADER_SUMMED 16u
 #define IMAGE_CHUNK_HEAD_BYTES 16u

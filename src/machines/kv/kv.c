@@ -16,7 +16,7 @@
 #define DELETES_AT_ONCE 8192u
 #define RESULTS_KEPT 64u /* larger arrays of results are freed before the next command */
 
-/* One call of kv_free_some() frees at most this much. */
+/* One call of kv_free_some() frees at most the following amounts. */
 #define LEAVES_FREED 256u
 #define LEASES_FREED 4096u
 #define SLABS_FREED 4u

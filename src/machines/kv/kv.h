@@ -101,7 +101,8 @@ struct kv_options { /* members that are NULL or 0 take their defaults */
     /* Must end the process without touching the store, not even by kv_free(). Default: an assert
      * fails. */
     void (*out_of_memory)(void *context, size_t size);
-    /* Where full slabs move to. It is borrowed. By default all slabs stay in memory. */
+    /* The folder of the files to which full slabs are written. It is borrowed. By default all slabs
+     * stay in memory. */
     struct slab_folder *folder;
     /* This seeds the hash tables whose keys clients choose. Clients that can guess it can make keys
      * collide. */
@@ -154,7 +155,9 @@ struct kv_range_request {
     struct kv_bytes key, range_end; /* as in command_delete_range; key is not empty */
     uint64_t limit;                 /* the most pairs that the visitor gets; 0 means no limit */
     int64_t revision;               /* 0 or less: the current one */
-    uint64_t moment; /* If this is not 0, it is a kv_op_result.unread, and replaces the revision. */
+    /* If this is not 0, the read ignores `revision`, and sees the store as one op of a command saw
+     * it. The number comes from that op's kv_op_result.unread. */
+    uint64_t moment;
     bool keys_only;  /* values are empty */
     bool count_only; /* the visitor is not called and may be NULL */
 };
@@ -172,7 +175,8 @@ struct kv_reader {
     uint64_t count;                  /* the number of keys counted in the range so far */
     bool is_counted;                 /* `count` covers the whole range. */
     bool has_place;
-    uint64_t place; /* the position of a record of the next key */
+    /* The reader continues with the key of the record at this position in the store. */
+    uint64_t place;
     /* The position of the pair that is being visited, for kv_pair_at(). The visitor may read this
      * field. */
     uint64_t shown;
@@ -198,9 +202,11 @@ typedef bool kv_visit_change(void *context, const struct kv_change *change);
 struct kv_lease {
     int64_t id;
     int64_t granted; /* in seconds */
-    /* The seconds left at the last checkpoint, or 0 before the first one. */
+    /* The remaining seconds that the leader last recorded in the log, or 0 if it has recorded
+     * none. */
     int64_t remaining;
-    uint64_t stamp; /* kv_lease_stamp() at its grant, or at its last renewal in the log */
+    /* The value of kv_lease_stamp() when the lease was granted, or last renewed through the log. */
+    uint64_t stamp;
 };
 
 struct kv_alarm {
@@ -217,7 +223,7 @@ struct kv_member {
 };
 
 struct kv_stats {
-    uint64_t keys;         /* without deleted ones */
+    uint64_t keys;         /* the number of keys, without deleted ones */
     uint64_t changes;      /* records that can be read, at any revision */
     uint64_t record_bytes; /* the size of these records */
     uint64_t memory_bytes; /* all allocated bytes, with the index and unused room */
@@ -429,7 +435,8 @@ struct kv_custody {
     /* Another store is the master of the data. This store refuses the commands of clients, and
      * nothing may end its leases or compact it. */
     bool has_other_master;
-    /* The other master answers the calls of clients now, so their tokens may be of any form. */
+    /* Calls of clients are passed on to the other master, so their login tokens may have any
+     * format. */
     bool master_answers;
     /* Data are being copied between this store and the other one, so a delta cannot bring a member
      * up to date. */
@@ -443,8 +450,8 @@ struct kv_custody {
     uint64_t era, stage;
 };
 
-/* Returns the custody. The pointer is valid as long as the store, and kv_apply() changes the
- * contents. */
+/* Returns who is the master of the store's data. The pointer is valid as long as the store, and
+ * kv_apply() changes the contents. */
 const struct kv_custody *kv_custody(const struct kv *kv);
 
 /* Returns a revision such that the store still has every later change. That includes changes

@@ -11,14 +11,16 @@
 #include "kv.h"
 
 struct kv_extension {
-    const char *name, *command_word; /* These appear in messages. */
+    /* Messages use these names for the feature and for its command. */
+    const char *name, *command_word;
     size_t state_bytes; /* The size of the feature's state, which is all zero in a new store. */
 
     /* Applies a command. It is deterministic, as the store is. */
     enum kv_error (*apply)(struct kv *kv, const struct command_extension *command);
     struct kv_custody (*custody)(const struct kv *kv);
 
-    /* Fills the new store that will replace this one when the custody has set needs_store. */
+    /* Passes the feature's state on to `successor`, the new store that replaces `kv` after
+     * kv_custody.needs_store was set. */
     void (*pass_on)(const struct kv *kv, struct kv *successor);
     void (*release)(struct kv *kv);
 

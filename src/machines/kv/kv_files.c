@@ -41,7 +41,7 @@ uint64_t kv_files_tombstone_bytes_max(const struct kv_stats *stats)
     return stats->record_bytes + stats->keys * FILED_TOMBSTONE_BYTES;
 }
 
-/* Returns the size of the present key that has `rank` present keys before it. */
+/* Returns the size of the live key with the index `rank`, counted from 0 in the order of keys. */
 static size_t key_size_at(const struct kv *kv, uint64_t rank)
 {
     void *node = kv->index.root;

@@ -40,8 +40,8 @@ struct kv_scrub {
     size_t indexed; /* records of the slab that were found in the index */
     /* How many records had been marked as waste in the store when the scrub began this slab. */
     uint64_t wastes;
-    /* kv->forgotten + 1, as it was when the checksums of the slabs' compacted records were last
-     * brought up to date. */
+    /* kv_digest_prepare() sets this to kv->forgotten + 1 when it has summed all compacted records.
+     * Any other value means that it has work to do. */
     int64_t summed_compacted;
 };
 
@@ -78,24 +78,28 @@ struct kv {
     struct index index;
     struct leases leases;
     uint64_t lease_stamp;  /* grants and renewals so far */
-    uint64_t leases_begun; /* the stamp of the last renewal of all leases */
+    uint64_t leases_begun; /* the value of lease_stamp when a new leader last renewed all leases */
     int64_t revision;      /* the main revision of the last command that changed something */
     int64_t sub;           /* changes made by the current command */
     int64_t compacted; /* Older revisions cannot be read. This is -1 before the first compaction. */
-    /* Memory is freed up to this revision. It is below `compacted` while the custody holds
-     * history. */
+    /* Compaction may free records up to this revision. It can be below `compacted` while
+     * custody.holds_history is set. */
     int64_t forgotten;
-    int64_t keyless;  /* see kv_keyless() */
-    int64_t trimmed;  /* Compaction has removed the records before this revision from the index. */
-    uint64_t trim_at; /* if trim_begun: the position of the next record to trim */
+    int64_t keyless; /* the revision of the change without a key, or 0; see kv_keyless() */
+    int64_t trimmed; /* Compaction has removed the records before this revision from the index. */
+    /* If trim_begun is set, compaction continues to clean the index with the record at this
+     * position. */
+    uint64_t trim_at;
     bool trim_begun;
-    uint32_t swept; /* how many slabs were checked for compacted records after the trim */
-    uint32_t pins;  /* readers that need all records to stay in place */
+    /* After it has cleaned the index, compaction rewrites the slabs that have much waste. This is
+     * the next slab to check. */
+    uint32_t swept;
+    uint32_t pins;                  /* readers that need all records to stay in place */
     int64_t expects_previous_until; /* kv_expect_previous() has its effect until this revision. */
     size_t leases_freed; /* the place in the table of leases that kv_free_some() has reached */
     bool is_being_freed;
-    enum damage_use damage_use; /* during kv_doubts_apply_despite_damage(); otherwise 0 */
-    bool is_incomplete;         /* see kv_mend.h */
+    enum damage_use damage_use; /* This is 0, except while kv_doubts_apply_despite_damage() runs. */
+    bool is_incomplete; /* The index lacks keys, so nobody may read the store; see kv_mend.h. */
     /* The store is incomplete only because kv_build_skip_index() has left out the index. */
     bool skips_index;
     /* The work on the index of an incomplete store. It is NULL while the index is still empty. */
@@ -266,7 +270,8 @@ bool kv_delete_some(struct kv *kv);
 /* Drops the pending deletions, when the store is freed. */
 void kv_forget_deletions(struct kv *kv);
 
-/* Returns the first slab that still lacks tombstones, or UINT32_MAX. */
+/* Returns the first slab that is reserved for the tombstones of a large deletion and is not filled
+ * yet, or UINT32_MAX. */
 uint32_t kv_first_gap(const struct kv *kv);
 
 /* Writes a slice of the pending tombstones up to this revision. Returns true once all of them are
@@ -311,7 +316,8 @@ bool kv_sum_kept(const struct kv *kv, uint64_t *ret_sum);
 void kv_add_note(struct kv *kv, int64_t compacted, uint64_t removed_sum);
 void kv_note_compaction(struct kv *kv);
 
-/* Lets kv_tidy() free what is compacted, as far as the custody allows. */
+/* Lets kv_tidy() free the compacted records, except those that kv_custody.holds_history
+ * protects. */
 void kv_forget(struct kv *kv);
 
 /* Returns the number of the key's oldest records that nobody can read after a compaction to this

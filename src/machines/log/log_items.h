@@ -44,13 +44,14 @@ struct log_chunks {
 /* The progress of log_items_scrub(). It is all zero between two passes. */
 struct log_scrub {
     uint64_t next, end; /* the items that the pass has yet to visit */
-    uint64_t rest;      /* the sum that the checksums of those items must have */
+    uint64_t rest;      /* The checksums of the unvisited items must add up to this. */
 };
 
 struct log_items { /* initialise it with log_items_begin() */
     struct log_block **blocks;
     size_t block_count, block_room;
-    uint64_t block_first; /* number of the first block that is left, from 0 */
+    /* The number of blocks[0], if all blocks since the log's first item are counted from 0. */
+    uint64_t block_first;
     struct log_chunks shared, single;
     uint64_t begin, swept, first, last;
     uint64_t kept_bytes; /* the size of the items from `first` on */

@@ -20,7 +20,7 @@
  *    for each item from first to last:
  *      varint  size of its command; the body is the command (log_command.h)
  *
- *    8       the sum
+ *    8       the checksum of the stream
  */
 #ifndef DECREE_LOG_LOG_STATE_H
 #define DECREE_LOG_LOG_STATE_H

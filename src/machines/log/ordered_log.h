@@ -24,12 +24,13 @@
 struct ordered_log;
 
 struct ordered_log_result {
-    /* This is 0, or CONFLICT if the id belongs to other values, or INVALID if the command is not an
-     * item. */
+    /* This is 0, or CONFLICT if the request id was already used with other values, or INVALID if
+     * the command is malformed. */
     int error;
     /* If this is false without an error, the item existed already, or the command set a limit. */
     bool entered;
-    /* The item's index. It is 0 after INVALID, and the last index after a limit. */
+    /* The item's index. It is 0 after INVALID. After a command that sets limits, it is the index of
+     * the log's last item. */
     uint64_t index;
 };
 
@@ -39,7 +40,7 @@ struct ordered_log_stats {
     uint64_t memory_bytes; /* the memory that is allocated for the items */
     uint64_t repeated;     /* the repeated requests, whose item existed already */
     uint64_t conflicts;
-    uint64_t malformed; /* commands that are no item */
+    uint64_t malformed; /* the number of commands that could not be decoded */
 };
 
 /* Returns an empty log, or NULL without memory. */

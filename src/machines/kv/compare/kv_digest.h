@@ -22,8 +22,8 @@
  * has work left for kv_tidy() or kv_digest_prepare(). */
 uint64_t kv_digest(const struct kv *kv);
 
-/* Does a slice of the work that a compaction leaves for the digest, after kv_tidy(). Returns true if there is
- * more to do. */
+/* After a compaction and its kv_tidy(), the digest needs the checksums of the discarded records.
+ * This function adds up a slice of them, and returns true if there is more to do. */
 bool kv_digest_prepare(struct kv *kv);
 
 /* Continues the background check of the store. Call it between two commands. The result also

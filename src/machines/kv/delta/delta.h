@@ -53,13 +53,14 @@ struct delta_base { /* the state that the receiver has before the delta */
     uint64_t extension;
 };
 
-/* Describes the store as the base of a delta. Returns false if it needs a whole state instead: it
- * is empty or incomplete, or its custody is changing. */
+/* Describes the store's state, so that a peer can write a delta that starts from it. Returns false
+ * if the store needs a whole state instead: it is empty or incomplete, or its data are moving to or
+ * from another master (kv_custody()). */
 bool delta_base_of(const struct kv *kv, struct delta_base *ret_base);
 
 /* ---- writing ---- */
 
-/* Returns true if this store can write a delta for a receiver at this base. The base is
+/* Returns true if this store can write a delta for a receiver whose state is `base`. `base` is
  * untrusted. */
 bool delta_can_write(const struct kv *kv, const struct delta_base *base);
 

@@ -15,7 +15,7 @@
 
 struct image_list {
     struct store *store;
-    uint64_t number;    /* the number of this list in the folder */
+    uint64_t number;    /* the list's sequence number, from slab_folder_begin_list() */
     uint32_t next, end; /* the slabs that remain to be listed */
     uint32_t file_count;
     uint64_t record_count;

@@ -56,8 +56,9 @@ struct image_index {
     struct image_records *records;
     bool has_begun;
     uint64_t revisions_left; /* the number of records that no key of the index refers to yet */
-    struct leaf *leaf;       /* the last leaf, while its keys lack revisions; else NULL */
-    unsigned at;             /* the next key that lacks revisions */
+    /* The leaf whose keys still wait for their lists of revisions from the image, or NULL. */
+    struct leaf *leaf;
+    unsigned at; /* the index in `leaf` of the next key that waits for its revisions */
     uint64_t key_count;
 };
 

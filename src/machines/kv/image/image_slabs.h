@@ -12,9 +12,9 @@ struct image_gap;
 struct image_slab {     /* a slab of the store */
     uint32_t *obsolete; /* offsets of compacted records that kv_tidy() has not found yet */
     uint32_t obsolete_count, obsolete_capacity;
-    struct image_gap *gaps; /* the records that the image lacks */
+    struct image_gap *gaps; /* the byte ranges of the slab that the image leaves out */
     uint32_t gap_count;
-    uint32_t used; /* the end of its records and gaps */
+    uint32_t used; /* the offset at which the slab's records end, including those left out */
     /* The bytes and records of this slab that go into the image. They are valid if is_measured is
      * set. */
     uint32_t kept, kept_records;
@@ -32,7 +32,8 @@ struct image_slabs {
     /* If has_open is set, these are the bytes and records that the last slab had when the image
      * began. */
     uint32_t last_used, last_records;
-    bool has_open; /* the last slab gets records that are newer than the image */
+    /* The store's last slab is still open, so it may get records that are newer than the image. */
+    bool has_open;
     /* These describe the next slab of the image. It combines the store's slabs with the numbers
      * from `first` to next - 1. */
     uint32_t number, size, record_count;

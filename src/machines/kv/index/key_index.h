@@ -48,8 +48,8 @@ void key_index_append(struct key_index *key_index, struct allocator *allocator, 
 /* Marks a live key as deleted, before its tombstone is written. Such a key is called doomed. */
 void key_index_doom(struct key_index *key_index);
 
-/* Adds the tombstone of a key that was doomed. The key may have got newer revisions meanwhile;
- * the tombstone is then inserted before them. */
+/* Adds the tombstone of a key that key_index_doom() has marked as deleted. The key may have got
+ * newer revisions meanwhile; the tombstone is then inserted before them. */
 void key_index_bury_doomed(struct key_index *key_index, struct allocator *allocator,
                            uint64_t position);
 
@@ -62,12 +62,14 @@ uint64_t key_index_last(struct key_index key_index);
 void key_index_prefetch(struct key_index key_index);
 void key_index_prefetch_last(struct key_index key_index);
 
-/* Finds the key's put as of the horizon (store.h). Returns false if the key did not exist then. */
+/* Finds the put that gave the key its value at the moment that `horizon` describes (store.h).
+ * Returns false if the key did not exist then. */
 bool key_index_get(struct key_index key_index, const struct store *store,
                    const struct horizon *horizon, uint64_t *ret_position);
 
-/* Returns how many revisions the key had at the horizon. If it had any, *ret_last is the position
- * of the last one, and *ret_tombstone says whether that is a tombstone. */
+/* Returns how many revisions the key had at the moment that `horizon` describes. If it had any,
+ * *ret_last is the position of the last one, and *ret_tombstone says whether that is a
+ * tombstone. */
 uint32_t key_index_count(struct key_index key_index, const struct store *store,
                          const struct horizon *horizon, uint64_t *ret_last, bool *ret_tombstone);
 

@@ -9,7 +9,7 @@
 
 #include "store.h"
 
-/* A slice without a limit, for callers that wait for the end anyway. */
+/* As key_slice.left, this value means no limit. It is for callers that do all the work at once. */
 #define KEY_SLICE_WHOLE UINT32_MAX
 
 struct key_slice { /* To begin a slice, set only `left`. */
@@ -17,7 +17,8 @@ struct key_slice { /* To begin a slice, set only `left`. */
     uint64_t reads;
 };
 
-/* Counts one key. The slice must have keys left. */
+/* Counts one key as done, and may end the slice early if keys come from the disk. slice->left must
+ * not be 0. */
 void key_slice_count(struct key_slice *slice, const struct store *store);
 
 #endif

@@ -12,6 +12,8 @@
  *     varint    version
  *     8 bytes   lease
  *     BYTES     value
+ *
+ * BYTES is a size as a varint, followed by that many bytes.
  */
 #ifndef DECREE_KV_CHANGE_BYTES_H
 #define DECREE_KV_CHANGE_BYTES_H

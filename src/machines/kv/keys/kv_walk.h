@@ -12,7 +12,7 @@
 struct kv_walk {
     const struct kv *kv;
     int64_t revision, compacted;
-    int64_t keyless; /* see kv_keyless() */
+    int64_t keyless; /* the revision of the change without a key, or 0; see kv_keyless() */
     /* The positions of the last returned change and of the next one. */
     uint64_t place, next;
 };

@@ -89,7 +89,7 @@ static bool read_now(struct kv_reader *reader, struct span *span, struct slice *
     return reader->left > 0;
 }
 
-/* Finds the put that the key had at the horizon. */
+/* Finds the put that gave the key its value at the moment that `horizon` describes. */
 static bool find_put(const struct kv *kv, struct key_index key_index, const struct horizon *horizon,
                      uint64_t *ret_position)
 {

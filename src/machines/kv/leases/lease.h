@@ -24,7 +24,8 @@ struct lease {
     int64_t id;
     int64_t granted;   /* seconds */
     int64_t remaining; /* the seconds left at the last lease checkpoint; 0 before the first */
-    uint64_t stamp;    /* the stamp of its grant, or of its last renewal in the log */
+    /* The value of kv_lease_stamp() when the lease was granted, or last renewed through the log. */
+    uint64_t stamp;
     struct lease_keys keys;
 };
 

@@ -41,7 +41,7 @@ enum record_flag {
 struct record {
     struct revision revision;
     struct kv_bytes key, value;
-    int64_t create_revision; /* a main revision */
+    int64_t create_revision; /* the main revision at which the key was created */
     int64_t version;
     int64_t lease;
     bool tombstone;

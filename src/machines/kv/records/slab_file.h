@@ -33,7 +33,8 @@
 
 #include "kv_record.h"
 
-/* The string's final zero is a part of the header. */
+/* The magic, the version and the zeros with which a slab file begins. The string's terminating zero
+ * is the header's last byte. */
 #define SLAB_FILE_HEADER "decreeS\n\1\0\0\0\0\0\0"
 #define SLAB_FILE_HEADER_BYTES 16u
 #define SLAB_NEAR_VALUE_BYTES_MAX 128u /* A larger value is stored apart from its table. */
@@ -44,7 +45,7 @@ struct slab_table {
     const uint8_t *bytes, *values;
     uint32_t size, value_bytes;
     uint32_t count; /* the number of records; `size` has room for that many entries */
-    uint32_t end;   /* All its records had offsets below this in the slab. */
+    uint32_t end;   /* While the slab was in memory, all its records had offsets below this one. */
 };
 
 struct slab_item {
@@ -89,8 +90,8 @@ const uint8_t *slab_table_head(const struct slab_table *table, uint32_t name);
 /* Prefetches the table entry of the record that had the offset `name` in the slab. */
 void slab_table_prefetch(const struct slab_table *table, uint32_t name);
 
-/* Reads the table entry for this name, which may be damaged, and prefetches the item that it points
- * to. */
+/* Prefetches the record that had the offset `name` in the slab. To find it, this reads its table
+ * entry, which may be damaged. */
 void slab_table_prefetch_item(const struct slab_table *table, uint32_t name);
 
 /* Returns true if the value of an item from slab_table_read() matches its checksum. */
@@ -105,7 +106,8 @@ bool slab_item_is_whole(const struct slab_item *item);
  */
 bool slab_item_find_value(const struct slab_item *item, uint8_t *ret_value);
 
-/* Reads the head of a damaged record without its check, so any field may be wrong. Returns false if it makes no sense. */
+/* Reads the head of a damaged record without verifying its checksum, so any field may be wrong.
+ * Returns false if the bytes cannot be parsed. */
 bool slab_table_peek(const struct slab_table *table, uint32_t at, struct record *ret_record);
 
 /* To begin a table, set `bytes`, set `count` to the number of all its records, and zero the

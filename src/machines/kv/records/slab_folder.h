@@ -93,7 +93,8 @@ struct slab_folder {
     struct slab_limits limits;
     struct list_link files;
     uint64_t first_number, next_number;
-    /* The number of the last list of files that a checkpoint has begun, and of the durable one. */
+    /* Each checkpoint's list of slab files gets a number. `lists` is that of the last list that was
+     * begun, and `durable` that of the last one known to be durable. */
     uint64_t lists, durable;
     bool has_whole_list; /* The last list of files is complete, and may become durable. */
     /* The last checkpoint was for this member's own use: a list of slab files, or a small image. */
@@ -101,7 +102,7 @@ struct slab_folder {
     /* New slab files have replaced other files, or a large image. So a checkpoint is wanted that
      * lists the new files. */
     bool wants_list;
-    /* A list that wants_list has asked for is begun, but is not durable yet. */
+    /* A checkpoint has begun while wants_list was set, and is not durable yet. */
     bool wanted_in_list;
     /* The member has loaded its checkpoint. From now on, an image that is a list of slab files
      * is refused: it could only come from a peer, and would name that peer's files. */
@@ -125,14 +126,14 @@ struct slab_folder {
     /* The owner sets is_tight and rewrite_bytes_max. is_tight means that the disk is short of
      * space, so even a little waste is worth a checkpoint or a rewrite. */
     bool is_tight;
-    uint64_t rewrite_bytes_max; /* The disk has room for a rewrite of this size. */
+    uint64_t rewrite_bytes_max; /* The disk has room to rewrite this many bytes of slab files. */
     /* the running jobs that punch holes and remove files, or NULL */
     struct slab_job *chores[SLAB_CHORES_MAX], *sweep;
     uint32_t chore_count;
     /* The backlog of the jobs that punch holes and remove files. While such jobs run, each new
      * file adds its size to it, and each finished job subtracts the space that it has freed. */
     uint64_t owed_bytes;
-    uint32_t jobs;         /* the jobs under way, without those of scrubs */
+    uint32_t jobs;         /* the number of running jobs, without those of the background check */
     uint32_t unread_slabs; /* the number of slabs that have a read error */
     /* Counts the reads that may have returned damaged bytes (kv_mend.h). The disk also adds 1
      * whenever a mapped page turns into zeros. That happens on any thread, so each access is

@@ -51,7 +51,8 @@ struct slab_source {
     uint64_t *dead;
     size_t dead_count;
     uint64_t sum; /* the sum of all records, for a slab in memory */
-    /* A slab in memory may have these damaged values. The array is borrowed, and sorted by name. */
+    /* The damaged values of a slab in memory. The array is borrowed, and sorted by the records'
+     * offsets (lost_value.name). */
     const struct lost_value *lost;
     size_t lost_count;
     /* The job sets the following fields, as its results. */
@@ -73,7 +74,9 @@ struct slab_job {
     /* After each piece of work, the job pauses for `rests` times as long as that work took. The
      * store may change this while the job runs. */
     _Atomic uint32_t rests;
-    bool frees_space; /* see slab_disk.create */
+    /* The new file frees other space, so it may use the room that is left for the journal; see
+     * slab_disk.create. */
+    bool frees_space;
     uint32_t block_bytes;
     struct slab_source *sources;
     size_t source_count, source_capacity;

@@ -57,7 +57,7 @@ struct slab {
 
 #define STORE_MARKS 64u
 
-struct store_mark { /* where a record of this revision begins */
+struct store_mark { /* a record's offset in the newest slab, with its revision */
     uint32_t offset;
     int64_t revision;
 };
@@ -80,7 +80,9 @@ struct store {
     uint64_t file_bytes, mapped_bytes;
     /* Slabs before this one are in files, are being written, or are empty. */
     uint32_t next_to_write;
-    uint32_t needed_end; /* a checkpoint waits for the slabs before this one; 0 after a failure */
+    /* A checkpoint waits until the slabs before this number are in files. A failed write resets it
+     * to 0. */
+    uint32_t needed_end;
     uint32_t damaged_slabs;
     struct slab_job *flush, *rewrite, *warming, *check; /* the running jobs, or NULL */
     bool has_changed_files, is_warm;
@@ -89,7 +91,9 @@ struct store {
     /* These mark places in the newest slab, so that recent revisions are found quickly. */
     struct store_mark marks[STORE_MARKS];
     uint32_t mark_count;
-    uint32_t gap_end; /* slabs before this one get no records by store_append() */
+    /* store_append() adds no records to the slabs before this number, because they are closed,
+     * or reserved by store_add_gap(). */
+    uint32_t gap_end;
 };
 
 /* A horizon divides the records into those that existed at some moment, and later ones. If `end`
@@ -126,7 +130,8 @@ void store_truncate(struct store *store, uint32_t first);
 
 /* ---- gaps: slabs that get their records later, see store_gap.c ---- */
 
-/* A slab of a gap has at most this size, because offsets have 32 bits. */
+/* A slab that store_add_gap() has reserved grows to at most this size, because offsets have 32
+ * bits. */
 #define STORE_GAP_SLAB_BYTES_MAX (UINT64_C(0xe0) << 24)
 
 /* Reserves a gap: empty slabs that store_fill_gap() fills later with records of this revision. The
@@ -134,10 +139,11 @@ void store_truncate(struct store *store, uint32_t first);
  * number of the first slab. */
 uint32_t store_add_gap(struct store *store, uint32_t slab_count, int64_t revision);
 
-/* Copies the record to the end of a slab of a gap. Returns its position. */
+/* Appends a copy of the record to a slab that store_add_gap() has reserved. Returns its
+ * position. */
 uint64_t store_fill_gap(struct store *store, uint32_t number, const struct record *record);
 
-/* Call this when a slab of a gap has all its records. */
+/* Call this when store_fill_gap() has added the last record to a reserved slab. */
 void store_close_gap(struct store *store, uint32_t number);
 
 /* These are internal to the store. store_free_slab() frees all that the slab owns.
@@ -200,7 +206,7 @@ void store_prefetch_further(const struct store *store, uint64_t position);
 
 struct horizon store_horizon(const struct store *store, int64_t revision);
 
-/* Returns true if the record existed at the horizon. */
+/* Returns true if the record existed at the moment that `horizon` describes. */
 bool store_visible(const struct store *store, const struct horizon *horizon, uint64_t position);
 
 /* Returns the position of the first record whose main revision is at least this one, or that of the

@@ -58,8 +58,9 @@ struct filed_slab *store_attach(struct store *store, uint32_t number, struct sla
 /* Detaches the slab from its file, and frees its filed_slab. */
 void store_detach(struct store *store, struct slab *slab);
 
-/* Marks the record with this number as dead. The item is that of slab_table_read(). The caller empties a slab without
- * live records. */
+/* Marks the record with the index `at` in the slab's table as dead. `item` is what
+ * slab_table_read() has returned for it. If no live record is left, the caller must empty the
+ * slab. */
 void store_kill(struct store *store, struct slab *slab, uint32_t at, const struct slab_item *item);
 
 /* Records damage, which a reader may do on a const store. SLAB_UNDAMAGED clears it. */

@@ -35,13 +35,14 @@ struct kv_doubts {
 
     struct allocator allocator;
     struct name_table keys; /* the keys that were reported; it owns their bytes */
-    bool has_unknown_keys;  /* any other key may be wrong too */
-    /* Revisions after this one may differ from those that clients have seen. It is 0 if no revision
-     * may. */
+    bool has_unknown_keys;  /* Keys that are not in `keys` may be wrong too. */
+    /* Revisions after this one may differ from those that clients have seen. It is 0 while all
+     * revisions are certain. */
     int64_t sure_revision;
 };
 
-/* Notes that records of unknown keys are lost, or that the next commands of the journal are. */
+/* Notes a loss that may affect any key: either records whose keys are unknown, or the next commands
+ * of the journal. */
 void kv_doubts_note_loss(struct kv_doubts *doubts, const struct kv *kv);
 
 /* Works like kv_apply() on a complete store, and also reports the keys that the command may make

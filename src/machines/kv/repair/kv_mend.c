@@ -64,7 +64,8 @@ bool kv_damage_next(const struct kv *kv, uint32_t from, struct kv_damage *ret_da
 
 /* ---- giving ---- */
 
-/* Reads the next record that is not known to be dead or damaged, without its value. at begins with 0. */
+/* Reads the next record that is not known to be dead or damaged, without its value. *at is the
+ * progress, and must be 0 for the first call. */
 static bool next_whole(const struct slab *slab, uint32_t *at, struct slab_item *ret_item)
 {
     const uint8_t *next;

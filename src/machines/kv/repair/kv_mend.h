@@ -32,8 +32,8 @@
 #include "kv.h"
 #include "revision.h"
 
-/* A lease that has ended is granted again for this long, if the loss of a record brings back one of
- * its keys. */
+/* If a lost record brings back an older version of a key, that version's lease may have ended
+ * already. The lease is then granted again for this long. */
 #define KV_REVIVED_LEASE_SECONDS 1
 
 struct revision_range {

@@ -14,8 +14,9 @@
 
 enum salvaged_state {
     SALVAGED_WHOLE = 1,
-    SALVAGED_WITHOUT_VALUE, /* its head is whole; its value is damaged, or has become a hole */
-    SALVAGED_UNSURE         /* it parses, but no checksum confirms its bytes */
+    /* The record's head is intact, but its value is damaged or was punched out of the file. */
+    SALVAGED_WITHOUT_VALUE,
+    SALVAGED_UNSURE /* it parses, but no checksum confirms its bytes */
 };
 
 struct salvaged_record { /* the bytes are borrowed from the file or the image */

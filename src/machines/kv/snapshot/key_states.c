@@ -34,7 +34,7 @@ struct key_states {
     size_t place_count, used;
     uint64_t open_count;
     bool has_given_up;
-    uint64_t added, taken; /* These count the steps. */
+    uint64_t added, taken; /* the number of steps that have entered the queue, and left it */
     struct waiting_step waiting[WAITING_STEPS];
 };
 

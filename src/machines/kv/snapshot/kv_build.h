@@ -18,8 +18,8 @@ void kv_build_begin(struct kv *kv, int64_t revision, int64_t compacted);
 /* Sets the revisions late, for a file whose revisions are known only at its end. */
 void kv_build_set_revisions(struct kv *kv, int64_t revision, uint64_t auth_revision);
 
-/* Applies a change of users or roles, without raising the auth revision. A new user gets this
- * `since` (kv_auth.h). */
+/* Applies a change of users or roles, without raising the auth revision. For a new user, `since` is
+ * the auth revision at which its password was set (kv_user.since). */
 enum kv_error kv_build_auth(struct kv *kv, const struct command_auth *change, uint64_t since);
 
 /* These add an alarm or a lease. They return false if the store has it already, or if the lease's

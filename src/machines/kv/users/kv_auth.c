@@ -66,7 +66,8 @@ bool kv_role_at(const struct kv *kv, size_t index, struct kv_role *ret_role)
 
 /* ---- the rights of a user that is not root ---- */
 
-/* Returns the interval that ends last among the user's intervals that hold the key, or NULL. */
+/* Of the user's permitted intervals that contain the key, returns the one that ends last, or
+ * NULL. */
 static const struct key_interval *longest_around(const struct account *user,
                                                  enum auth_access access, struct kv_bytes key)
 {
