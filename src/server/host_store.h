@@ -32,7 +32,8 @@ struct host_store {
     bool gives_up;
     /* The slab files of earlier starts are kept until this start has succeeded. */
     bool sweeps_later;
-    bool is_used_up; /* host_store_try_votes() has applied commands that are not decided. */
+    /* The store is unusable, because host_store_try_votes() has applied undecided commands. */
+    bool is_used_up;
     /* The store has refused its checkpoint, because that refers to damaged records. */
     bool has_refused;
     /* These hold the texts of struct backend_status, which are formatted when the status is
@@ -52,7 +53,8 @@ enum host_store_use {
  * borrowed until host_store_release(), which is needed after an error too. Errors: NOMEM. */
 int host_store_init(struct host_store *store, const char *data_dir, struct member_memory *memory,
                     enum host_store_use use);
-void host_store_release(struct host_store *store); /* all zero is fine */
+/* Frees the contents of `store`, which may also be all zero. */
+void host_store_release(struct host_store *store);
 
 /* Returns the options for another store that shares this one's slab files. */
 struct kv_options host_store_options(struct host_store *store);

@@ -66,7 +66,8 @@ struct serve_options { /* borrowed until serve_run() returns */
     struct serve_addresses peers;      /* at most one */
     struct serve_addresses more_peers; /* further addresses for peers */
     struct memory_limit memory_limit;  /* see memory_limit_find() */
-    bool is_spin_given;                /* settings.spin_us holds whatever the CPU quota is. */
+    /* The user has set settings.spin_us, so that value applies regardless of the CPU quota. */
+    bool is_spin_given;
     /* The loopback address of the port that arms failpoints, or NULL for no failpoints. */
     const char *failpoints_host;
     uint16_t failpoints_port;   /* 0 picks a free port */

@@ -31,7 +31,8 @@ struct member {
     uv_signal_t signals[2], hangup;
     struct member_memory memory;
     uint64_t limit_read_at_ms;
-    bool outgrows_limit; /* The member stops, to start again within a lower limit. */
+    /* The member is stopping, so that it can start again within a lower memory limit. */
+    bool outgrows_limit;
     struct host_store store;
     struct log_backend log_backend;
     struct annex_source annex;
@@ -84,8 +85,8 @@ void serve_notify_manager(const struct member *member, const char *state);
 /* Returns how long the member may poll before it sleeps, with the CPUs that it has now. */
 uint64_t serve_spin_ns(const struct serve_options *options);
 
-/* Checks whether the memory limit or the CPU quota has changed. Call this after each turn. It
- * stops the member if that must start again to fit a lower limit. */
+/* Checks whether the memory limit or the CPU quota has changed. Call this after each turn. If
+ * the member needs a restart to fit a lower memory limit, this function stops it. */
 void serve_follow_limit(struct member *member);
 
 /* ---- serve_ready.c ---- */

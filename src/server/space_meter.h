@@ -20,8 +20,8 @@ enum space_meter_pace {
 struct space_meter;
 
 /* Starts a thread that measures the file system of `directory`, which is borrowed. Returns NULL
- * without a path, memory or a thread. The other functions treat NULL as a meter whose measurements
- * all fail. */
+ * if `directory` is NULL, memory runs out, or the thread cannot start. The other functions treat
+ * NULL as a meter whose measurements all fail. */
 struct space_meter *space_meter_start(const char *directory, enum space_meter_pace pace);
 
 /* Requests a measurement. The meter is busy until a measurement that began after this call has

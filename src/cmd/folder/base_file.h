@@ -43,7 +43,7 @@ uint64_t base_file_index_bytes(const struct base_file *file);
 void base_file_expect(struct base_file *file, const char *work, uint64_t bytes);
 int base_file_add(struct base_file *file, const uint8_t *data, size_t size);
 
-/* Builds the store as a copy of one that has its files elsewhere. */
+/* Builds the new store by copying `kv`, whose own files are in another place. */
 int base_file_copy_store(struct base_file *file, const struct kv *kv);
 
 /* Computes the SHA-256 of the store's snapshot. *ret_bytes gets the size of the snapshot

@@ -20,7 +20,8 @@ struct recovery_trial_options { /* all borrowed */
     const char *data_dir;
     struct fs *fs; /* the journal's file system; NULL: the usual one */
     const struct memory_limit *memory_limit;
-    bool accepts_damage; /* the start will give up the damaged records of slab files */
+    /* The server is allowed to drop damaged records of slab files when it starts. */
+    bool accepts_damage;
     const struct logger *logger;
 };
 

@@ -25,29 +25,32 @@
 /* An empty file NAME.keep protects the backup NAME from rotation. */
 #define BACKUP_KEEP_ENDING ".keep"
 
-/* Returns the identity, or 0 if the file is missing or cannot be read. */
+/* Returns the identity in the file "started", or 0 if the file is missing or cannot be read. */
 uint64_t started_store_read(const char *folder);
 
-/* A failure is only logged, because a member must also start on a full disk. */
+/* Writes the file "started". A failure is only logged, because a member must also start on a
+ * full disk. */
 void started_store_write(const char *folder, uint64_t identity, const struct logger *logger);
 
 /* Returns the number in the file "awaited", or 0. */
 uint32_t awaited_replicas_read(const char *folder);
 
-/* A failure is only a warning on stderr. */
+/* Writes the file "awaited". A failure only prints a warning on stderr. */
 void awaited_replicas_write(const char *folder, uint32_t count);
 
 /* Returns how many replicas must answer before a new store begins. That is `count`, or a higher N
  * for which $DECREE_HAD_REPLICAS_N is set. A higher number is explained on stderr. */
 uint32_t request_awaited_replicas(uint32_t count);
 
-/* Finds out whether a founding, restore or recovery must do nothing, and says why on stderr. That
- * is so if a file begins with `once` or $DECREE_UNLESS, or none with $DECREE_ONLY_IF. Each of the
- * three is DIR/PREFIX, or is not given. Errors, with a text of SENTENCE_BYTES: INVALID, IO, NOMEM. */
+/* Sets *ret_is_over if a founding, restore or recovery must be skipped, and says why on stderr.
+ * It is skipped if the path of some file begins with `once` or with $DECREE_UNLESS. It is also
+ * skipped if no path begins with $DECREE_ONLY_IF. Each of the three has the form DIR/PREFIX, and
+ * is ignored if it is not given. Errors, with a text of SENTENCE_BYTES: INVALID, IO, NOMEM. */
 int request_check(const char *once, bool *ret_is_over, char *error_text);
 
-/* These take DIR/PREFIX, and have the same errors. backups_keep() protects the files with that
- * beginning from rotation. */
+/* request_trace_make() creates the empty file which shows that a request has been carried out.
+ * backups_keep() protects the backups whose paths start with `beginning` from rotation. In both,
+ * `beginning` has the form DIR/PREFIX, and the errors are those of request_check(). */
 int request_trace_make(const char *beginning, char *error_text);
 int backups_keep(const char *beginning, char *error_text);
 
@@ -55,8 +58,11 @@ int backups_keep(const char *beginning, char *error_text);
  * because an image of 0.3.0 would refuse flags. */
 struct repair_marks {
     const char *once; /* $DECREE_ONCE, or NULL */
-    uint32_t awaited; /* $DECREE_WAIT_FOR_REPLICAS, a higher earlier number of replicas, or 0 */
-    bool is_done;     /* The request is over, so the command must do nothing. */
+    /* The number of replicas that must answer before the new store begins, or 0. It is the
+     * result of request_awaited_replicas() for $DECREE_WAIT_FOR_REPLICAS. */
+    uint32_t awaited;
+    /* The restore or recovery was done before, or is outdated, so the command must do nothing. */
+    bool is_done;
 };
 
 int repair_marks_read(struct repair_marks *ret_marks, char *error_text);

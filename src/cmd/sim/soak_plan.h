@@ -19,7 +19,8 @@
 #define SOAK_RARE_STEP 17u
 /* This is the highest seed. The one after it still fits into a signed 64-bit number in JSON. */
 #define SOAK_SEED_MAX ((uint64_t)INT64_MAX - 1)
-/* Each job needs two descriptors, and all must stay below the usual limit of 1,024. */
+/* The limit for worker processes. Each needs two file descriptors, and their total must stay
+ * below the usual limit of 1,024. */
 #define SOAK_JOBS_MAX 480u
 
 enum soak_kind { SOAK_LOG = 1, SOAK_REGISTERS, SOAK_ETCD, SOAK_WIRES, SOAK_SCENARIOS };
@@ -29,8 +30,9 @@ enum soak_kind { SOAK_LOG = 1, SOAK_REGISTERS, SOAK_ETCD, SOAK_WIRES, SOAK_SCENA
 struct soak_plan {
     /* This has the simulator's options from the command line. Its seed is not used. */
     struct sim_choice choice;
-    unsigned kinds;        /* has the bit 1 << kind for each selected kind */
-    uint64_t first, last;  /* last is SOAK_SEED_MAX without a limit */
+    unsigned kinds; /* has the bit 1 << kind for each selected kind */
+    /* The range of seeds. `last` is SOAK_SEED_MAX if the user has set no end. */
+    uint64_t first, last;
     uint64_t duration_ns;  /* 0: no limit */
     uint64_t cpu_limit_ns; /* the limit for one run */
     unsigned jobs;

@@ -53,7 +53,8 @@ struct host {
     bool writes_on_loop;
 
     struct engine *engine;
-    struct machine_lane lane; /* runs a machine on disk */
+    /* Connects the engine to the threads that run a state machine on disk (machine_threads.h). */
+    struct machine_lane lane;
     /* The network transport without its failpoints, or NULL if the host uses no network. */
     struct transport *peers;
     struct transport solo; /* a dummy transport for a cluster of one without an address */
@@ -107,7 +108,7 @@ struct host {
 /* These hooks log the engine's events and the journal's errors. `context` is the host. */
 void host_on_trace(void *context, const struct decree_trace *trace);
 void host_on_trouble(void *context, int system_errno, const char *what);
-/* Reports a decision to the failpoints. Without them, this hook is not set. */
+/* Reports a decided slot to the failpoints. This hook is set only if the host has failpoints. */
 void host_on_decision(void *context, decree_slot slot, const struct decree_command *command);
 
 /* These are in host_metrics.c. */
@@ -163,7 +164,7 @@ void host_update_links(struct host *host);
 /* Calls on_roster() and on_fate() if they are due. They may close the host. */
 void host_notify(struct host *host);
 
-/* Completes the requests that the engine has not taken with LOST. */
+/* Fails all requests that the engine has not taken yet. Their error is LOST. */
 void host_lose_requests(struct host *host);
 
 void host_turn(struct host *host);

@@ -24,7 +24,7 @@ struct link_pace {
     uint32_t slowness;
     /* The size of the largest call that has begun since the link was last idle. */
     uint64_t largest_bytes;
-    /* The time at which the oldest unanswered call became the oldest. */
+    /* When the wait for the next answer began: at the last answer, or at link_pace_restart(). */
     uint64_t oldest_ms;
 };
 

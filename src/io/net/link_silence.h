@@ -50,7 +50,8 @@ enum link_verdict {
 
 enum link_verdict link_silence_check(struct link_silence *silence, struct link_facts facts);
 
-/* Returns true if the silence is no longer than a healthy peer leaves between two receipts. */
+/* Returns true if the silence is no longer than the normal gap between two receipts. A receipt
+ * is a message by which the peer confirms that it has read from the connection. */
 bool link_silence_is_short(const struct link_silence *silence);
 
 #endif

@@ -208,8 +208,9 @@ bool peer_links_is_probe(const struct peer_message *message);
 /* Hands a message other than a probe to the sink, which may change the peers or close the transport. */
 void peer_links_deliver(struct peer_links *links, const struct peer_message *message);
 
-/* Returns true if one more line about the faults of others may be logged now. *ret_suppressed is
- * the number of lines that were left out before it. */
+/* Limits the rate of log lines about faults of the remote side, such as rejected connections.
+ * Returns true if one more line may be logged now. *ret_suppressed is the number of lines that
+ * were left out before it. */
 bool peer_links_may_log(struct peer_links *links, uint32_t *ret_suppressed);
 
 /* ---- peer_link.c ---- */
@@ -230,7 +231,7 @@ void peer_link_start(struct peer_link *link); /* begins to connect */
 void peer_link_hurry(struct peer_link *link); /* connects at once if the link is waiting to retry */
 void peer_link_close(struct peer_link *link); /* the link frees itself later */
 
-/* Sends what waits, if the link is UP. */
+/* Sends the queued messages, if the link is UP. */
 static inline void peer_link_send(struct peer_link *link)
 {
     if (link->state == PEER_LINK_UP && !send_queue_is_empty(&link->queue))

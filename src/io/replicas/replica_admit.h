@@ -9,9 +9,11 @@
 
 struct replica_admission {
     struct replica_admitter *admitter;
-    struct roster_change *change; /* NULL unless the replica is being called back or added */
-    uint64_t due_ms;              /* queries before this time are ignored */
-    uint64_t logged_ms;           /* when the last refusal was logged, or 0 */
+    /* This is NULL unless the leader is sending GET /roster to the replica, or is adding the
+     * replica to the members. */
+    struct roster_change *change;
+    uint64_t due_ms;    /* queries before this time are ignored */
+    uint64_t logged_ms; /* when the last refusal was logged, or 0 */
 };
 
 /* If this struct is all zero, it admits nobody. */

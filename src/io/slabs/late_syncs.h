@@ -50,8 +50,8 @@ bool late_syncs_add(struct late_syncs *late, int file);
 /* Begins to sync the waiting files and the directory on another thread. Later calls do nothing. */
 void late_syncs_begin(struct late_syncs *late);
 
-/* Waits until all that was promised is durable. Returns 0, or the errno of the first sync that has
- * failed. It may be called again. */
+/* Waits until the directory and all files that late_syncs_add() has accepted are durable.
+ * Returns 0, or the errno of the first sync that has failed. It may be called again. */
 int late_syncs_finish(struct late_syncs *late);
 
 /* Closes the waiting files without a sync, unless the syncs have begun. */

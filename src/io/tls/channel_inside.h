@@ -110,8 +110,9 @@ struct channel_job {
 struct channel_limits {
     uint32_t handshake_ms;
     uint32_t handshakes_max; /* the limit for accepted connections that are not open yet */
-    uint32_t sessions_max;   /* how many of those may have a session */
-    uint32_t grace_ms;       /* a session younger than this is never dropped for another */
+    /* The limit for accepted connections that are not open yet, but have a TLS session. */
+    uint32_t sessions_max;
+    uint32_t grace_ms; /* a session younger than this is never dropped for another */
 };
 
 struct channel_group {

@@ -95,7 +95,7 @@ struct log_session {
     struct list_link parked_link;  /* in service->parked, or in no list */
     struct list_link stalled_link; /* in service->stalled, or in no list */
     struct log_request *first, **last;
-    /* The request for which the engine had no room, while the session waits for that. */
+    /* The request that waits for room in the engine, while the session is stalled. */
     struct log_request *newest;
     uint32_t request_count;
     /* The connection is paused, because it has LOG_REQUESTS_MAX unanswered requests. */

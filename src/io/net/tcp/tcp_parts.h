@@ -78,7 +78,8 @@ extern const struct loop_part_calls tcp_listener_calls;
 int tcp_listener_open(struct tcp *tcp, char *error_text);
 void tcp_listener_close(struct peer_links *links);
 
-/* Admits a connection that has sent its hello. It replaces an older one of the same kind. */
+/* Admits a connection that has sent its hello. It replaces any older connection that has the
+ * same `peer` and is_urgent. */
 void tcp_listener_admit(struct inbound *inbound, decree_node_id peer, bool is_urgent);
 /* Removes a connection that is closing from the listener's lists. */
 void tcp_listener_forget(struct inbound *inbound);
@@ -90,7 +91,7 @@ void tcp_listener_forget(struct inbound *inbound);
 int inbound_accept(struct inbound **ret_inbound, struct tcp *tcp, struct tcp_listener *listener);
 void inbound_close(
     struct inbound *inbound); /* the struct stays until libuv has closed the socket */
-/* logs the reason, counts it, and closes */
+/* Logs the reason, counts the rejection, and closes the connection. */
 void inbound_reject(struct inbound *inbound, const char *reason);
 
 /* ---- tcp_votes.c ---- */

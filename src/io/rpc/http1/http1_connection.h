@@ -39,7 +39,8 @@ struct http1_server {
     struct loop_part part; /* its timer checks the time limits while there are connections */
     struct list_link connections;
     uint32_t connection_count;
-    uint64_t broken_count; /* connections closed for what they sent */
+    /* Counts the connections that were closed because of a faulty request. */
+    uint64_t broken_count;
     struct request_budget own_budget, *budget;
     bool closing;
     struct http_grace grace;
@@ -82,8 +83,9 @@ struct http1_connection {
     uint64_t progress_ms; /* when the socket last took something */
     bool begun, whole;    /* a part of the request has come, or all of it */
     bool keep_alive;      /* the connection stays open after this answer */
-    bool is_http10;       /* the client knows no chunks */
-    bool busy;            /* this connection's requests are being parsed right now */
+    /* The client speaks HTTP/1.0, which has no chunked encoding. */
+    bool is_http10;
+    bool busy; /* this connection's requests are being parsed right now */
     bool reading, saw_end, shut;
     bool failed;  /* the connection is to be closed */
     bool closing; /* its handle is being closed */

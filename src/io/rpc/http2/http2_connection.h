@@ -206,7 +206,7 @@ void http2_flow_check(struct http2_connection *connection); /* call it once a se
 /* http2_limits.c */
 void http2_limit_earn_frames(struct http2_connection *connection, size_t data_bytes);
 void http2_limit_restart_time(struct http2_stream *stream);
-/* Ends a connection for what its client has sent, with a GOAWAY. */
+/* Ends a connection with a GOAWAY, because its client has broken the protocol or a limit. */
 void http2_connection_break(struct http2_connection *connection, uint32_t code, const char *reason);
 void http2_limit_control_frame(struct http2_connection *connection);
 void http2_limit_reset(struct http2_stream *stream);
