@@ -135,6 +135,20 @@ def test_a_full_disk_stops_a_single_node_and_space_revives_it(make_cluster, smal
     assert node.client.range(b"after").kvs[0].value == b"y"
 
 
+def test_a_large_put_behind_stuck_writes_is_told_of_the_full_disk(make_cluster, small_disk):
+    cluster = make_cluster(1)
+    node = cluster.nodes[0]
+    node.data = str(small_disk / "data")
+    cluster.started()
+    fill(small_disk)
+    write_until_full(node)
+    for _ in range(8):  # These use up the window of heavy writes.
+        with pytest.raises(rpc.Failure):
+            node.client.delete(bytes(1000000), timeout=0.3)
+    with pytest.raises(rpc.Failure, match="space exceeded"):
+        node.client.put(b"large", bytes(500000), timeout=60)
+
+
 def try_put(node, key):
     try:
         return node.client.put(key, bytes(1000000), timeout=60)

@@ -141,7 +141,7 @@ int kv_ask(struct grpc_call *call, const struct command *command, decree_done *d
 {
     int error;
 
-    if (!write_shares_admit(call, command))
+    if (!write_shares_admit(call, command, takes_room(command)))
         return KEPT_CALL_NOT_OFFERED;
     call->turn.then = (void (*)(void))done;
     if (kv_auth_is_enabled(call_kv(call)))

@@ -4,6 +4,7 @@
 
 #include "arithmetic.h"
 #include "call_share.h"
+#include "memory_budget.h"
 #include "time_units.h"
 
 /* A write's cost is its size, plus this many bytes for each operation. The members need about as
@@ -172,9 +173,16 @@ static bool takes_turns(enum command_op op)
            op == COMMAND_LEASE_GRANT;
 }
 
+/* A write that will be refused for a lack of room must not wait. On a full disk the queue does not
+ * move, and the client would see a timeout instead of the cause. */
+static bool lacks_room(struct backend *backend)
+{
+    return member_memory_is_full(backend->memory) || !backend->ops->room(backend, 0);
+}
+
 /* If the connection's fair_share cannot be allocated, the call is admitted, and no client is
  * charged for it. */
-bool write_shares_admit(struct grpc_call *call, const struct command *command)
+bool write_shares_admit(struct grpc_call *call, const struct command *command, bool takes_room)
 {
     struct write_shares *shares = call_services(call)->write_shares;
     struct grpc_turn *turn = &call->turn;
@@ -192,6 +200,8 @@ bool write_shares_admit(struct grpc_call *call, const struct command *command)
     turn->is_heavy = judge_heavy(shares, share, now_ms);
     if (!turn->is_heavy ||
         (fair_queue_is_empty(&shares->queue) && write_window_is_open(&shares->window)))
+        return true;
+    if (takes_room && lacks_room(shares->services->backend))
         return true;
     fair_ticket_wait(&turn->ticket, &shares->queue);
     return false;

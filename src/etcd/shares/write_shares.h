@@ -62,8 +62,9 @@ void write_shares_release(struct write_shares *shares);
 void write_shares_turn(struct write_shares *shares);
 
 /* Returns true if a call may propose its command now. Otherwise the call waits, and its handler
- * returns 0 without an answer. The handler gets the request again when it is the call's turn. */
-bool write_shares_admit(struct grpc_call *call, const struct command *command);
+ * returns 0 without an answer. The handler gets the request again when it is the call's turn.
+ * `takes_room` says that the command may add data. */
+bool write_shares_admit(struct grpc_call *call, const struct command *command, bool takes_room);
 
 /* Call this if the backend has no room for the command of an admitted call. If other calls are
  * queued, this call joins them, and the result is true. Outside of the queue it would starve,
