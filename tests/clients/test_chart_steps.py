@@ -16,6 +16,7 @@ import itertools
 import json
 import os
 import random
+import re
 import shlex
 import shutil
 import subprocess
@@ -187,10 +188,10 @@ class Operator:
     def scale(self, count):
         assert self.run("kubectl", "scale", "statefulset", "db", f"--replicas={count}")
 
-    def take_back_scale(self):
+    def follow_advice(self):
         """Follows the advice of a refused upgrade, if it has one."""
-        command = self.output.partition("try again: kubectl ")[2].partition("\n")[0]
-        return command and self.run("kubectl", *shlex.split(command))
+        found = re.search("(?:try again|first run): kubectl (.*)", self.output)
+        return found and self.run("kubectl", *shlex.split(found[1]))
 
     def claims(self):
         return sorted(int(name[8:]) for name in self.town.api.names(CLAIMS) if name.startswith("data-db-"))
@@ -243,16 +244,18 @@ class Operator:
     def mend(self):
         """Brings any release back by the manual: from the store that serves, a survivor, a backup, or from nothing."""
         replicas = max(self.claims(), default=2) + 1
+        assert self.run("kubectl", "delete", "jobs", "--all")  # Failed upgrades may have left some.
         if self.revision == 0:
             assert self.install(replicas)
         self.scale(replicas)
-        while not self.upgrade(f"replicas={replicas}") and self.take_back_scale():
+        while not self.upgrade(f"replicas={replicas}") and self.follow_advice():
             pass
         self.watch(3)
         if self.is_whole():
             return
         self.uninstall()
-        assert self.install(replicas)
+        while not self.install(replicas):
+            assert self.follow_advice()
         survivor = next((it for it in self.claims() if (self.town.volume(f"data-db-{it}") / "data/members").exists()), None)
         if survivor is not None and self.repair("recover", f"db-{survivor}"):
             self.lose(*set(self.claims()) - {survivor})
@@ -271,7 +274,7 @@ class Operator:
         assert self.upgrade()
         self.wait_until_whole()
         while not self.upgrade("replicas=1"):
-            assert self.take_back_scale()
+            assert self.follow_advice()
         small = self.revision
         self.lose(*set(self.claims()) - {0})
         assert self.upgrade("replicas=2")
@@ -297,11 +300,11 @@ class Operator:
         elif self.revision == 0:
             self.install(count, file if step == "restore" else "")
         elif step in ("recover", "restore"):
-            self.repair(step, file if step == "restore" else f"db-{int(share * 3)}") or self.take_back_scale()
+            self.repair(step, file if step == "restore" else f"db-{int(share * 3)}") or self.follow_advice()
             if pause > 0:
                 self.upgrade()
         elif step == "resize":
-            self.upgrade(f"replicas={count}") or self.take_back_scale()
+            self.upgrade(f"replicas={count}") or self.follow_advice()
         else:
             {"upgrade": lambda: self.upgrade(f"podAnnotations.turn=x{self.revision}"), "uninstall": self.uninstall,
              "rollback": lambda: self.rollback(self.revision - int(share * min(self.revision, 9))),
@@ -384,7 +387,7 @@ def test_story_of_a_recovery_and_rollbacks(operator, flags):
     assert operator.upgrade()
     operator.wait_until_whole()
     assert operator.rollback(3)
-    assert not operator.repair("recover", "db-0") and "is from a rollback" in operator.output
+    assert not operator.repair("recover", "db-0") and "is from an earlier revision" in operator.output
     assert operator.rollback(4)
     operator.wait_until_whole()
     assert len(operator.identities) == 2
@@ -459,7 +462,7 @@ def test_story_of_rollbacks_from_and_to_requests_without_hooks(operator):
     assert operator.repair("recover", "db-0") and operator.rollback(1)
     operator.wait_until_whole()
     assert operator.rollback(2)
-    assert not operator.repair("recover", "db-0") and "is from a rollback" in operator.output
+    assert not operator.repair("recover", "db-0") and "is from an earlier revision" in operator.output
     assert operator.rollback(1)
 
     operator.lose(0)
@@ -517,10 +520,37 @@ def test_story_of_rollbacks_without_hooks_to_a_request_whose_trace_is_lost(town,
     assert operator.beginnings == (1 if task == "found" else 2)
 
 
-def test_an_upgrade_does_not_keep_a_repair_that_has_not_run(operator):
-    """Its job would succeed without doing anything, because its revision would not be the latest."""
-    assert operator.deploy("install", "replicas=1,recoverPod=db-0", "recover")  # The job lacks its claim.
-    assert not operator.repair("recover", "db-0") and "the job db-recover has not ended" in operator.output
+def test_story_of_a_restore_that_is_repeated(operator):
+    """The first try names a wrong file, and the volume of the second is lost."""
+    assert operator.install(1)
+    operator.wait_until_whole()
+    assert operator.back_up()
+    file, = operator.backups
+    assert not operator.repair("restore", "typo.db")
+    for _ in range(2):
+        operator.lose(0)
+        assert not operator.repair("restore", file) and "delete job db-restore" in operator.output
+        assert operator.follow_advice() and operator.repair("restore", file)
+    assert operator.upgrade()
+    operator.wait_until_whole()
+    assert operator.name == "store1"
+
+
+def test_story_of_wrong_and_withdrawn_requests_for_an_empty_store(town):
+    operator = Operator(town, has_backups=False)
+    assert operator.deploy("install", "replicas=1,manualFounding=true,extraArgs={--nonsense}", None)  # The pod cannot run.
+    assert not operator.upgrade("storage.size=77Gi") and "Enlarge the claims" in operator.output
+    for number in (1, 3):
+        assert not operator.upgrade(f"newStoreRevision={number}") and "set newStoreRevision=2" in operator.output
+    assert operator.begin_empty() and operator.upgrade() and town.api.names(JOBS)
+    assert operator.upgrade("newStoreRevision=0") and not town.api.names(JOBS)
+
+    # The API server refuses this address, so both upgrades fail, and Helm forgets the job of the first.
+    assert not operator.upgrade("newStoreRevision=5,service.clusterIP=10.97.0.1")
+    assert not operator.upgrade("service.clusterIP=10.97.0.1")
+    operator.uninstall()
+    assert not operator.install(1) and "may still begin a store" in operator.output
+    assert operator.follow_advice() and operator.install(1)
 
 
 @pytest.mark.parametrize("task", ["recover", "restore"])
@@ -685,6 +715,6 @@ def test_story_of_a_release_of_0_3_and_kubectl_scale(operator, tmp_path):
     operator.scale(3)
     operator.wait_until_whole()
     if not operator.upgrade("replicas=1"):  # Helm 3 has no conflicts
-        assert operator.is_whole() and operator.take_back_scale() and operator.upgrade("replicas=1")
+        assert operator.is_whole() and operator.follow_advice() and operator.upgrade("replicas=1")
     operator.wait_until_whole()
     assert len(operator.town.members) == len(operator.identities) == 1

@@ -218,6 +218,18 @@ def test_an_outdated_request_does_nothing(replicas, monkeypatch, variable, outda
         assert done.returncode == 0 and ("is now the only member" in done.stdout + done.stderr) == (value == current)
 
 
+def test_a_request_that_becomes_outdated_while_it_waits_does_nothing(replicas):
+    replicas.count = 1
+    replicas.arguments.append("--found-on-request")
+    replicas.nodes[2].serve("--request-founding", f"--auto-join=db-{{n}}=127.0.0.1{{n}}:{replicas.port}", "--replicas=1",
+                            DECREE_UNLESS=f"{replicas.folder}/later")
+    replicas.logs(2, "no answer from db-0 (")
+    (replicas.folder / "later").touch()
+    replicas.run(0)
+    assert replicas.nodes[2].wait() == 0 and "this request is outdated" in replicas.nodes[2].text_of_log()
+    replicas.stay_empty(0)
+
+
 def test_a_new_store_waits_for_all_replicas_that_there_have_been(replicas):
     replicas.count = 1
     replicas.run(0)

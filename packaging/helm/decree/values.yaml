@@ -92,7 +92,7 @@ recoverPod: ""
 
 # With true, an empty store begins only when you ask for it. With Argo CD or `helm template`, set this after the first start.
 manualFounding: false
-# The revision whose upgrade may begin an empty store after all volumes are lost. `helm status` names the number.
+# The revision whose upgrade may begin an empty store after all volumes are lost. helm refuses a wrong number.
 # It has no effect under `helm template`.
 newStoreRevision: 0
 # The revision whose upgrade may endanger the cluster. A refused upgrade names the number, and later ones are checked again.

@@ -280,6 +280,10 @@ static int replica_request(const struct serve_options *options, struct replica_r
     round->only_looks = true;
     error = replica_await(options, round, &step, error_text);
     if (error == 0 && step == REPLICA_ALL_EMPTY) {
+        /* The request may have become outdated during the wait. */
+        error = request_check(NULL, &is_done, error_text);
+        if (error != 0 || is_done)
+            return error;
         round->only_looks = false;
         error = backups != NULL ? backups_keep(backups, error_text) : 0;
         if (error == 0)

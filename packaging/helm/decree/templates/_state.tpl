@@ -12,8 +12,7 @@ What an installation or upgrade finds in the cluster, and what follows from it, 
   act             the variable that has the first word of that job's command
   revision        the number under which Helm records this revision
   records         the name of the record that ends the job's request, and that of the job's own record if the chart can see it
-  isPending       that job exists already, and has not ended
-  isSpent         that job exists already, and a rollback has brought it back
+  wasAsked        an earlier revision has had this value of newStoreRevision
   once            the job does nothing if its volume has a file that begins like this
   hasBackups      the claim of the backups exists, or will exist
   earlier         the variables of all earlier requests
@@ -67,7 +66,8 @@ What an installation or upgrade finds in the cluster, and what follows from it, 
 {{- $isAsked := eq (int .Values.newStoreRevision) .Release.Revision }}
 {{- /* An upgrade may mend what has kept the first pods from starting. It replaces the job that still waits for them. */}}
 {{- $waits := false }}
-{{- if and $request.founder $followsRequest (not (hasKey $spent (get $request "act"))) (eq $ready 0) }}
+{{- $isWanted := ternary (gt (int .Values.newStoreRevision) 0) $mayFound (hasPrefix "ACT_" ($request.once | default "")) }}
+{{- if and $request.founder $isWanted $followsRequest (not (hasKey $spent (get $request "act"))) (eq $ready 0) }}
 {{- $job := lookup "batch/v1" "Job" $space $request.founder }}
 {{- $waits = and $job (not (dig "status" "conditions" list $job)) }}
 {{- /* A sidecar keeps a job from ending, although its request is over. */}}
@@ -82,20 +82,9 @@ What an installation or upgrade finds in the cluster, and what follows from it, 
 {{- /* The output of `helm template` has no revisions, so store.yaml gives it a simpler job. */}}
 {{- $founds := and $sees (not $repairs) (not (empty (or $isNew $isAsked $waits))) }}
 
-{{- /* Each request has a variable of its own. The job of a repair cannot change, so it keeps its variable while it exists. */}}
+{{- /* Each request has a variable of its own. */}}
 {{- $task := ternary (ternary "recover" "restore" (empty .Values.restoreFile)) (ternary "found" "" $founds) $repairs }}
 {{- $act := ternary (print "ACT_" (randNumeric 12)) "ACT" $sees }}
-{{- $isSpent := false }}
-{{- $isPending := false }}
-{{- if $repairs }}
-{{- $job := lookup "batch/v1" "Job" $space (print $name "-" $task) }}
-{{- with toJson $job | regexFind "ACT_[0-9]{12}" }}
-{{- $act = . }}
-{{- $records = regexFindAll (print $record "[0-9]+") (toJson $job.spec) -1 | default list | uniq }}
-{{- $isSpent = not $followsRequest }}
-{{- $isPending = empty (dig "status" "conditions" list $job) }}
-{{- end }}
-{{- end }}
 
 {{- /* An installation does not know a claim that the user has made, so any backup in it counts as a trace. */}}
 {{- $once := print $act "-" }}
@@ -105,8 +94,8 @@ What an installation or upgrade finds in the cluster, and what follows from it, 
 
 {{- dict "sees" $sees "set" $set "running" $running "ready" $ready "members" $members "repairs" $repairs
   "shrinks" (and (not $repairs) (gt $running 0) (gt $members (int .Values.replicas)))
-  "mayFound" $mayFound "task" $task "act" (ternary $act "" (ne $task "")) "isSpent" $isSpent "once" $once
-  "revision" (toString $revision) "records" $records "isPending" $isPending
+  "mayFound" $mayFound "task" $task "act" (ternary $act "" (ne $task "")) "once" $once
+  "revision" (toString $revision) "records" $records "wasAsked" (hasKey $secret (print "ASKED_" (int .Values.newStoreRevision)))
   "hasBackups" (not (empty (or .Values.backup.enabled $backups)))
   "earlier" (without (regexFindAll "ACT_[0-9]{12}" (keys $secret | toJson) -1 | default list | uniq) $act) | toJson }}
 {{- end }}

@@ -59,15 +59,35 @@
 {{- fail (print "the chart needs the name of the ConfigMap " $name "-rollback, which is not its own. Rename that one") }}
 {{- end }}
 
-{{- /* The job that a rollback has brought back has succeeded without doing anything, and would not run again. */}}
-{{- if $state.isSpent }}
-{{- $task := $state.task }}
-{{- fail (print "the job " $name "-" $task " is from a rollback, and does nothing. Delete it to " $task " again, or set restoreFile=,recoverPod= to start the members") }}
+{{- /* A higher number would act at some later upgrade, and a lower one would never act. */}}
+{{- $asked := int .Values.newStoreRevision }}
+{{- if and $state.sees (or (gt $asked .Release.Revision) (and (gt $asked 0) (lt $asked .Release.Revision) (not $state.wasAsked))) }}
+{{- fail (print "to begin an empty store with this upgrade, set newStoreRevision=" .Release.Revision ". Otherwise set it to 0") }}
 {{- end }}
 
-{{- /* After this upgrade, that job would succeed without doing anything. */}}
-{{- if $state.isPending }}
-{{- fail (print "the job " $name "-" $state.task " has not ended. Wait for it, or delete it, and upgrade again") }}
+{{- /* A job can neither change nor run again. */}}
+{{- $job := print $name "-" $state.task }}
+{{- if and $state.repairs (lookup "batch/v1" "Job" $space $job) }}
+{{- fail (print "the job " $job " is from an earlier revision. Set restoreFile=,recoverPod= to start the members. To " $state.task " again, first run: kubectl -n " $space " delete job " $job) }}
+{{- end }}
+
+{{- /* Helm forgets the objects of a failed upgrade, so its job can outlive the release. */}}
+{{- range ternary (list "found" "restore" "recover") list .Release.IsInstall }}
+{{- $prefix := print $name "-" . }}
+{{- range (lookup "batch/v1" "Job" $space "").items }}
+{{- if and (hasPrefix $prefix .metadata.name) (contains "$(ACT_" (toJson .spec)) (not (dig "status" "conditions" list .)) }}
+{{- fail (print "a job of an earlier release may still begin a store, so first run: kubectl -n " $space " delete job " .metadata.name) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- /* Kubernetes would refuse this only after the hooks have run. It may have changed the unit, so only equal units are compared. */}}
+{{- range dig "spec" "volumeClaimTemplates" list $state.set }}
+{{- $old := toString .spec.resources.requests.storage }}
+{{- $new := toString $.Values.storage.size }}
+{{- if and (ne $old $new) (eq (regexReplaceAll "^[1-9][0-9]*" $old "") (regexReplaceAll "^[1-9][0-9]*" $new "")) }}
+{{- fail (print "Kubernetes does not let storage.size change from " $old ". Enlarge the claims data-" $name "-N themselves") }}
+{{- end }}
 {{- end }}
 
 {{- /* Pods with another name would find neither their claims nor their cluster. */}}

@@ -28,6 +28,9 @@ That output cannot see claims either. So NAME-sizes collects all numbers of repl
 {{- range $state.earlier }}
 {{- $_ := set $spent . "--version" }}
 {{- end }}
+{{- with int .Values.newStoreRevision }}
+{{- $_ := set $spent (print "ASKED_" .) "true" }}
+{{- end }}
 {{- with $state.task }}
 {{- $_ := set $request $state.act (get (dict "found" "serve" "restore" "snapshot" "recover" "recover") .) }}
 {{- $_ := set $spent (print "SEEN_" $state.act) . }}
