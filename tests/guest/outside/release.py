@@ -7,7 +7,8 @@ from manual_pages import text_of
 from pods import CHART
 
 MEMBERS = ["db-0", "db-1", "db-2"]
-VOLUME_COUNT = 8
+# A scene may bind a volume for each member three times, and one for the backups.
+VOLUME_COUNT = 10
 STORAGE_CLASS = {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "provisioner": "kubernetes.io/no-provisioner",
                  "metadata": {"name": "local", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}},
                  "volumeBindingMode": "WaitForFirstConsumer"}
