@@ -544,10 +544,12 @@ def test_story_of_wrong_and_withdrawn_requests_for_an_empty_store(town):
         assert not operator.upgrade(f"newStoreRevision={number}") and "set newStoreRevision=2" in operator.output
     assert operator.begin_empty() and operator.upgrade() and town.api.names(JOBS)
     assert operator.upgrade("newStoreRevision=0") and not town.api.names(JOBS)
+    assert not operator.upgrade("newStoreRevision=2") and "set newStoreRevision=5" in operator.output
 
     # The API server refuses this address, so both upgrades fail, and Helm forgets the job of the first.
     assert not operator.upgrade("newStoreRevision=5,service.clusterIP=10.97.0.1")
-    assert not operator.upgrade("service.clusterIP=10.97.0.1")
+    assert not operator.upgrade("newStoreRevision=0") and "may still begin a store" in operator.output
+    assert not operator.upgrade("newStoreRevision=6,service.clusterIP=10.97.0.1") and operator.revision == 6
     operator.uninstall()
     assert not operator.install(1) and "may still begin a store" in operator.output
     assert operator.follow_advice() and operator.install(1)

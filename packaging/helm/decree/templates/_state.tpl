@@ -12,7 +12,7 @@ What an installation or upgrade finds in the cluster, and what follows from it, 
   act             the variable that has the first word of that job's command
   revision        the number under which Helm records this revision
   records         the name of the record that ends the job's request, and that of the job's own record if the chart can see it
-  wasAsked        an earlier revision has had this value of newStoreRevision
+  wasAsked        this value of newStoreRevision is left over from the release's present values
   once            the job does nothing if its volume has a file that begins like this
   hasBackups      the claim of the backups exists, or will exist
   earlier         the variables of all earlier requests
@@ -64,6 +64,10 @@ What an installation or upgrade finds in the cluster, and what follows from it, 
 {{- $mayFound := not (or .Values.manualFounding (and (eq (toString .Values.image.tag) "0.3.0") (not .Values.image.digest))) }}
 {{- $isNew := and $mayFound $arrives (not (and $backups (not .Values.backup.claim))) }}
 {{- $isAsked := eq (int .Values.newStoreRevision) .Release.Revision }}
+{{- /* After a failed upgrade, the present values are those of some earlier revision. */}}
+{{- $asked := int .Values.newStoreRevision }}
+{{- $hasFailed := ne (include "decree.recordStatus" (list . (print $record $last))) "deployed" }}
+{{- $wasAsked := or (eq $asked (int $request.asked)) (and $hasFailed (hasKey $secret (print "ASKED_" $asked))) }}
 {{- /* An upgrade may mend what has kept the first pods from starting. It replaces the job that still waits for them. */}}
 {{- $waits := false }}
 {{- $isWanted := ternary (gt (int .Values.newStoreRevision) 0) $mayFound (hasPrefix "ACT_" ($request.once | default "")) }}
@@ -95,9 +99,15 @@ What an installation or upgrade finds in the cluster, and what follows from it, 
 {{- dict "sees" $sees "set" $set "running" $running "ready" $ready "members" $members "repairs" $repairs
   "shrinks" (and (not $repairs) (gt $running 0) (gt $members (int .Values.replicas)))
   "mayFound" $mayFound "task" $task "act" (ternary $act "" (ne $task "")) "once" $once
-  "revision" (toString $revision) "records" $records "wasAsked" (hasKey $secret (print "ASKED_" (int .Values.newStoreRevision)))
+  "revision" (toString $revision) "records" $records "wasAsked" $wasAsked
   "hasBackups" (not (empty (or .Values.backup.enabled $backups)))
   "earlier" (without (regexFindAll "ACT_[0-9]{12}" (keys $secret | toJson) -1 | default list | uniq) $act) | toJson }}
+{{- end }}
+
+{{/* The status in one of Helm's records, or "" without that record. Takes the context and the record's name. */}}
+{{- define "decree.recordStatus" -}}
+{{- $space := (first .).Release.Namespace }}
+{{- dig "metadata" "labels" "status" "" (or (lookup "v1" "Secret" $space (last .)) (lookup "v1" "ConfigMap" $space (last .))) }}
 {{- end }}
 
 {{/* The variables of a job; see store.yaml. A later source overrides an earlier one. */}}

@@ -71,12 +71,17 @@
 {{- fail (print "the job " $job " is from an earlier revision. Set restoreFile=,recoverPod= to start the members. To " $state.task " again, first run: kubectl -n " $space " delete job " $job) }}
 {{- end }}
 
-{{- /* Helm forgets the objects of a failed upgrade, so its job can outlive the release. */}}
-{{- range ternary (list "found" "restore" "recover") list .Release.IsInstall }}
-{{- $prefix := print $name "-" . }}
+{{- /* Helm forgets the job of a failed upgrade. That does no harm only if this upgrade asks for the same empty store. */}}
 {{- range (lookup "batch/v1" "Job" $space "").items }}
-{{- if and (hasPrefix $prefix .metadata.name) (contains "$(ACT_" (toJson .spec)) (not (dig "status" "conditions" list .)) }}
-{{- fail (print "a job of an earlier release may still begin a store, so first run: kubectl -n " $space " delete job " .metadata.name) }}
+{{- $task := regexFind (print "^" $name "-(found|restore|recover)") .metadata.name | trimPrefix (print $name "-") }}
+{{- if and $task (contains "$(ACT_" (toJson .spec)) (not (dig "status" "conditions" list .)) }}
+{{- $isForgotten := $.Release.IsInstall }}
+{{- range regexFindAll "sh[.]helm[.]release[.][^\"]+" (toJson .spec) -1 | default list | uniq | rest }}
+{{- $hasSucceeded := has (include "decree.recordStatus" (list $ .)) (list "deployed" "superseded") }}
+{{- $isForgotten = or $isForgotten (and (not $hasSucceeded) (ne $task $state.task)) }}
+{{- end }}
+{{- if $isForgotten }}
+{{- fail (print "the job of a failed revision may still begin a store, so first run: kubectl -n " $space " delete job " .metadata.name) }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -22,7 +22,7 @@ That output cannot see claims either. So NAME-sizes collects all numbers of repl
 */}}
 {{- $name := include "decree.name" . }}
 {{- $state := include "decree.state" . | fromJson }}
-{{- $request := dict "act" $state.act "revision" $state.revision }}
+{{- $request := dict "act" $state.act "revision" $state.revision "asked" (int .Values.newStoreRevision | toString) }}
 {{- $spent := dict }}
 {{- $rollback := dict }}
 {{- range $state.earlier }}
