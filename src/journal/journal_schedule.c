@@ -9,8 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "array.h"
-
 /* A failed write is retried after this time. The pause then doubles, up to a second. */
 #define RETRY_FIRST_NS (10 * MS_NS)
 /* A failed write of the file "members" is retried at most this many times in a second. */
@@ -153,8 +151,15 @@ static bool record_list_add(struct record_list *list, const struct decree_record
     uint32_t needed = list->count + count;
 
     assert(needed >= count);
-    if (!ARRAY_RESERVE(list->records, list->capacity, needed, 1))
-        return false;
+    if (needed > list->capacity) {
+        uint32_t capacity = needed > 2 * list->capacity ? needed : 2 * list->capacity;
+        struct decree_record *larger = realloc(list->records, capacity * sizeof(*larger));
+
+        if (larger == NULL)
+            return false;
+        list->records = larger;
+        list->capacity = capacity;
+    }
     for (uint32_t i = 0; i < count; i++) {
         list->records[list->count] = records[i];
         list->records[list->count++].lsn = first_lsn + i;
