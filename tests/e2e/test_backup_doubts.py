@@ -140,6 +140,7 @@ def test_verify_checks_every_file(two_snapshots, follower):  # noqa: F811
         assert "The last sound one is" in follower.export("latest", status=78)
     follower.start(two_snapshots.endpoint)
     follower.reach(put(two_snapshots, b"a"))
+    wait_until(lambda: run("backup", "verify", follower.folder).returncode == 0, SECONDS, "the mark is back", pause=0.3)
     flip_bit(mark, 10)
     wait_until(lambda: run("backup", "verify", follower.folder).returncode == 0, SECONDS, "the mark is mended", pause=0.3)
     follower.kill()
