@@ -105,9 +105,30 @@ static void a_count_that_passes_is_no_client(void **state)
 {
     (void)state;
     open_world(MOVE_FAULT_NONE, 0);
-    world.metrics_pages = 1;
+    world.has_high_pages = true;
     move_run_until(&world, true);
     close_world();
+}
+
+/* A page can also show too few calls. The next page is right again, and that rise is no client. */
+static void a_count_that_was_too_low_is_no_client(void **state)
+{
+    (void)state;
+    for (unsigned low_page = 1; low_page <= 8; low_page++) {
+        struct move_actor actor;
+
+        open_world(MOVE_FAULT_NONE, 0);
+        world.low_page = low_page;
+        world.quiet_ms = 1;
+        move_actor_init(&world, &actor);
+        assert_true(move_order(&world, MIGRATION_FOLLOW) == KV_OK &&
+                    move_order(&world, MIGRATION_CUT_OVER) == KV_OK);
+        for (unsigned steps = 0; kv_migration(world.decree)->wants_cut_over != 0; steps++)
+            assert_true(steps < MOVE_STEPS_MAX && mover_step(actor.mover));
+        move_actor_release(&actor);
+        assert_int_equal(move_phase(&world), MIGRATION_SERVING);
+        close_world();
+    }
 }
 
 /* The mover must never ask etcd for a hash. While etcd computes one, it stops its writers, and
@@ -750,6 +771,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_commit_of_an_earlier_try_is_void),
         cmocka_unit_test(a_change_that_passes_the_lock_is_copied_or_reported),
         cmocka_unit_test(a_count_that_passes_is_no_client),
+        cmocka_unit_test(a_count_that_was_too_low_is_no_client),
         cmocka_unit_test(a_copied_key_never_has_a_lease_without_an_end),
         cmocka_unit_test(a_guard_that_etcd_does_not_let_in_says_so),
         cmocka_unit_test(a_late_call_changes_nothing),

@@ -39,17 +39,39 @@ static struct watched_member *watched(struct other_clients *clients, uint64_t id
     return NULL;
 }
 
-/* Reads the metrics of a member of etcd. If they show new calls by other clients, it reads them
- * again to rule out a false alarm. The number of such calls is the difference of two counters, which do not
- * rise at the same instant. So one of decree's own calls can appear in it for a moment, whereas
- * a real call stays. */
+/* Gives the first page of a member the median of three counts. All later counts are compared with
+ * this one. If it were too low, the next right count would look like a call of another client. */
+static bool settle_first_count(struct mover *mover, size_t url, struct metrics_page *page)
+{
+    struct metrics_page second, third;
+    int64_t low, high;
+
+    if (!remote_metrics(&mover->remote, url, &second) ||
+        !remote_metrics(&mover->remote, url, &third))
+        return false;
+    if (second.member_id != page->member_id || third.member_id != page->member_id)
+        return true; /* The URL is that of a load balancer. */
+    low = second.foreign_calls < third.foreign_calls ? second.foreign_calls : third.foreign_calls;
+    high = second.foreign_calls + third.foreign_calls - low;
+    if (page->foreign_calls < low)
+        page->foreign_calls = low;
+    else if (page->foreign_calls > high)
+        page->foreign_calls = high;
+    return true;
+}
+
+/* Reads the metrics of a member of etcd. The number of calls by other clients is the difference of
+ * two counters, which are not read at the same instant. So one of decree's own calls can make it
+ * too high or too low on a single page, whereas a real call stays. A page that shows new calls is
+ * therefore read again. */
 static bool read_page(struct mover *mover, size_t url, struct metrics_page *ret_page)
 {
     for (unsigned reads = 1; remote_metrics(&mover->remote, url, ret_page); reads++) {
         const struct watched_member *member = watched(&mover->work.clients, ret_page->member_id);
 
-        if (member == NULL || ret_page->foreign_calls <= member->foreign_calls ||
-            reads == READS_MAX)
+        if (member == NULL)
+            return settle_first_count(mover, url, ret_page);
+        if (ret_page->foreign_calls <= member->foreign_calls || reads == READS_MAX)
             return true;
     }
     return false;

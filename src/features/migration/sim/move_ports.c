@@ -211,8 +211,10 @@ static void link_snapshot_close(void *context)
 static bool link_metrics(void *context, const Decree__V1__MigrationSource *source, const char *url,
                          uint64_t timeout_ms, struct byte_buffer *page, char *reason)
 {
+    static const char early_login[] =
+        "grpc_server_started_total{grpc_service=\"etcdserverpb.Auth\",grpc_type=\"unary\"} 1\n";
     struct move_world *world = ((struct move_actor *)context)->world;
-    char text[400];
+    char text[512];
 
     (void)source, (void)url, (void)timeout_ms;
     reason[0] = '\0';
@@ -221,10 +223,13 @@ static bool link_metrics(void *context, const Decree__V1__MigrationSource *sourc
         (size_t)snprintf(
             text, sizeof(text),
             "etcd_server_id{server_id=\"%llx\"} 1\n"
+            "etcd_server_client_requests_total{type=\"stream\"} 7\n"
             "grpc_server_started_total{grpc_service=\"etcdserverpb.Watch\",grpc_type=\"bidi_stream\"} 1.00000%de+06\n"
             "grpc_server_handled_total{grpc_service=\"etcdserverpb.Watch\",grpc_type=\"bidi_stream\"} 1e+06\n",
             (unsigned long long)world->backend.base.member_id, 1 + world->has_other_client));
-    if (world->metrics_pages != 0 && ++world->metrics_pages % 2 == 0)
+    if (++world->metrics_pages == world->low_page)
+        byte_buffer_append(page, early_login, sizeof(early_login) - 1);
+    if (world->has_high_pages && world->metrics_pages % 2 == 0)
         byte_buffer_append(
             page, text,
             (size_t)snprintf(text, sizeof(text),

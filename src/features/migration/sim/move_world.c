@@ -181,7 +181,7 @@ enum kv_error move_order(struct move_world *world, enum migration_kind kind)
     struct command command = {
         .op = COMMAND_EXTENSION,
         .caller.kind = CALLER_SERVER,
-        .u.extension = {(uint8_t)kind, 0, {1500, 300, kind == MIGRATION_BACK}, {0}}};
+        .u.extension = {(uint8_t)kind, 0, {1500, world->quiet_ms, kind == MIGRATION_BACK}, {0}}};
     char url[] = "http://etcd:2379", *urls = url, root[] = "root", password[] = MOVE_ROOT_PASSWORD;
     uint8_t bytes[128];
     enum kv_error error;
@@ -295,7 +295,7 @@ void move_world_init(struct move_world *world)
 {
     *world = (struct move_world){.now_ms = 1000,
                                  .identity = FIRST_IDENTITY,
-
+                                 .quiet_ms = 300,
                                  .decree = kv_new(NULL),
                                  .truth = kv_new(NULL)};
     prng_init(&world->prng, 1);

@@ -93,10 +93,11 @@ struct move_world {
     bool has_other_client, has_new_access, is_stranger;
     /* etcd reports version 3.5. The run then fails if it has both users and an alarm. */
     bool is_old_etcd;
-    bool delays_one; /* The call that an exchange reorders goes last, instead of first. */
-    /* If this is not 0, it counts the reads of etcd's /metrics, and every second read shows too
-     * many calls. */
-    unsigned metrics_pages;
+    bool delays_one;        /* The call that an exchange reorders goes last, instead of first. */
+    unsigned metrics_pages; /* counts the reads of etcd's /metrics */
+    bool has_high_pages;    /* Every second read shows too many calls of other clients. */
+    unsigned low_page;      /* The read with this number shows too few; 0: none does. */
+    uint64_t quiet_ms;      /* the operator's --quiet-time */
     bool has_users, is_decree_lost, is_etcd_lost;
     uint64_t identity, former_identity;
     /* Unless this is NONE, only the calls that are made in this phase count toward fault_at. */
