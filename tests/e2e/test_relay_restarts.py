@@ -21,6 +21,10 @@ from rpc import messages
 from test_migrate import Sides, call, sides  # noqa: F401
 from wait import wait_until
 
+# An etcd 3.4 that stops does not finish its open calls, and its direct clients get errors too. It closes or resets their
+# connections. With TLS it sends an empty answer first.
+ENDS_OF_A_STOP = ("the server has closed the connection", "connection reset by peer", "broken pipe", "its HTTP status is 200")
+
 
 class Three:
     """Three members of etcd, which a member of decree follows."""
@@ -107,8 +111,7 @@ def test_a_rolling_restart_gives_no_error_but_those_of_etcd(tmp_path, tls):
                     client.put(b"count", b"%d" % number)
                     acknowledged.append(b"%d" % number)
                 except rpc.Failure as failure:
-                    # With TLS, an etcd that stops ends its open calls with an empty answer, also for its own clients.
-                    if tls and failure.text.endswith("its HTTP status is 200"):
+                    if failure.text.endswith(ENDS_OF_A_STOP):
                         broken_off.append(failure)
                     else:  # etcd drops a write while it hands its leadership over
                         assert failure.text.startswith(("etcdserver: request timed out", "raft proposal dropped")), failure
