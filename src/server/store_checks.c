@@ -50,17 +50,6 @@ struct engine_checks store_checks_init(struct store_checks *checks, struct host_
 
 /* ---- the alarm ---- */
 
-static bool checks_alarm_is_raised(const struct kv *kv)
-{
-    size_t count;
-    const struct kv_alarm *alarms = kv_alarms(kv, &count);
-
-    for (size_t i = 0; i < count; i++)
-        if (alarms[i].type == ALARM_CORRUPT)
-            return true;
-    return false;
-}
-
 /* Is called when the alarm's command has completed. If it was lost, the next turn raises the alarm
  * again. */
 static void checks_on_raised(void *argument, int error, decree_slot slot, void *result)
@@ -85,7 +74,7 @@ static void checks_raise_alarm(struct store_checks *checks)
                               .u.alarm = {.type = ALARM_CORRUPT, .activate = true}};
     struct decree_value *value;
 
-    if (checks->is_raising || checks_alarm_is_raised(kv) ||
+    if (checks->is_raising || kv_has_alarm(kv, ALARM_CORRUPT) ||
         (value = command_value(&command)) == NULL)
         return;
     checks->is_raising = backend->ops->propose(backend, value, checks_on_raised, checks) == 0;

@@ -59,17 +59,6 @@ void register_fail(struct grpc_call *call, int error, bool may_be_done)
         grpc_fail_unknown(call, row->text);
 }
 
-static bool has_no_space_alarm(const struct kv *kv)
-{
-    size_t count;
-    const struct kv_alarm *alarms = kv_alarms(kv, &count);
-
-    for (size_t i = 0; i < count; i++)
-        if (alarms[i].type == ALARM_NOSPACE)
-            return true;
-    return false;
-}
-
 bool register_has_space(struct grpc_call *call, size_t size)
 {
     struct backend *backend = call_backend(call);
@@ -78,7 +67,7 @@ bool register_has_space(struct grpc_call *call, size_t size)
         etcd_fail(call, ETCD_MEMORY_FULL);
         return false;
     }
-    if (!has_no_space_alarm(call_kv(call)) && backend->ops->room(backend, size))
+    if (!kv_has_alarm(call_kv(call), ALARM_NOSPACE) && backend->ops->room(backend, size))
         return true;
     etcd_fail(call, ETCD_NO_SPACE);
     return false;

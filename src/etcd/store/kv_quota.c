@@ -25,18 +25,6 @@ static bool fits(const struct kv_quota *quota, size_t size)
     return stats.record_bytes + quota->register_bytes + size <= (uint64_t)quota->bytes;
 }
 
-/* Whoever raised it: one alarm is enough to stop the writes of all. */
-static bool rings(const struct kv_quota *quota)
-{
-    size_t count;
-    const struct kv_alarm *alarms = kv_alarms(quota->backend->ops->kv(quota->backend), &count);
-
-    for (size_t i = 0; i < count; i++)
-        if (alarms[i].type == ALARM_NOSPACE)
-            return true;
-    return false;
-}
-
 /* If the alarm was lost, or authentication came on before it, the next check raises it again. */
 static void on_raised(void *argument, int error, decree_slot slot, void *result)
 {
@@ -67,7 +55,7 @@ static void raise_alarm(struct kv_quota *quota)
         .u.alarm = {.member = quota->backend->member_id, .type = ALARM_NOSPACE, .activate = true}};
     struct decree_value *value;
 
-    if (quota->raising || rings(quota) ||
+    if (quota->raising || kv_has_alarm(quota->backend->ops->kv(quota->backend), ALARM_NOSPACE) ||
         needs_further_revision(quota->backend->ops->kv(quota->backend)))
         return;
     value = command_value(&command);

@@ -402,6 +402,9 @@ bool kv_next_lease(const struct kv *kv, size_t *at, struct kv_lease *ret_lease);
 /* Returns the raised alarms, oldest first. They are valid until the next kv_apply(). */
 const struct kv_alarm *kv_alarms(const struct kv *kv, size_t *ret_count);
 
+/* Returns true if any member has raised an alarm of this type. */
+bool kv_has_alarm(const struct kv *kv, enum alarm_type type);
+
 /* Returns the members that have reported their addresses, in the order of their first reports. They
  * are valid until the next kv_apply(). kv_hash() does not include them. */
 const struct kv_member *kv_members(const struct kv *kv, size_t *ret_count);

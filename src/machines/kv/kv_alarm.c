@@ -31,7 +31,7 @@ const struct kv_alarm *kv_alarms(const struct kv *kv, size_t *ret_count)
     return kv->alarms;
 }
 
-static bool is_raised(const struct kv *kv, enum alarm_type type)
+bool kv_has_alarm(const struct kv *kv, enum alarm_type type)
 {
     for (size_t i = 0; i < kv->alarm_count; i++)
         if (kv->alarms[i].type == type)
@@ -53,7 +53,7 @@ enum kv_error kv_check_alarms(const struct kv *kv, const struct command *command
 {
     if (kv->alarm_count == 0 || is_always_allowed(command->op))
         return KV_OK;
-    if (is_raised(kv, ALARM_CORRUPT))
+    if (kv_has_alarm(kv, ALARM_CORRUPT))
         return KV_CORRUPT;
     if (command->op == COMMAND_PUT || command->op == COMMAND_LEASE_GRANT ||
         (command->op == COMMAND_TXN && kv_txn_has_put(&command->u.txn_body)))

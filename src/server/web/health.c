@@ -242,22 +242,11 @@ static bool read_as_client(struct examination *examination, bool serializable)
     return true;
 }
 
-static const struct kv_alarm *alarms_of(const struct examination *examination, size_t *ret_count)
+static bool is_corrupt(const struct examination *examination)
 {
     struct backend *backend = examination->web->backend;
 
-    return kv_alarms(backend->ops->kv(backend), ret_count);
-}
-
-static bool is_corrupt(const struct examination *examination)
-{
-    size_t count;
-    const struct kv_alarm *alarms = alarms_of(examination, &count);
-
-    for (size_t i = 0; i < count; i++)
-        if (alarms[i].type == ALARM_CORRUPT)
-            return true;
-    return false;
+    return kv_has_alarm(backend->ops->kv(backend), ALARM_CORRUPT);
 }
 
 /* Returns the reason why a linearizable check must fail, or NULL if only a read can tell. The
@@ -338,8 +327,9 @@ static struct examination *begin(struct http_call *call)
 /* Returns the text for the first alarm that the query does not exclude, or NULL. */
 static const char *alarm_reason(const struct examination *examination, const char *query)
 {
+    struct backend *backend = examination->web->backend;
     size_t count;
-    const struct kv_alarm *alarms = alarms_of(examination, &count);
+    const struct kv_alarm *alarms = kv_alarms(backend->ops->kv(backend), &count);
 
     for (size_t i = 0; i < count; i++) {
         bool no_space = alarms[i].type == ALARM_NOSPACE;

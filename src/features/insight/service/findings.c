@@ -357,21 +357,10 @@ static void find_trouble(struct findings *findings, struct backend *backend,
 
 /* ---- the store ---- */
 
-bool insight_has_alarm(struct backend *backend, enum alarm_type type)
-{
-    size_t count;
-    const struct kv_alarm *alarms = kv_alarms(backend->ops->kv(backend), &count);
-
-    for (size_t i = 0; i < count; i++)
-        if (alarms[i].type == type)
-            return true;
-    return false;
-}
-
 static void find_in_store(struct findings *findings, struct backend *backend,
                           const struct backend_status *status)
 {
-    bool is_full = insight_has_alarm(backend, ALARM_NOSPACE);
+    bool is_full = kv_has_alarm(backend->ops->kv(backend), ALARM_NOSPACE);
     uint64_t quota = status->storage_quota_bytes > 0 ? (uint64_t)status->storage_quota_bytes : 0;
     bool is_near = quota > 0 && status->storage_in_use_bytes >= quota / 5 * 4;
     char culprit[GROWTH_TEXT_BYTES + 1] = "", cause[SHOWN_BYTES] = "";
@@ -398,7 +387,7 @@ static void find_in_store(struct findings *findings, struct backend *backend,
                      "The store holds %s of its quota of %s.%s",
                      shown_size(status->storage_in_use_bytes).text, shown_size(quota).text,
                      culprit);
-    if (insight_has_alarm(backend, ALARM_CORRUPT))
+    if (kv_has_alarm(backend->ops->kv(backend), ALARM_CORRUPT))
         findings_add(findings,
                      &(struct finding){"alarm", "`decree hash --cluster` compares the members.",
                                        SEVERITY_CRITICAL, .subject = ALARM_CORRUPT},

@@ -386,7 +386,7 @@ void insight_take_reading(struct insight *insight)
         insight->recent_starts = count_recent_starts(insight);
     backend->ops->status(backend, &status);
     load_meter_tick(&insight->meter, now_ms);
-    growth_tick(&insight->growth, insight_has_alarm(backend, ALARM_NOSPACE));
+    growth_tick(&insight->growth, kv_has_alarm(backend->ops->kv(backend), ALARM_NOSPACE));
     read_vitals(insight, &status);
     follow_calls(insight, now_ms);
     gather_figures(insight, &status, passed_ms);
@@ -415,7 +415,8 @@ static bool hint_at_disk(struct backend *backend, char ret_hint[GRPC_HINT_BYTES]
     struct backend_status status;
 
     backend->ops->status(backend, &status);
-    if ((!status.is_disk_low && !status.is_disk_full) || insight_has_alarm(backend, ALARM_NOSPACE))
+    if ((!status.is_disk_low && !status.is_disk_full) ||
+        kv_has_alarm(backend->ops->kv(backend), ALARM_NOSPACE))
         return false;
     (void)snprintf(ret_hint, GRPC_HINT_BYTES,
                    "The disk of this member is nearly full. Its store holds %.16s.",

@@ -126,7 +126,6 @@ void findings_judge(struct insight *insight, enum audience audience, bool with_w
 bool insight_is_counted(struct backend *backend, const struct roster_member *member);
 struct quorum_view insight_quorum(struct backend *backend, const struct backend_status *status);
 void quorum_describe(struct quorum_view quorum, const char *self, char *text, size_t size);
-bool insight_has_alarm(struct backend *backend, enum alarm_type type);
 struct shown insight_member_name(struct backend *backend, uint64_t member_id,
                                  enum audience audience);
 
