@@ -19,6 +19,7 @@
 
 #include "checksum.h"
 #include "crc32c.h"
+#include "etcd_history.h"
 #include "index_leaf.h"
 #include "kv_auth.h"
 #include "kv_build.h"
@@ -65,15 +66,6 @@ struct reading {
 static bool is_text(struct kv_bytes bytes, const char *text)
 {
     return bytes.size == strlen(text) && memcmp(bytes.data, text, bytes.size) == 0;
-}
-
-static uint64_t big_endian(const uint8_t *data)
-{
-    uint64_t number = 0;
-
-    for (size_t i = 0; i < 8; i++)
-        number = number << 8 | data[i];
-    return number;
 }
 
 static int malformed(struct reading *reading, const char *reason)
@@ -130,10 +122,10 @@ static bool read_revision(struct kv_bytes bytes, struct kv_change *change)
 {
     change->deleted = bytes.size == REVISION_BYTES + 1 && bytes.data[REVISION_BYTES] == 't';
     if ((bytes.size != REVISION_BYTES && !change->deleted) || bytes.data[8] != '_' ||
-        big_endian(bytes.data) >= NUMBER_MAX || big_endian(bytes.data + 9) >= NUMBER_MAX)
+        big_endian_read(bytes.data) >= NUMBER_MAX || big_endian_read(bytes.data + 9) >= NUMBER_MAX)
         return false;
-    change->pair.mod_revision = (int64_t)big_endian(bytes.data);
-    change->sub = (int64_t)big_endian(bytes.data + 9);
+    change->pair.mod_revision = (int64_t)big_endian_read(bytes.data);
+    change->sub = (int64_t)big_endian_read(bytes.data + 9);
     return true;
 }
 
@@ -250,7 +242,7 @@ static int take_lease(struct reading *reading, struct kv_bytes key, struct kv_by
     struct two_numbers lease = {0};
 
     if (key.size != 8 || !read_two_numbers(value, &lease) || lease.first == 0 ||
-        (uint64_t)lease.first != big_endian(key.data) || lease.second < 0 ||
+        (uint64_t)lease.first != big_endian_read(key.data) || lease.second < 0 ||
         lease.second > KV_LEASE_SECONDS_MAX)
         return malformed(reading, "a lease makes no sense");
     reading->database->lease_count++;
@@ -388,9 +380,9 @@ static int take_auth_setting(struct reading *reading, struct kv_bytes key, struc
         reading->is_auth_enabled = value.size == 1 && value.data[0] == 1;
     if (!is_text(key, "authRevision"))
         return 0;
-    if (value.size != 8 || big_endian(value.data) >= NUMBER_MAX)
+    if (value.size != 8 || big_endian_read(value.data) >= NUMBER_MAX)
         return malformed(reading, "the revision of the users makes no sense");
-    reading->auth_revision = big_endian(value.data) > 1 ? big_endian(value.data) : 1;
+    reading->auth_revision = big_endian_read(value.data) > 1 ? big_endian_read(value.data) : 1;
     return 0;
 }
 

@@ -16,6 +16,7 @@
 
 #include "bytes.h"
 #include "log_details.h"
+#include "utf8.h"
 
 /* A longer number becomes a string, because not every JSON reader would keep it exactly. */
 #define NUMBER_DIGITS_MAX 15u
@@ -40,32 +41,12 @@ static void put_time(struct writer *writer, int64_t unix_ms, const char *ending)
     put(writer, ending);
 }
 
-/* Returns the length of the UTF-8 character at `text`, or 0 if it is invalid. */
-static size_t utf8_size(const uint8_t *text, size_t left)
-{
-    uint8_t first = text[0];
-    size_t size = first < 0x80 ? 1 : first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : 2;
-
-    if (first >= 0x80 && (first < 0xc2 || first > 0xf4))
-        return 0;
-    if (size > left)
-        return 0;
-    for (size_t i = 1; i < size; i++)
-        if ((text[i] & 0xc0) != 0x80)
-            return 0;
-    if ((first == 0xe0 && text[1] < 0xa0) || (first == 0xed && text[1] > 0x9f))
-        return 0;
-    if ((first == 0xf0 && text[1] < 0x90) || (first == 0xf4 && text[1] > 0x8f))
-        return 0;
-    return size;
-}
-
 static void put_json_string(struct writer *writer, const char *text, size_t size)
 {
     put(writer, "\"");
     for (size_t i = 0; i < size;) {
         const uint8_t *at = (const uint8_t *)text + i;
-        size_t length = utf8_size(at, size - i);
+        size_t length = utf8_character(at, size - i);
         char escape[8];
 
         if (length == 0 || *at < 0x20) {

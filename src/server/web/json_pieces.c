@@ -10,6 +10,7 @@
 
 #include "array.h"
 #include "base64.h"
+#include "bytes.h"
 #include "protobuf_json.h"
 
 /* A field up to this size is gathered and converted whole. Larger messages and bytes are converted
@@ -118,34 +119,23 @@ static size_t pieces_add_bytes(struct json_pieces *pieces, const uint8_t *data, 
 
 /* ---- fields ---- */
 
-/* Reads a varint. Returns false if the bytes end within it. */
-static bool pieces_read_number(const struct byte_buffer *bytes, size_t *at, uint64_t *ret_number)
-{
-    uint64_t number = 0;
-
-    for (unsigned shift = 0; *at < bytes->size && shift < 64; shift += 7) {
-        number |= (uint64_t)(bytes->data[*at] & 0x7f) << shift;
-        if (bytes->data[(*at)++] < 0x80) {
-            *ret_number = number;
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Reads a field's tag, and its length or value. Returns false if these are incomplete or invalid.
  * Numbers of fixed size are refused, because etcd's messages have none. */
 static bool pieces_read_head(struct json_pieces *pieces, struct field_head *ret_head)
 {
     const struct json_level *level = pieces_level(pieces);
     struct field_head head = {0};
+    struct reader reader;
     uint64_t tag, number;
 
-    if (!pieces_read_number(&pieces->field, &head.size, &tag) ||
-        !pieces_read_number(&pieces->field, &head.size, &number)) {
+    reader_init(&reader, pieces->field.data, pieces->field.size);
+    tag = read_varint(&reader);
+    number = read_varint(&reader);
+    if (reader.failed) {
         pieces->failed = pieces->field.size >= HEAD_BYTES_MAX || pieces->field.size >= level->left;
         return false;
     }
+    head.size = pieces->field.size - reader_left(&reader);
     head.field = protobuf_c_message_descriptor_get_field(level->descriptor, (unsigned)(tag >> 3));
     head.body_size = (tag & 7) == WIRE_LENGTH ? (size_t)number : 0;
     pieces->failed = head.field == NULL || ((tag & 7) != WIRE_LENGTH && (tag & 7) != WIRE_VARINT) ||
