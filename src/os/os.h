@@ -166,6 +166,11 @@ void os_event_raise(const struct os_event *event);
 void os_event_clear(const struct os_event *event);
 void os_event_close(struct os_event *event);
 
+/* ---- time ---- */
+
+/* Returns the milliseconds since 1970. This clock jumps when somebody sets it. */
+int64_t os_wall_ms(void);
+
 /* ---- random numbers ---- */
 
 /* Returns false if the system gives no random number, as in some sandboxes. */

@@ -10,6 +10,7 @@
 #include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "os.h"
@@ -126,4 +127,12 @@ void os_event_close(struct os_event *event)
         (void)close(event->raised);
     (void)close(event->polled);
     *event = (struct os_event){-1, -1};
+}
+
+int64_t os_wall_ms(void)
+{
+    struct timespec now;
+
+    (void)clock_gettime(CLOCK_REALTIME, &now);
+    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }

@@ -4,11 +4,11 @@
 #include "system_ports.h"
 
 #include <crypt.h>
-#include <time.h>
 
 #include <openssl/hmac.h>
 
 #include "jwt_token.h"
+#include "os.h"
 #include "password_hash.h"
 #include "secret_file.h"
 #include "sentence.h"
@@ -85,11 +85,8 @@ const struct etcd_crypto system_crypto = {sha256_new,  sha256_add, sha256_end,
 
 static uint64_t system_wall_ms(void *context)
 {
-    struct timespec now;
-
     (void)context;
-    clock_gettime(CLOCK_REALTIME, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+    return (uint64_t)os_wall_ms();
 }
 
 static bool system_random(void *context, void *bytes, size_t size)

@@ -11,9 +11,9 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "os.h"
 #include "thread_util.h"
 
 #define QUEUE_BYTES ((size_t)256 << 10)
@@ -45,16 +45,6 @@ struct log_output {
     bool is_failing;
     char queues[2][QUEUE_BYTES];
 };
-
-static size_t log_format_now(char *line, enum log_format format, enum decree_log_level level,
-                             const char *event, const char *details)
-{
-    struct timespec now;
-
-    (void)clock_gettime(CLOCK_REALTIME, &now);
-    return log_line_format(line, format, (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000, level,
-                           event, details);
-}
 
 /* ---- the thread of an output ---- */
 
@@ -93,8 +83,8 @@ static void output_report_loss(struct log_output *output)
                    "count=%" PRIu64 " reason=\"this place was too slow, or could not be written\"",
                    output->lost);
     if (output_put(output, DECREE_LOG_WARN, line,
-                   log_format_now(line, output->format, DECREE_LOG_WARN, "log_lines_dropped",
-                                  details)) == 0)
+                   log_line_format(line, output->format, os_wall_ms(), DECREE_LOG_WARN,
+                                   "log_lines_dropped", details)) == 0)
         output->lost = 0;
 }
 
@@ -204,7 +194,7 @@ static void outputs_write(void *context, enum decree_log_level level, const char
     static const char ERROR_LEVEL[] = "\"level\":\"error\"", FATAL_LEVEL[] = "\"level\":\"fatal\"";
     const struct log_outputs *outputs = context;
     char line[LOG_LINE_BYTES];
-    size_t size = log_format_now(line, outputs->format, level, event, details);
+    size_t size = log_line_format(line, outputs->format, os_wall_ms(), level, event, details);
     char *found = outputs->format == LOG_FORMAT_ETCD && strcmp(event, LOG_EVENT_FATAL) == 0
                       ? memmem(line, size, ERROR_LEVEL, strlen(ERROR_LEVEL))
                       : NULL;
@@ -222,8 +212,10 @@ void log_outputs_print_ready(const char *text)
     char details[LOG_LINE_BYTES], line[LOG_LINE_BYTES];
 
     (void)snprintf(details, sizeof(details), "msg=\"%s\"", text);
-    (void)fwrite(line, 1, log_format_now(line, LOG_FORMAT_ETCD, DECREE_LOG_INFO, "ready", details),
-                 stdout);
+    (void)fwrite(
+        line, 1,
+        log_line_format(line, LOG_FORMAT_ETCD, os_wall_ms(), DECREE_LOG_INFO, "ready", details),
+        stdout);
 }
 
 /* ---- opening and closing ---- */

@@ -7,7 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sysexits.h>
-#include <time.h>
 #include <unistd.h>
 
 #include <jansson.h>
@@ -22,6 +21,7 @@
 #include "sim_proto_wire.h"
 #include "soak.h"
 #include "soak_worker.h"
+#include "thread_util.h"
 
 #define PROGRESS_EVERY_S 0.2
 #define SIM_COMMAND "decree sim "
@@ -48,10 +48,7 @@ static const struct sim_svg *running_svg; /* NULL between runs, and without --sv
 
 static double now_s(void)
 {
-    struct timespec now;
-
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (double)now.tv_sec + (double)now.tv_nsec / 1e9;
+    return (double)thread_now_ns() / 1e9;
 }
 
 static int sim_list(void)

@@ -20,6 +20,7 @@
 #include "finding_folder.h"
 #include "soak_report.h"
 #include "soak_worker.h"
+#include "thread_util.h"
 
 #define SOAK_POLL_MS 250
 /* After a signal, the current runs get this long to finish. */
@@ -35,14 +36,6 @@ struct soak {
     enum soak_end end; /* why no more seeds are started; 0 until then */
     int signals;
 };
-
-static uint64_t soak_now_ns(void)
-{
-    struct timespec now;
-
-    (void)clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * SIM_SECOND + (uint64_t)now.tv_nsec;
-}
 
 /* Blocks the signals that end a soak, and returns a descriptor that reports them. The workers
  * inherit the signal mask. So a Ctrl-C, which reaches the whole process group, does not kill
@@ -144,7 +137,7 @@ static void soak_note_time(struct soak *soak)
 {
     uint64_t duration_ns = soak->plan->duration_ns;
 
-    soak->report.passed_ns = soak_now_ns() - soak->begun_ns;
+    soak->report.passed_ns = thread_now_ns() - soak->begun_ns;
     if (soak->end == 0 && duration_ns != 0 && soak->report.passed_ns >= duration_ns)
         soak->end = SOAK_END_TIME;
 }
@@ -213,7 +206,7 @@ int soak_run(const struct soak_plan *plan, bool json)
         (void)fprintf(stderr, "decree sim: cannot wait for signals: %s\n", strerror(errno));
         return EX_OSERR;
     }
-    soak.begun_ns = soak_now_ns();
+    soak.begun_ns = thread_now_ns();
     soak_report_begin(&soak.report, plan, json);
     soak_loop(&soak);
     soak_report_end(&soak.report, soak.end);

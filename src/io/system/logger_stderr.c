@@ -16,6 +16,7 @@
 
 #include "bytes.h"
 #include "log_details.h"
+#include "os.h"
 #include "utf8.h"
 
 /* A longer number becomes a string, because not every JSON reader would keep it exactly. */
@@ -174,12 +175,8 @@ static void write_line(void *context, enum decree_log_level level, const char *e
 {
     const struct logger_stderr *self = context;
     char line[LOG_LINE_BYTES];
-    struct timespec now;
-    size_t size;
+    size_t size = log_line_format(line, self->format, os_wall_ms(), level, event, details);
 
-    clock_gettime(CLOCK_REALTIME, &now);
-    size = log_line_format(line, self->format, (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000,
-                           level, event, details);
     /* An error is ignored, because there is nowhere left to report it. */
     if (write(STDERR_FILENO, line, size) < 0)
         return;

@@ -7,6 +7,7 @@
 
 #include "backup_proof.h"
 #include "backup_text.h"
+#include "os.h"
 
 /* A running follower gets AWAIT_MS to catch up, and is checked every AWAIT_STEP_MS. */
 #define AWAIT_MS 5000
@@ -67,7 +68,7 @@ static void cluster_match_without_root(const struct backup_folder *folder, struc
 
     match->code = cluster_ask_position(client, &id, &revision);
     if (!match->is_up_to_date || end->revision > revision || !backup_folder_is_followed(folder) ||
-        llabs(backup_now_ms() - end->time_ms) > FRESH_MS)
+        llabs(os_wall_ms() - end->time_ms) > FRESH_MS)
         match->doubt = NEEDS_ROOT;
 }
 

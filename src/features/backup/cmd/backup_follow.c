@@ -35,6 +35,7 @@
 #include "client_connection.h"
 #include "exit_status.h"
 #include "fs_util.h"
+#include "os.h"
 
 /* A stream may be silent for at least this long before the follower ends it. */
 #define SILENCE_MS 10000u
@@ -406,7 +407,7 @@ static int64_t follower_time_of(struct follower *follower, const Decree__V1__Bac
     follower->clock_offset_ms += changes->is_checked != 0;
     if (!follower->has_message || offset_ms < follower->clock_offset_ms)
         follower->clock_offset_ms = offset_ms;
-    time_ms = backup_now_ms() - (offset_ms - follower->clock_offset_ms);
+    time_ms = os_wall_ms() - (offset_ms - follower->clock_offset_ms);
     return time_ms > 0 ? time_ms : 0;
 }
 
@@ -423,7 +424,7 @@ static void follower_report(struct follower *follower)
     follower->report_at_ms = backup_steady_ms() + REPORT_MS;
     backup_say("following %s; the newest copy is %s old, at revision %" PRId64,
                client_endpoint(follower->client),
-               backup_age_text(backup_now_ms() - follower->copy_ms).text, follower->whole.revision);
+               backup_age_text(os_wall_ms() - follower->copy_ms).text, follower->whole.revision);
 }
 
 /* Does the follower's periodic work. It is called for each frame with BACKUP_CHECKED, which is
@@ -503,7 +504,7 @@ static void follower_complain(struct follower *follower, const char *where, cons
         backup_say("%s: %s. There is no copy yet; trying again", where, reason);
     else
         backup_say("%s: %s. The newest copy is %s old; trying again", where, reason,
-                   backup_age_text(backup_now_ms() - follower->copy_ms).text);
+                   backup_age_text(os_wall_ms() - follower->copy_ms).text);
 }
 
 static bool is_refusal(enum grpc_status code)

@@ -11,6 +11,7 @@
 #include "exit_status.h"
 #include "go_quote.h"
 #include "message_json.h"
+#include "os.h"
 #include "output_finish.h"
 
 static int report_fail(const struct backup_arguments *arguments, struct backup_folder *folder,
@@ -54,7 +55,7 @@ int backup_status(const struct backup_arguments *arguments)
         return report_fail(arguments, &folder, error);
     if (folder.moments.span_count > 0)
         last = folder.moments.spans[folder.moments.span_count - 1].last;
-    age_ms = backup_now_ms() - last.time_ms;
+    age_ms = os_wall_ms() - last.time_ms;
     is_fresh = last.file != 0 && llabs(age_ms) <= arguments->age_ms_max;
     is_followed = backup_folder_is_followed(&folder);
     error = status_try_restore(arguments, &folder);

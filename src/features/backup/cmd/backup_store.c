@@ -10,6 +10,7 @@
 #include <uv.h>
 
 #include "backup_text.h"
+#include "os.h"
 
 /* A command waits this long for the follower to confirm a very recent moment. */
 #define AWAIT_MS 3000
@@ -182,7 +183,7 @@ int backup_moment_find(struct backup_folder *folder, const char *to,
     const char *fault;
 
     to = to != NULL ? to : "latest";
-    fault = backup_wish_parse(to, backup_now_ms(), &folder->moments.wish);
+    fault = backup_wish_parse(to, os_wall_ms(), &folder->moments.wish);
     if (fault != NULL)
         return sentence_fail(folder->sentence, DECREE_INVALID, "--to '%.100s': %s", to, fault);
     for (int waited_ms = 0;; waited_ms += AWAIT_STEP_MS) {

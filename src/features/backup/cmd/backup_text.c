@@ -10,6 +10,7 @@
 #include <uv.h>
 
 #include "go_values.h"
+#include "os.h"
 #include "sentence.h"
 #include "text_lookalike.h"
 
@@ -18,14 +19,6 @@
 
 static const char FORMS[] =
     "it takes a revision, `latest`, or a time such as -10m, 14:03, '2026-12-26 14:03' or 2026-12-26T14:03:00Z";
-
-int64_t backup_now_ms(void)
-{
-    struct timespec now;
-
-    (void)clock_gettime(CLOCK_REALTIME, &now);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
 
 int64_t backup_steady_ms(void)
 {
@@ -332,5 +325,5 @@ void backup_say(const char *format, ...)
     va_start(arguments, format);
     (void)vsnprintf(line, sizeof(line), format, arguments);
     va_end(arguments);
-    fprintf(stderr, "%s %s\n", backup_time_text(backup_now_ms()).text, line);
+    fprintf(stderr, "%s %s\n", backup_time_text(os_wall_ms()).text, line);
 }

@@ -9,7 +9,6 @@ struct backup_text {
     char text[96];
 };
 
-int64_t backup_now_ms(void);    /* milliseconds since 1970 */
 int64_t backup_steady_ms(void); /* reads the monotonic clock */
 
 /* Parses a duration such as "7d", "1d12h" or "90s". */

@@ -7,13 +7,13 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 #include <unistd.h>
 
 #include <uv.h>
 
 #include "chronicle_events.h"
 #include "data_files.h"
+#include "os.h"
 #include "thread_util.h"
 
 /* The thread pauses this long between two writes. */
@@ -39,14 +39,6 @@ struct chronicle_file {
     char name[ROSTER_NAME_BYTES]; /* the member's name, once it has started */
     struct chronicle chronicle;
 };
-
-static uint64_t wall_ms(void)
-{
-    struct timespec now;
-
-    clock_gettime(CLOCK_REALTIME, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
 
 static struct chronicle *file_lock(void *context)
 {
@@ -78,7 +70,7 @@ static void file_on_event(void *context, const struct member_event *event)
 {
     struct chronicle_file *file = context;
 
-    chronicle_tell(file_lock(file), wall_ms(), event);
+    chronicle_tell(file_lock(file), (uint64_t)os_wall_ms(), event);
     if (event->kind == MEMBER_STARTED)
         (void)snprintf(file->name, sizeof(file->name), "%s", event->node);
     file_unlock(file);
@@ -213,7 +205,7 @@ static void record_stop(struct chronicle_file *file, const char *reason)
 
     (void)snprintf(text, sizeof(text), "%s has stopped%s%.400s.", file->name,
                    reason != NULL ? ": " : "", reason != NULL ? reason : "");
-    chronicle_add(&file->chronicle, wall_ms(),
+    chronicle_add(&file->chronicle, (uint64_t)os_wall_ms(),
                   &(struct chronicle_news){reason != NULL ? DECREE_LOG_ERROR : DECREE_LOG_INFO,
                                            "stopped", reason != NULL ? "failure" : "", text});
     pthread_cond_signal(&file->changed);
