@@ -31,7 +31,7 @@ cmd_sources = cmd_sim_sources + features_cmd + files(
   'members/member_plan.c', 'members/member_print.c', 'members/member_report.c',
   'mirror/cmd_make_mirror.c',
   'options/busy_port.c', 'options/client_connection.c', 'options/client_options.c', 'options/command_line.c', 'options/duration.c',
-  'options/each_endpoint.c', 'options/go_values.c', 'options/input.c', 'options/number.c',
+  'options/each_endpoint.c', 'options/input.c', 'options/number.c',
   'options/client_access.c', 'options/client_hints.c', 'options/password_input.c', 'options/range_arguments.c', 'options/user_program.c',
   'options/command_words.c', 'options/etcdctl_name.c', 'options/go_flags.c', 'options/line_words.c',
   'keys/key_request.c',

@@ -15,7 +15,7 @@ host_lib = static_library('host',
   'host/volatile_journal.c',
   'host/host_events.c', 'host/host_members.c', 'host/host_recover.c', 'host/host_start.c', 'host/host_transport.c',
   with_tls ? 'members/peer_certificates.c' : 'members/peer_certificates_none.c',
-  'system/data_files.c', 'system/log_details.c', 'system/logger_stderr.c', 'system/spare_file.c',
+  'system/data_files.c', 'system/go_values.c', 'system/log_details.c', 'system/logger_stderr.c', 'system/spare_file.c',
   'system/machine_threads.c', os_limit_sources, 'system/spill_heap.c', 'system/unnamed_file.c',
   include_directories: host_rooms, dependencies: host_needs, kwargs: cold_rules)
 host_dep = declare_dependency(link_with: host_lib, include_directories: [public_inc, host_rooms], dependencies: host_needs)

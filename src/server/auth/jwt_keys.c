@@ -9,14 +9,16 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 
+#include "go_values.h"
 #include "secret_file.h"
 #include "sentence.h"
+#include "time_units.h"
 #include "tls_system.h"
 
 #define FLAG "--auth-token"
 #define INVALID_OPTIONS FLAG ": invalid auth options: "
 #define LIFE_SECONDS_DEFAULT 300u
-#define LIFE_SECONDS_MAX 4e9
+#define LIFE_SECONDS_MAX UINT64_C(4000000000)
 #define RSA_BITS_MIN 2048
 
 static const struct jwt_method METHODS[] = {
@@ -75,37 +77,14 @@ static int jwt_options_split(struct jwt_options *options, char *text, const stru
     return 0;
 }
 
-static double jwt_unit_seconds(const char *unit, size_t size)
-{
-    static const struct {
-        const char *name;
-        double seconds;
-    } UNITS[] = {{"h", 3600}, {"m", 60}, {"s", 1}, {"ms", 1e-3}, {"us", 1e-6}, {"ns", 1e-9}};
-
-    for (size_t i = 0; i < sizeof(UNITS) / sizeof(UNITS[0]); i++)
-        if (strlen(UNITS[i].name) == size && memcmp(UNITS[i].name, unit, size) == 0)
-            return UNITS[i].seconds;
-    return 0;
-}
-
 /* Reads a duration as Go writes it: "1h30m". Returns 0 if it is malformed or out of range. */
 static uint64_t jwt_life_seconds(const char *text)
 {
-    static const char DIGITS[] = "0123456789.";
-    double seconds = 0;
+    int64_t ns;
 
-    while (*text != '\0') {
-        char *unit;
-        double number = strtod(text, &unit);
-        size_t size = strcspn(unit, DIGITS);
-
-        if (unit == text || unit != text + strspn(text, DIGITS) ||
-            jwt_unit_seconds(unit, size) <= 0)
-            return 0;
-        seconds += number * jwt_unit_seconds(unit, size);
-        text = unit + size;
-    }
-    return seconds <= LIFE_SECONDS_MAX ? (uint64_t)seconds : 0;
+    if (!go_duration_parse(text, &ns) || ns < 0 || (uint64_t)ns > LIFE_SECONDS_MAX * SECOND_NS)
+        return 0;
+    return (uint64_t)ns / SECOND_NS;
 }
 
 static const struct jwt_method *jwt_method_named(const char *name)

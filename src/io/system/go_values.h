@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* go_values.h -- the values of flags as programs written in Go read them, and so etcd: 5m, 1h30m, 1.5s;
  * true, T, 1; 0x10. */
-#ifndef DECREE_CMD_GO_VALUES_H
-#define DECREE_CMD_GO_VALUES_H
+#ifndef DECREE_SYSTEM_GO_VALUES_H
+#define DECREE_SYSTEM_GO_VALUES_H
 
 #include <stdbool.h>
 #include <stdint.h>
