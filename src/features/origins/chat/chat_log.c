@@ -1,9 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* chat_log.c -- keeps the chat log's texts in an array, with a hash table to find them.
- *
- * The hash table uses linear probing. Its size is a power of two, and twice that of the array. Each
- * entry holds the index of a text plus 1.
- */
+/* chat_log.c -- keeps the chat log's texts in an array, with a hash table to find them. */
 #include "chat_log.h"
 
 #include <assert.h>
@@ -11,7 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "array.h"
 #include "checksum.h"
+#include "hash_table.h"
 #include "state_stream.h"
 
 #define ROOM_FIRST 64u
@@ -19,69 +17,35 @@
 #define STATE_VERSION 1u
 
 struct chat_text {
+    struct hash_entry entry;
     decree_slot slot;
     uint32_t size;
-    char *bytes;
+    char bytes[];
 };
 
 struct chat_log {
-    struct chat_text *texts;
-    size_t count, room; /* `room` is the array's capacity, and a power of two. */
-    size_t *table;      /* has 2 * room entries */
+    struct chat_text **texts;
+    size_t count, room;
+    struct hash_table table;
     size_t bytes;       /* the size of all texts */
     decree_slot answer; /* the result of the last apply() */
     uint64_t loads;     /* This counts the states that were loaded. Each replaces all texts. */
 };
 
-/* Returns the entry of the table that has the text, or where it would be put. */
-static size_t *place_of(const struct chat_log *log, const void *text, size_t size)
-{
-    size_t mask = 2 * log->room - 1;
-    size_t at = (size_t)checksum(text, size, 0) & mask;
-
-    while (log->table[at] != 0) {
-        const struct chat_text *found = &log->texts[log->table[at] - 1];
-
-        if (found->size == size && memcmp(found->bytes, text, size) == 0)
-            break;
-        at = (at + 1) & mask;
-    }
-    return &log->table[at];
-}
-
-static bool chat_log_make_room(struct chat_log *log, size_t room)
-{
-    struct chat_text *texts = realloc(log->texts, room * sizeof(*texts));
-    size_t *table;
-
-    if (texts == NULL)
-        return false;
-    log->texts = texts;
-    table = calloc(2 * room, sizeof(*table));
-    if (table == NULL)
-        return false;
-    free(log->table);
-    log->table = table;
-    log->room = room;
-    for (size_t i = 0; i < log->count; i++)
-        *place_of(log, texts[i].bytes, texts[i].size) = i + 1;
-    return true;
-}
-
 static bool chat_log_add(struct chat_log *log, decree_slot slot, const uint8_t *data, uint32_t size)
 {
     struct chat_text *text;
 
-    if (log->count == log->room && !chat_log_make_room(log, 2 * log->room))
+    if (!ARRAY_RESERVE(log->texts, log->room, log->count + 1, ROOM_FIRST) ||
+        !hash_table_reserve(&log->table, log->count + 1))
         return false;
-    text = &log->texts[log->count];
-    text->bytes = malloc(size + 1u);
-    if (text->bytes == NULL)
+    text = malloc(sizeof(*text) + size);
+    if (text == NULL)
         return false;
+    *text = (struct chat_text){{checksum(data, size, 0)}, slot, size};
     memcpy(text->bytes, data, size);
-    text->size = size;
-    text->slot = slot;
-    *place_of(log, text->bytes, size) = ++log->count;
+    hash_table_insert(&log->table, &text->entry);
+    log->texts[log->count++] = text;
     log->bytes += size;
     return true;
 }
@@ -149,7 +113,7 @@ static int save_next(void *context, void *save, uint8_t *data, size_t size, size
     writer_init(&output, data, size);
     while ((written = state_write(&saving->state, &output)) && !saving->done) {
         if (saving->next < saving->count) {
-            save_text(saving, &log->texts[saving->next++]);
+            save_text(saving, log->texts[saving->next++]);
         } else {
             state_add_sum(&saving->state);
             saving->done = true;
@@ -283,9 +247,14 @@ struct decree_machine chat_log_machine(struct chat_log *log)
 
 decree_slot chat_log_find(const struct chat_log *log, const void *text, size_t size)
 {
-    size_t index = *place_of(log, text, size);
+    uint64_t hash = checksum(text, size, 0);
+    size_t place = hash_table_begin(&log->table, hash);
+    const struct chat_text *found;
 
-    return index == 0 ? 0 : log->texts[index - 1].slot;
+    while ((found = (struct chat_text *)hash_table_next(&log->table, hash, &place)) != NULL)
+        if (found->size == size && memcmp(found->bytes, text, size) == 0)
+            return found->slot;
+    return 0;
 }
 
 char *chat_log_join(const struct chat_log *log, size_t *ret_size)
@@ -298,8 +267,8 @@ char *chat_log_join(const struct chat_log *log, size_t *ret_size)
     for (size_t i = 0; i < log->count; i++) {
         if (i > 0)
             joined[size++] = ',';
-        memcpy(joined + size, log->texts[i].bytes, log->texts[i].size);
-        size += log->texts[i].size;
+        memcpy(joined + size, log->texts[i]->bytes, log->texts[i]->size);
+        size += log->texts[i]->size;
     }
     assert(size <= log->bytes + log->count);
     *ret_size = size;
@@ -310,10 +279,8 @@ int chat_log_new(struct chat_log **ret_log)
 {
     struct chat_log *log = calloc(1, sizeof(*log));
 
-    if (log == NULL || !chat_log_make_room(log, ROOM_FIRST)) {
-        chat_log_free(log);
+    if (log == NULL)
         return DECREE_NOMEM;
-    }
     *ret_log = log;
     return 0;
 }
@@ -323,8 +290,8 @@ void chat_log_free(struct chat_log *log)
     if (log == NULL)
         return;
     for (size_t i = 0; i < log->count; i++)
-        free(log->texts[i].bytes);
+        free(log->texts[i]);
     free(log->texts);
-    free(log->table);
+    hash_table_release(&log->table);
     free(log);
 }

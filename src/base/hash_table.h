@@ -8,8 +8,8 @@
  * slots stay free, so a probe is short. A removal moves later entries back, so that they are still
  * found.
  */
-#ifndef DECREE_REGISTER_HASH_TABLE_H
-#define DECREE_REGISTER_HASH_TABLE_H
+#ifndef DECREE_BASE_HASH_TABLE_H
+#define DECREE_BASE_HASH_TABLE_H
 
 #include <stdbool.h>
 #include <stddef.h>
