@@ -39,7 +39,7 @@ struct waiting {
     uint32_t size; /* the size of the message */
 };
 
-struct reading { /* a read that is under way */
+struct reading { /* This holds a read that is under way. */
     const struct decree_broadcast *broadcast;
     decree_done *done;
     void *argument;

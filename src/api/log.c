@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* log.c -- the public face of the ordered log: a node with machines/log/ as its machine.
+/* log.c -- the public API of the ordered log: a node with machines/log/ as its machine.
  *
  *     any thread                                  loop thread
  *     decree_log_propose: encode, propose  -> ... decided ... -> apply: enter, under the lock
  *     decree_log_get: copy, under the lock                       done: the index
  *     decree_log_wait, subscriptions: sleep  <--- wake -----------|
  *
- * One lock guards the log. It is held briefly: while an item is entered, or a batch is looked up;
- * never during a callback, and not while bytes are copied, since a reader's items stay where they
- * are (log_board.h).
+ * One lock guards the log. It is held only while an item is added or a batch is looked up, and
+ * never during a callback. Items are copied without the lock, because they stay in memory while a
+ * reader is registered (log_board.h).
  */
 #include <assert.h>
 #include <stdlib.h>
@@ -23,21 +23,24 @@
 #include "machines.h"
 #include "node_failure.h"
 
-#define SMALL_BYTES 1024u                   /* encoded on the stack */
-#define BATCH_BYTES_MAX (16u * 1024 * 1024) /* of a batch, and one item more */
+/* A command up to this size is encoded on the stack, which saves an allocation. */
+#define SMALL_BYTES 1024u
+/* A batch takes no further item once it has this size. So its last item may exceed the limit. */
+#define BATCH_BYTES_MAX (16u * 1024 * 1024)
 #define BATCH_ITEMS_MAX 65536u
 
 struct decree_log {
     struct decree_node *node;
     struct machines machines;
     struct log_board board;
-    struct ordered_log_result result; /* of the last command; the loop thread's */
-    bool lacks_item;                  /* for lack of memory; likewise */
+    /* The result of the last applied command. Only the loop thread uses this field and the next. */
+    struct ordered_log_result result;
+    bool lacks_item; /* An item was lost for lack of memory. */
     struct log_subscriptions subscriptions;
-    struct decree_member_options members; /* the program's */
+    struct decree_member_options members; /* a copy of the program's options */
 };
 
-struct proposal { /* under way */
+struct proposal { /* This holds a proposal until it is completed. */
     decree_log_done *done;
     void *argument;
     struct decree_log *log;
@@ -55,13 +58,16 @@ static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_
     log->result = log_board_apply(&log->board, data, size);
     if (log->result.error == DECREE_NOMEM) {
         log->lacks_item = true;
-        log->result.error = DECREE_LOST; /* the other members have the item */
+        /* The item is decided all the same, and the other members have it. */
+        log->result.error = DECREE_LOST;
         node_fail_for_memory();
     }
     return &log->result;
 }
 
-struct board_save { /* one of the board's readers; log_state.h defines the format */
+/* The state of a save that is under way. It registers as a reader of the board, so that the items
+ * stay in memory until they are saved. log_state.h defines the format. */
+struct board_save {
     struct log_save *log;
     struct log_reader reader;
 };
@@ -257,8 +263,9 @@ struct batch_size {
     size_t values, bytes;
 };
 
-/* Looks up items, and what a copy of them needs. They stay where they are until the reader leaves.
- * Errors: COMPACTED. */
+/* Looks up at most `count` items from the index `from` on, and computes how much room their copies
+ * need. It registers `reader`, so the items stay in memory until log_board_end_read(). Errors:
+ * COMPACTED. */
 static int look_up(struct decree_log *log, uint64_t from, uint32_t count,
                    struct log_command *commands, struct log_reader *reader,
                    struct batch_size *ret_size)
@@ -294,7 +301,8 @@ static void end_read(struct decree_log *log, struct log_reader *reader)
     uv_mutex_unlock(&log->board.lock);
 }
 
-/* One allocation holds it all: the struct, items, places, values, bytes. */
+/* A batch is a single allocation. The arrays of its items, places and values follow this struct,
+ * and then the bytes of the values. */
 struct whole_batch {
     struct decree_log_batch batch;
     uint8_t rest[];
@@ -479,7 +487,8 @@ static void limited(void *argument, int error, decree_slot slot, void *result)
     (void)slot;
 }
 
-/* Proposes the limits of the options. If this member has them already, others may have changed them
+/* Proposes the log's limits, keep_items and keep_bytes, if the options set any. It does so even if
+ * this member's log already has these limits, because another member may have changed them
  * meanwhile. */
 static int propose_limits(struct decree_log *log, const struct decree_log_options *options)
 {
@@ -536,7 +545,7 @@ int decree_log_open_with(struct decree_log **ret_log, const struct decree_log_op
         return error;
     }
     error = propose_limits(log, options);
-    if (error != 0 && error != DECREE_CLOSED) { /* members.ended reports why it has ended */
+    if (error != 0 && error != DECREE_CLOSED) { /* members.ended explains a CLOSED */
         decree_log_close(log);
         if (ret_error_text != NULL)
             *ret_error_text = strdup(

@@ -9,26 +9,31 @@
 
 #include "array.h"
 
-#define RUN_ITEMS 64u    /* looked up at a time */
-#define NO_MEMORY_MS 20u /* until the next attempt */
+/* A subscription looks up at most this many items each time it takes the board's lock. */
+#define RUN_ITEMS 64u
+/* After a failed allocation, a subscription sleeps this long before it tries again. */
+#define NO_MEMORY_MS 20u
 
 struct decree_log_subscription {
     struct decree_log_subscription *next;
     struct log_subscriptions *siblings;
     struct log_board *board;
-    struct log_reader reader; /* under the board's lock */
+    struct log_reader reader; /* guarded by the board's lock */
     decree_log_deliver *deliver;
     void *argument;
     uv_thread_t thread;
-    bool ending;    /* under the board's lock */
-    uint64_t index; /* to be delivered next; the thread's, as all below */
+    bool ending; /* The thread is asked to end. The board's lock guards this field. */
+    /* The index of the next item to deliver. Only the subscription's thread uses this field and the
+     * following ones. */
+    uint64_t index;
     struct decree_log_value *values;
     uint32_t value_capacity;
 };
 
 /* ---- the thread of a subscription ---- */
 
-/* Waits for items and returns their number; 0 when the subscription ends. */
+/* Waits for new items, stores them in `commands`, and returns their number. Returns 0 when the
+ * subscription ends. */
 static uint32_t next_run(struct decree_log_subscription *subscription, struct log_command *commands)
 {
     struct log_board *board = subscription->board;
@@ -37,11 +42,11 @@ static uint32_t next_run(struct decree_log_subscription *subscription, struct lo
     uv_mutex_lock(&board->lock);
     while (!subscription->ending && ordered_log_last(board->items) < subscription->index) {
         log_board_read(board, &subscription->reader,
-                       subscription->index); /* of the present items */
+                       subscription->index); /* A load may have replaced board->items. */
         log_board_sleep(board);
     }
     if (subscription->index <
-        ordered_log_readable(board->items)) /* a state was loaded without it */
+        ordered_log_readable(board->items)) /* a loaded state lacks the next item */
         subscription->index = ordered_log_readable(board->items);
     log_board_read(board, &subscription->reader, subscription->index);
     while (!subscription->ending && count < RUN_ITEMS &&
@@ -70,7 +75,7 @@ static bool deliver(struct decree_log_subscription *subscription, struct log_com
                                    .request_id = command->request_id,
                                    .value_count = command->value_count};
 
-    /* No item may be skipped. */
+    /* Retry until there is memory, because no item may be skipped. */
     while (!ARRAY_RESERVE(subscription->values, subscription->value_capacity, command->value_count,
                           1)) {
         if (is_ending(subscription))
@@ -110,7 +115,8 @@ static void run(void *argument)
 
 /* ---- open and close ---- */
 
-/* The items from its index on stay in memory from now on. */
+/* Adds the subscription to the log's list, and registers it as a reader. That keeps the items from
+ * its index on in memory. Errors: COMPACTED. */
 static int enlist(struct decree_log_subscription *subscription)
 {
     struct log_board *board = subscription->board;

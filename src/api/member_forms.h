@@ -10,7 +10,7 @@
 #include "host_members.h"
 
 /* These check a member's name, and parse a list of members. Each name must fit into struct
- * decree_member. Errors: INVALID, with a reason in error_text, which has SENTENCE_BYTES. */
+ * decree_member. Errors: INVALID, with a reason in error_text, a buffer of SENTENCE_BYTES. */
 int member_name_check(const char *name, char *error_text);
 int member_spec_parse(struct cluster_spec *ret_spec, const char *text, bool addresses_optional,
                       char *error_text);
@@ -19,7 +19,7 @@ int member_spec_parse(struct cluster_spec *ret_spec, const char *text, bool addr
 void member_list_init(struct decree_member_list *list, const struct roster *roster);
 void member_list_note_progress(struct decree_member_list *list, const struct host *host);
 
-/* Converts a program's change to the internal form. Errors: INVALID, with a text of
+/* Converts a program's change to the internal form. Errors: INVALID, with a reason of at most
  * SENTENCE_BYTES. */
 int member_change_parse(struct roster_change *change, const struct decree_change *given,
                         char *error_text);

@@ -36,9 +36,10 @@ struct node_members {
     const struct cluster_spec *known;
     struct host *host; /* NULL while the node opens or closes */
     uv_async_t wake;
-    /* A group has no loop, and is woken through this instead of `wake`. */
+    /* A group has no event loop, so it is woken through this carrier instead of `wake`. */
     struct host_carrier *carrier;
-    /* A group's highest decided slot when it last copied its members' progress into `list`. */
+    /* For a group, this is the highest slot that was decided when the members' progress was last
+     * copied into `list`. */
     decree_slot decided;
     /* A busy group does not copy its members' progress into `list` again before this time. */
     uint64_t progress_ns;

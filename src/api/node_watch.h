@@ -26,10 +26,11 @@ struct node_watch {
     const struct logger *logger;
     struct host *host; /* NULL while the node opens or closes */
     uv_async_t wake;
-    /* A group has no loop, and is woken through this instead of `wake`. */
+    /* A group has no event loop, so it is woken through this carrier instead of `wake`. */
     struct host_carrier *carrier;
     decree_node_id leader;
-    /* These say how long the node may lack a leader before it warns, and when it warns next. */
+    /* The node warns when it has lacked a leader for patience_ms. warn_at_ms is the time of the
+     * next warning. */
     uint64_t patience_ms, warn_at_ms;
     /* While has_hand_over is set, only the loop thread uses this. */
     struct hand_over hand_over;

@@ -50,7 +50,9 @@ static void options_widen(void *present, const char *given, size_t node_bytes, s
     memcpy((char *)present + sizeof(struct decree_node_options), given + rest_offset, rest_bytes);
 }
 
-/* Defines the symbol decree_KIND_open_VERSION. */
+/* Defines an open function for programs with an older struct of options, under the symbol
+ * decree_KIND_open_VERSION. It copies their options into the present struct, and calls the present
+ * function. */
 #define OPEN_SHORTER(kind, version, node_bytes, rest_bytes)                               \
     int version##_##kind##_open(struct decree_##kind **ret_opened, const void *given,     \
                                 char **ret_error_text)                                    \

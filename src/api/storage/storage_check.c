@@ -22,10 +22,10 @@
 #include "storage_fs.h"
 
 #define ROUNDS_DEFAULT 500u
-/* A round makes at most this many calls. */
+/* A round of the check makes at most this many random calls on the storage. */
 #define CALLS_MAX 12u
 #define SMALL_BYTES_MAX 3000u
-/* A file beyond this size does not grow. */
+/* Once a file has this size, the check overwrites its beginning instead of appending to it. */
 #define SMALL_FILE_BYTES 20000u
 #define LARGE_WRITES 16u
 #define LARGE_OVERWRITES 8u

@@ -16,7 +16,8 @@
 #define STORAGE_NAME_BYTES 64u
 #define STORAGE_WRITE_BYTES_MAX ((size_t)1 << 20)
 
-/* Copies the program's struct, and checks that it is complete. Errors: INVALID, with a text of SENTENCE_BYTES. */
+/* Copies the program's struct, and checks that it is complete. Errors: INVALID, with a reason of at
+ * most SENTENCE_BYTES. */
 int storage_copy_in(struct decree_storage *ret_own, const struct decree_storage *given,
                     char *sentence);
 
