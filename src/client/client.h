@@ -174,9 +174,9 @@ enum grpc_status client_members_observe(struct client *client, uint64_t silence_
  * come, not counting the final blob, which holds the SHA-256. Returns false to end the stream. */
 typedef bool client_blob(void *context, uint64_t left, const uint8_t *data, size_t size);
 
-/* These download a snapshot of one server's store, in etcd's format or in the native one. A
- * server that supports only one format sends that one. timeout_ms limits the wait for each
- * message, not the whole call. */
+/* These download a snapshot of one server's store, in etcd's format or in the native one. A server
+ * that supports only one format sends that format, whichever was requested. timeout_ms limits the
+ * wait for each message, not the whole call. */
 enum grpc_status client_snapshot(struct client *client, uint64_t timeout_ms, client_blob *take,
                                  void *context);
 enum grpc_status client_native_snapshot(struct client *client, uint64_t timeout_ms,
@@ -198,10 +198,8 @@ bool client_failed_in(const struct client *client, const char *method);
 /* Returns the user whose token the calls carry, or NULL. */
 const char *client_user(const struct client *client);
 
-/*
- * Returns true if a server gave the outcome of the last call, and false if it could not be reached
- * or did not speak gRPC.
- */
+/* Returns true if the status of the last call came from a server. Returns false if the server could
+ * not be reached, or did not speak gRPC. */
 bool client_was_answered(const struct client *client);
 
 /* Returns true if connections to client_endpoint() use TLS. */

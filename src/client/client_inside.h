@@ -33,7 +33,8 @@ struct client {
     bool connection_is_ready;
     uint64_t connection_count; /* counts the connections that were opened */
     char text[REPLY_TEXT_BYTES], hint[REPLY_TEXT_BYTES];
-    bool was_answered; /* This field and the next describe the last call. */
+    /* A server has answered the last call. The next field also describes that call. */
+    bool was_answered;
     size_t request_bytes;
     struct tls_context *own_tls; /* may be NULL */
     const char *path; /* This is the method of the last call, or of its login if that has failed. */

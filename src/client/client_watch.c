@@ -18,8 +18,8 @@
 
 /* After this much silence, the client asks the server for its progress. */
 #define SILENCE_MS 4000u
-/* The time doubles after each timeout until it reaches this, because a server may have a long
- * history to search. */
+/* The allowed silence doubles after each timeout, up to this limit. A server may be silent for long
+ * because it has a long history to search. */
 #define SILENCE_MS_MAX 60000u
 /* The client pauses this long after each round through all servers. */
 #define PAUSE_MS 200u
@@ -36,7 +36,7 @@ struct watch {
     unsigned login_repeats; /* logins since the watch was last created */
     /* The watch begins at a future revision, so the server reports no progress for it. */
     bool in_future;
-    enum grpc_status end; /* OK: it has not ended */
+    enum grpc_status end; /* the status with which the watch has ended, or OK while it runs */
     char reason[256];
 };
 
@@ -111,8 +111,8 @@ void client_watch_request_progress(struct client *client)
     uv_async_send(&client->wakeup);
 }
 
-/* Returns true if the sink should get this response. It does not get progress that only answers the
- * client's own check of a silent server. */
+/* Returns true if the sink should get this response. A progress response is withheld if the client
+ * has requested it only to check on a silent server. */
 static bool watch_admit(struct watch *watch, const Etcdserverpb__WatchResponse *response)
 {
     if (response->n_events > 0 || response->canceled)
@@ -131,7 +131,7 @@ static bool on_response(struct watch *watch, const Etcdserverpb__WatchResponse *
     bool shown = watch_admit(watch, response);
 
     if (atomic_load(&watch->client->progress_wanted) >
-        0) /* a server drops the request while a watch catches up */
+        0) /* Ask again: a server drops progress requests while a watch catches up. */
         uv_async_send(&watch->client->wakeup);
     watch->needs_login = response->created && response->canceled &&
                          watch_should_log_in_again(watch, response->cancel_reason);
@@ -174,8 +174,8 @@ static bool take(void *context, const uint8_t *message, size_t size)
     return more;
 }
 
-/* Returns the progress request for a silent server. If the last one has got no answer, it returns
- * NULL, which gives the server up. */
+/* Returns a progress request to send to a silent server. Returns NULL if the previous request has
+ * got no answer, and the client then leaves that server. */
 static const ProtobufCMessage *ask(void *context)
 {
     struct watch *watch = context;
