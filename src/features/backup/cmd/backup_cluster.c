@@ -9,7 +9,8 @@
 #include "backup_text.h"
 #include "os.h"
 
-/* A running follower gets AWAIT_MS to catch up, and is checked every AWAIT_STEP_MS. */
+/* If a follower is running, the command waits up to AWAIT_MS for the backup to catch up with the
+ * cluster. It checks the backup every AWAIT_STEP_MS. */
 #define AWAIT_MS 5000
 #define AWAIT_STEP_MS 200
 /* A backup whose last frame is older than this does not count as being followed. */

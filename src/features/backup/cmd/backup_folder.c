@@ -20,8 +20,8 @@
  * follower's write. */
 #define MARK_READS 3
 
-/* The end mark's file has the number 0, so that a tool that copies files by name copies it
- * first. */
+/* This is the ending of the file with the end mark (backup_file.h). That file has the number 0, so
+ * that a tool that copies files in the order of their names copies it first. */
 #define MARK_ENDING ".end"
 
 struct backup_path backup_path(const char *folder, uint64_t number, const char *ending)

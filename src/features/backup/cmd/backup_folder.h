@@ -27,7 +27,7 @@ struct backup_folder {
     /* The end mark (backup_file.h): a position that the files of changes must reach, unless some
      * are lost. It is read before the files are listed. */
     struct backup_mark mark;
-    int mark_fault; /* The result of reading the mark is 0, an errno, or BACKUP_WRONG. */
+    int mark_fault; /* the result of reading the end mark: 0, an errno, or BACKUP_WRONG */
     struct backup_moments moments;
     uint64_t damaged_file; /* the number of the last damaged file; 0: none */
     /* This is the number of the last file whose predecessor is missing or truncated, or 0. */

@@ -37,7 +37,8 @@
 #include "fs_util.h"
 #include "os.h"
 
-/* A stream may be silent for at least this long before the follower ends it. */
+/* The follower ends a stream that has been silent for too long. This is the lower bound of that
+ * timeout. */
 #define SILENCE_MS 10000u
 /* The follower pauses this long after an error, or when all servers have failed. */
 #define RETRY_MS 500u
@@ -74,12 +75,12 @@ struct follower {
     uint64_t number;     /* the number of the newest file */
     int file;            /* the open file of changes; -1 if the next message begins a new one */
     struct backup_place written, whole, synced;
-    int disk_error; /* an errno */
+    int disk_error; /* the errno of a failed disk operation, or 0 */
     int lock;
     struct backup_mark mark; /* what the end mark (backup_file.h) should say */
     bool is_marked;          /* The end mark on disk is up to date. */
     bool has_entries;        /* Changes were written since `mark` was last set. */
-    /* This process has begun the current chain of files (backup_moments.h), which has no full
+    /* This process has begun a new chain of files (backup_moments.h), and the chain has no full
      * snapshot yet. */
     bool is_tentative;
     bool has_lost_files; /* Files are lost or damaged; folder.sentence says how. */
@@ -101,11 +102,14 @@ struct follower {
     /* the oldest revision that the current chain of files can restore; 0: none yet */
     int64_t first_revision;
     int64_t copy_ms; /* the time of the newest moment that can be restored; 0: none */
-    /* The local monotonic clock minus the member's clock, as measured by the quickest message;
-     * see follower_time_of(). */
+    /* The local monotonic clock minus the member's clock, as measured by the message with the
+     * shortest delay; see follower_time_of(). */
     int64_t clock_offset_ms;
     bool has_message, is_announced, has_ever_followed, has_told_refusal, has_retention, has_scrub;
-    /* These are times of the monotonic clock, except for the interval full_retry_ms. */
+    /* These fields schedule the follower's periodic work, by the monotonic clock. The last full
+     * snapshot was taken at base_at_ms. After a failed snapshot, the follower waits for
+     * full_retry_ms, until full_at_ms. It next prints its state at report_at_ms, and logs no
+     * repeated error before complain_at_ms. */
     int64_t base_at_ms, full_at_ms, full_retry_ms, report_at_ms, complain_at_ms;
 };
 
@@ -157,7 +161,8 @@ static bool follower_begin_file(struct follower *follower, uint64_t cluster_id)
     struct backup_path path = backup_path(follower->folder.path, header.number, BACKUP_CHANGES);
     struct fs *fs = fs_system();
 
-    /* Write an empty end mark for a new chain, because readers demand one as soon as the chain has a snapshot. */
+    /* Before a new chain of files begins, write an empty end mark (backup_file.h). Readers demand
+     * an end mark as soon as the chain has a snapshot. */
     if (follower->cluster_id == 0 && !backup_folder_has_mark(&follower->folder))
         (void)backup_folder_write_mark(&follower->folder, &(struct backup_mark){0});
     follower->file = open(path.text, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
@@ -301,7 +306,7 @@ static void follower_end_chain(struct follower *follower)
         (follower->is_tentative || follower->whole.end == BACKUP_HEADER_BYTES)) {
         struct backup_path path = follower_path(follower, BACKUP_CHANGES);
 
-        /* Nothing can be restored from this file. */
+        /* Delete the file, because nothing can be restored from it. */
         if (backup_path_names(path.text, follower->file) && unlink(path.text) == 0)
             follower->number--;
     }
@@ -397,8 +402,8 @@ static bool follower_is_full_due(const struct follower *follower)
 
 /* Returns the time at which the member made the message, by the local wall clock. The time of
  * arrival would be too late if this process was paused. So the message's own timestamp is
- * converted, with the offset between the two clocks. That offset is taken from the quickest
- * message so far. It may grow by 1 ms a second, because clocks drift. */
+ * converted, with the offset between the two clocks. That offset is taken from the message that has
+ * had the shortest delay so far. It may grow by 1 ms a second, because clocks drift. */
 static int64_t follower_time_of(struct follower *follower, const Decree__V1__BackupChanges *changes)
 {
     int64_t offset_ms = backup_steady_ms() - (int64_t)(changes->clock_ms & (UINT64_MAX >> 2)),

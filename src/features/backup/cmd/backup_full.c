@@ -31,7 +31,7 @@ static bool full_take_blob(void *context, uint64_t left, const uint8_t *data, si
            snapshot_target_write(&saving->target, data, size) == EXIT_OK;
 }
 
-/* Checks that the server belongs to the expected cluster. Like the following steps, it returns NULL
+/* Checks that the server belongs to the expected cluster. Like the functions below, it returns NULL
  * or an error text. */
 static const char *full_check_cluster(struct full_job *job)
 {

@@ -9,10 +9,8 @@
 #include "backup_store.h"
 #include "client_backup.h"
 
-/*
- * The server reads its whole store for the hash. So the timeout is HASH_MS_MIN plus the time that a
- * slow disk needs for the backup's size.
- */
+/* A member reads its whole store to answer HashKV. So that call's timeout is HASH_MS_MIN plus the
+ * time that a slow disk needs to read as many bytes as the backup has. */
 #define HASH_MS_MIN 30000u
 #define HASH_BYTES_PER_MS 4000u
 /* A member gets this long to answer whether it has the backup's history. */

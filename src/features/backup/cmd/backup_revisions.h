@@ -8,7 +8,8 @@
 
 struct backup_revision {
     int64_t revision, time_ms;
-    /* The change is older than time_ms, which is only the time when the follower fetched it. */
+    /* The follower has fetched this revision some time after it was made. time_ms is then the time
+     * of the fetch, not that of the change. */
     bool is_late;
     uint64_t puts, deletions;
     struct byte_buffer first_key;

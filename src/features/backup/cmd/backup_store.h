@@ -20,16 +20,17 @@ int backup_moment_find(struct backup_folder *folder, const char *to,
  */
 int backup_moment_latest(struct backup_folder *folder, struct backup_moment *ret_moment);
 
-/* A store that is restored from a backup. A process has only one open at a time, because each
- * may take the process's whole memory budget. A second thread that wants one waits in
+/* A store that is restored from a backup. A process has only one such store open at a time, because
+ * each may take the process's whole memory budget. A second thread that needs a store waits in
  * backup_store_load(). */
 struct backup_store {
     struct file_store file;
-    /* The owner may set this after the load. The replay then leaves out the compactions. */
+    /* If the owner sets this after backup_store_load(), the replay skips the compactions, so the
+     * store keeps its whole history. */
     bool keeps_history;
     bool drops_values;
-    /* This counts the restored leases whose TTL is unknown, and which get REPLAY_STAND_IN_SECONDS
-     * instead. */
+    /* This counts the restored leases whose TTL is unknown. They get the TTL
+     * REPLAY_STAND_IN_SECONDS. */
     uint64_t stand_ins;
 };
 

@@ -28,7 +28,8 @@
 #include "output_finish.h"
 #include "put_back.h"
 
-/* A refusal lists at most this many deletions to choose from. */
+/* If the command refuses to guess which deletion to undo, it lists at most this many deletions for
+ * the user to choose from. */
 #define OFFERS_MAX 8u
 
 struct deletion {
@@ -105,9 +106,9 @@ static bool undo_take_revision(void *context, const struct backup_revision *revi
     return true;
 }
 
-/* Returns NULL if it is clear which deletion to undo, and otherwise a text that explains why
- * not. If the user has named revisions, they must have a deletion, and in only one history. If
- * not, the backup must have exactly one deletion of keys with the prefix, be up to date, and
+/* Returns NULL if it is clear which deletion to undo, and otherwise a text that explains why not.
+ * If the user has named revisions, these must include a deletion, and exist in only one history.
+ * Otherwise the backup must have exactly one deletion of keys with the prefix, be up to date, and
  * have no gap. */
 static const char *undo_doubt(const struct undo *undo)
 {
@@ -161,7 +162,8 @@ static int undo_refuse_choice(const struct undo *undo)
 
 /* ---- their keys and values ---- */
 
-/* Finds the moment of the last deletion, with a base snapshot from before the first one. */
+/* Finds the moment of the last deletion to undo. Its restore must begin from a snapshot that is
+ * older than the first deletion to undo. */
 static int undo_find_moment(struct undo *undo)
 {
     struct backup_folder *folder = &undo->folder;

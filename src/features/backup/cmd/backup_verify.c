@@ -23,8 +23,8 @@ struct verifier {
     bool is_quiet;
     int error; /* This is CORRUPT if anything is damaged, and otherwise the first error. */
     struct backup_folder folder;
-    /* The replayed changes have produced a checksum of the keys, which the next snapshot must
-     * match. */
+    /* If this is set, `sum` is the checksum of the keys after a replay. The next snapshot must have
+     * the same checksum. */
     bool expects_sum;
     uint64_t sum;
 };

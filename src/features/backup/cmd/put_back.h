@@ -13,7 +13,7 @@
 
 enum put_fate {
     PUT_DONE = 1,    /* The key was put back, or would be in a dry run. */
-    PUT_EXISTS,      /* the key was written again */
+    PUT_EXISTS,      /* The key exists again, and is left as it is. */
     PUT_LEASE_ENDED, /* The key's lease has ended, so the key would be gone anyway. */
     /* The server refused the put, for example as too large. The client has the error. */
     PUT_REFUSED

@@ -54,13 +54,15 @@
 #define BACKUP_FULL_BYTES (16u + BACKUP_SUM_BYTES)
 
 enum backup_flag {
-    /* This flag and the next store is_whole and is_late of struct feed_position (change_feed.h). */
+    /* This flag and the next record the fields is_whole and is_late of struct feed_position
+     * (change_feed.h). */
     BACKUP_WHOLE = 1,
     BACKUP_LATE = 2,
     /* A quorum has confirmed that the backup is up to date. The frame also has BACKUP_WHOLE. */
     BACKUP_CHECKED = 4,
     BACKUP_FIRST = 8, /* The frame is the first of its stream. */
-    /* The frame confirms the snapshot with this file's number. It also has WHOLE. */
+    /* The frame confirms that the snapshot with this file's number is part of the backup. The frame
+     * also has BACKUP_WHOLE. */
     BACKUP_FULL = 16
 };
 

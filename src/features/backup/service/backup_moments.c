@@ -10,8 +10,9 @@
 #define CHECK_MS 1000
 /* A longer gap between two frames with BACKUP_CHECKED ends a span (backup_moments.h). */
 #define CHECKS_APART_MS_MAX 5000
-/* A span (backup_moments.h) survives the change from one stream to the next if the gap is at
- * most this long. Such gaps are normal, because the follower opens a new stream for each file. */
+/* A span (backup_moments.h) continues from one stream to the next if the gap between the streams is
+ * at most this long. Such gaps are normal, because the follower opens a new stream for each
+ * file. */
 #define STREAMS_APART_MS_MAX 250
 
 void backup_moments_release(struct backup_moments *moments)
@@ -41,7 +42,7 @@ static bool moments_add_base(struct backup_moments *moments, const struct backup
         return true;
     }
     if (moments->lost_base == file)
-        moments->lost_base = 0; /* The follower has taken the snapshot again. */
+        moments->lost_base = 0; /* The follower has replaced the lost snapshot. */
     if (!ARRAY_RESERVE(moments->bases, moments->base_room, moments->base_count + 1, 8))
         return false;
     moments->bases[moments->base_count++] = base;
@@ -204,8 +205,8 @@ bool backup_moments_find(const struct backup_moments *moments, size_t chain,
         if (base->chain != chain)
             continue;
         has_later_base = has_later_base || base->file >= moment.place.file;
-        /* A snapshot of the same revision may be from after the requested time, and so may have a
-         * later compaction. */
+        /* Prefer an earlier snapshot to one that was taken after the requested time. Although the
+         * revision is the same, the later snapshot may include a later compaction. */
         if (wish->kind == WISH_TIME && moment.base.file != 0 &&
             base->full.revision == moment.revision && base->time_ms > wish->time_ms)
             continue;

@@ -46,8 +46,8 @@ struct backup_base {
     /* The backup's followed time when this snapshot was confirmed. That is how long the follower
      * had been receiving changes. */
     int64_t followed_ms;
-    /* The position at which the chain's previous file of changes ends. That is the file before
-     * the one with this snapshot's number. */
+    /* This is the end of the last file of changes before this snapshot's own file, in the same
+     * chain. */
     struct backup_place before_file;
 };
 
@@ -66,9 +66,11 @@ struct backup_moment {
 
 struct backup_chain {
     uint64_t cluster_id;
-    int64_t first_revision; /* 0 if the chain has no snapshot */
+    /* the oldest revision that the chain can restore; 0: it has no snapshot */
+    int64_t first_revision;
     struct backup_place last;
-    /* The requested moment, if this chain has it. It is not used for a request by time. */
+    /* This is the moment that the user has asked for, if this chain has it. It is not used if the
+     * user has named a time. */
     struct backup_moment found;
 };
 
@@ -92,7 +94,7 @@ struct backup_moments { /* The owner sets the first three fields, and zeroes the
     int64_t rival_revision;
     /* This is the number of the last file whose confirmed snapshot is missing, or 0. */
     uint64_t lost_base;
-    bool is_torn; /* The predecessor of the last file is missing, or has lost its end. */
+    bool is_torn; /* The file of changes before the last one is missing, or has lost its end. */
 
     /* before_wish is the last frame so far whose time is not after the requested time. It is
      * copied to at_wish when a span turns out to contain the requested time. */

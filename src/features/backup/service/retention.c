@@ -13,7 +13,8 @@
 struct aged_snapshot {
     uint64_t file;
     struct backup_full full;
-    /* From this time of the monotonic clock on, the files before the snapshot may be deleted. */
+    /* The files before this snapshot may be deleted once the monotonic clock has reached this
+     * time. */
     int64_t due_ms;
 };
 

@@ -10,7 +10,8 @@
 #include "array.h"
 #include "random_range.h"
 
-/* A run makes at most this many files. Later messages are ignored. */
+/* A simulated run makes at most this many files of changes. Messages that would need more files are
+ * ignored. */
 #define FILES_MAX 128u
 #define YEAR_MS (INT64_C(365) * 86400 * 1000)
 
@@ -26,7 +27,7 @@ struct sim_file {
     int64_t known_ms;
 };
 
-/* A promise names a revision that the backup was able to restore. That revision was the newest one
+/* A revision that the backup must still be able to restore. It was the backup's newest revision
  * until the simulator's time until_ms, so it must be kept for keep_ms after that time. */
 struct promise {
     int64_t revision, until_ms;
@@ -64,13 +65,15 @@ static uint64_t folder_now_ns(const struct sim_backup *backup)
     return backup->owner.cluster->world->now_ns;
 }
 
-/* The time begins at 1, because a known_ms of 0 has a meaning of its own. */
+/* Returns the simulated time. It begins at 1, because a known_ms of 0 means that the retention has
+ * not read a snapshot yet. */
 static int64_t folder_now_ms(void *context)
 {
     return 1 + (int64_t)(folder_now_ns(context) / SIM_MILLISECOND);
 }
 
-/* A file has only one snapshot, so any sum other than zero identifies it. */
+/* Describes the file's snapshot. The checksum is a dummy, because a simulated file never has more
+ * than one snapshot. */
 static struct backup_full file_full(const struct sim_file *file)
 {
     return (struct backup_full){
@@ -137,7 +140,8 @@ static void folder_offer_snapshot(struct sim_backup *backup, struct backup_frame
     folder_append(backup, &frame);
 }
 
-/* Notes that the backup can restore this revision now. */
+/* Records that the backup can restore this revision now, so that folder_check_promises() can demand
+ * it later. */
 static void folder_promise(struct sim_backup *backup, int64_t revision)
 {
     size_t count = backup->promise_count;
@@ -246,8 +250,8 @@ static bool folder_has_snapshot(void *context, uint64_t file, const struct backu
 
 /* ---- the checker ---- */
 
-/* The checker treats a spoiled snapshot as missing. A real operator would move it away, because the
- * error of a restore advises that. */
+/* The checker treats a snapshot that cannot be loaded as missing. A real operator would move it
+ * away, because the error of a restore advises that. */
 static bool folder_has_sound_snapshot(void *context, uint64_t file, const struct backup_full *full)
 {
     return folder_has_snapshot(context, file, full) &&

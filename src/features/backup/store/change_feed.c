@@ -313,9 +313,12 @@ static enum feed_result feed_begin_walk(struct change_feed *feed)
     return FEED_IDLE;
 }
 
-/* A feed that lags must not report a compaction with changes that came before it. A restore to these
- * changes would lack history that the store still had then. The compaction that waits is not
- * replaced by later ones, because a feed that always lags would then report none. */
+/* Advances the compacted revision in the feed's position. A feed that lags reports a compaction
+ * only once it has sent all changes that came before that compaction. Otherwise a restore to one of
+ * these changes would lack history that the store still had then.
+ *
+ * While one compaction waits to be reported, later ones do not replace it. Otherwise a feed that
+ * always lags would never report any. */
 static void feed_follow_compaction(struct change_feed *feed)
 {
     struct feed_position *at = &feed->at;
@@ -328,9 +331,9 @@ static void feed_follow_compaction(struct change_feed *feed)
         at->compacted = feed->next_compacted;
 }
 
-/* One call fills one "portion". A portion ends between two revisions, unless a revision is too
- * large for that. It has either changes from before the feed was opened or later ones, never
- * both. */
+/* Each call yields one portion of entries. A portion ends between two revisions, unless a revision
+ * is too large for that. A portion never mixes changes from before the feed was opened with later
+ * changes. */
 enum feed_result change_feed_fill(struct change_feed *feed, struct byte_buffer *out)
 {
     enum feed_result result = feed->notes.failed ? FEED_NO_ROOM : feed_begin_walk(feed);

@@ -68,11 +68,14 @@ struct change_feed {
      * at the position `at`, and next_total the one after the last entry. */
     uint64_t total, next_total;
     int64_t opened_at;
-    /* The store was compacted at next_compacted when its revision was next_compacted_at. The
-     * position takes that compaction when it has reached this revision. */
+    /* A compaction that waits to be reported: the store was compacted at next_compacted when its
+     * revision was next_compacted_at. at.compacted becomes next_compacted once the feed has reached
+     * that revision. */
     int64_t next_compacted, next_compacted_at;
     struct kv_walk walk;
-    bool is_walking, is_ready, is_inside; /* The feed pins the store while is_walking is set. */
+    /* is_walking says that `walk` is open, which pins the store. is_ready says that it can deliver
+     * changes. is_inside says that the feed has stopped in the middle of a revision. */
+    bool is_walking, is_ready, is_inside;
     uint64_t next_proof;
     /* Commands about leases and users wait here as notes. Each note has a revision in 8 bytes, a size in 4 bytes, and an entry. */
     struct byte_buffer notes;
@@ -110,10 +113,13 @@ struct feed_entry {
     struct kv_change change;
     struct kv_lease lease;
     struct command_auth auth;
-    uint64_t number; /* RESET: the auth revision; USER: `since` */
+    /* For RESET, this is the auth revision. For USER, it is the auth revision at which the user's
+     * password was last set. */
+    uint64_t number;
 };
 
-/* Reads one entry, which borrows from the reader's bytes. Returns false if they are no valid entry. */
+/* Reads one entry, which borrows from the reader's bytes. Returns false if the bytes are not a
+ * valid entry. */
 bool feed_entry_read(struct reader *reader, struct feed_entry *ret_entry);
 
 /*
@@ -126,7 +132,8 @@ struct change_replay {
     struct kv *kv;
     int64_t base, until, compacted, next_sub;
     bool has_reset;
-    /* The owner may set this if it only wants to know whether the replay works. */
+    /* If this is set, the keys are replayed with empty values. That is enough to test whether the
+     * replay works. */
     bool drops_values;
     /* A change after the revision `until` was seen, so all further entries are ignored. */
     bool is_done;

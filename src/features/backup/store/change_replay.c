@@ -128,8 +128,9 @@ const char *change_replay_add(struct change_replay *replay, struct kv_bytes entr
             fault = feed_entry_read(&reader, &entry) ? replay_entry(replay, &entry)
                                                      : "an entry cannot be read";
     }
-    /* Late entries come with the compaction that the store had when the feed was opened, because the
-     * digest needs it. That compaction may be later than these entries. */
+    /* Skip the compaction of late entries (changes from before the feed was opened). They carry the
+     * compaction that the store had at the opening, because the digest needs it. But that
+     * compaction may have happened after these changes. */
     if (!replay->is_done && !is_late && compacted > replay->compacted &&
         compacted <= replay->kv->revision)
         replay->compacted = compacted;

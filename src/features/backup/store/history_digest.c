@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* history_digest.c -- see history_digest.h. The store's note for a compaction is usually made in
- * compaction.c. This file computes it only if it is missing. */
+/* history_digest.c -- see history_digest.h. The store keeps a sum for each recent compaction,
+ * called a note. compaction.c usually computes it, and this file does so only if it is missing. */
 #include "history_digest.h"
 
 #include <stdlib.h>
@@ -48,8 +48,8 @@ void history_search_free(struct history_search *search)
     free(search);
 }
 
-/* Returns the store's note for the highest compacted revision that is at most `compacted`, or
- * NULL. */
+/* Returns the sum that the store has kept for a compaction (a NOTE in history_digest.h), or NULL.
+ * It picks the latest compaction whose revision is at most `compacted`. */
 static const struct compaction_note *history_find_note(const struct kv *kv, int64_t compacted)
 {
     const struct compaction_note *found = NULL;

@@ -36,7 +36,8 @@ void history_search_free(struct history_search *search); /* NULL is fine */
  * met a damaged value, which shows as a rise of kv_spoiled_reads(). */
 bool history_search_step(struct history_search *search, uint64_t *ret_total);
 
-/* Returns the checksum of the record at which the walk stands. The total is the sum of these checksums. */
+/* Returns the checksum of the record at the walk's position. The store's running total is the sum
+ * of these checksums. */
 uint64_t history_change_sum(const struct kv_walk *walk);
 
 /* ---- digests; the compaction is at most the revision of the total ---- */
@@ -48,7 +49,7 @@ uint64_t history_digest(const struct kv *kv, uint64_t total, int64_t compacted);
 enum history_verdict {
     HISTORY_SAME = 1,
     HISTORY_OTHER,
-    HISTORY_UNKNOWN /* the store has no note for the compaction of the digest */
+    HISTORY_UNKNOWN /* The store cannot compute a digest for that compacted revision. */
 };
 
 /* Compares a digest from another store with this store's history. `total` is this store's
