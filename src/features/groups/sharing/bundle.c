@@ -160,7 +160,8 @@ static void text_write(struct writer *writer, const char *text)
     write_bytes(writer, text, strlen(text));
 }
 
-/* Reads a text after its size. It may end up in a log line, so it must have no control characters. */
+/* Reads a varint size, and then a text of that size. Returns false if the text has control
+ * characters, because it may end up in a log line. */
 static bool text_read(struct reader *reader, char *text, size_t room)
 {
     uint64_t size = read_varint(reader);

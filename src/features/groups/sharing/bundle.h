@@ -68,7 +68,8 @@
 
 enum section_kind {
     SECTION_MESSAGE = 1,
-    /* This is a message that a member sends even when idle: a heartbeat, its answer, or a note. */
+    /* This section carries a message that a member sends even when idle: a heartbeat, its answer,
+     * or a note (member/messages.h). */
     SECTION_PULSE,
     SECTION_SLEEP,  /* see group_sleep.h */
     SECTION_WAKE,   /* see group_sleep.h */

@@ -76,9 +76,10 @@ static struct disk_note *notes_make_room(struct disk_notes *notes)
     return oldest;
 }
 
-/* A neighbour's disk is noted as DISK_SEVERAL if it began empty, while this disk already had
- * groups when its notes began. Those older groups may have worked with an earlier disk of the
- * neighbour, which nobody has noted. */
+/* Records the disk that a neighbour reports. One case needs care: the neighbour's disk began empty,
+ * but this process already had groups before it began to record disks. These groups may have worked
+ * with an earlier disk of the neighbour, which nobody has recorded. So the neighbour is recorded as
+ * DISK_SEVERAL. */
 void disk_notes_see(struct disk_notes *notes, decree_node_id process, uint64_t disk,
                     bool began_empty, uint64_t now_ns)
 {
@@ -105,8 +106,9 @@ void disk_notes_see(struct disk_notes *notes, decree_node_id process, uint64_t d
     note->heard_ns = now_ns;
 }
 
-/* If the table of notes is full, a report about an unknown process is dropped. Only a report from
- * that process itself may evict another note; see disk_notes_see(). */
+/* Records another process's disk, as a neighbour has passed it on. If the table is full and lacks
+ * that process, the report is dropped. Only a direct report from a process may evict another entry;
+ * see disk_notes_see(). */
 void disk_notes_hear(struct disk_notes *notes, decree_node_id process, uint64_t disk)
 {
     uint32_t index = notes_index(notes, process);

@@ -54,10 +54,11 @@ struct census {
 struct disk_note {
     decree_node_id process;
     uint64_t disk;
-    bool has_census;   /* That process's filter of groups (its census) has been merged into ours. */
-    bool is_hearsay;   /* That process's disk is known only from the reports of others. */
-    uint64_t change;   /* The note is durable once kept_changes has reached this number. */
-    uint64_t heard_ns; /* when the process was last heard; 0: not in this run */
+    bool has_census; /* That process's filter of groups (its census) has been merged into ours. */
+    bool is_hearsay; /* That process's disk is known only from the reports of others. */
+    /* This note is on disk once disk_notes.kept_changes has reached this number. */
+    uint64_t change;
+    uint64_t heard_ns; /* when the process was last heard; 0: not since this process started */
 };
 
 struct disk_notes {
@@ -67,7 +68,8 @@ struct disk_notes {
     /* `changes` counts the changes of the notes since the process started, and kept_changes those that are durable. The
      * owner must write the file while kept_changes is less. */
     uint64_t changes, kept_changes;
-    uint64_t disk_change; /* `disk` is durable once kept_changes has reached this number. */
+    /* The field `disk` is stored durably once kept_changes has reached this number. */
+    uint64_t disk_change;
     uint32_t count;
     struct disk_note all[DISK_NOTES_MAX];
     struct census census;
@@ -98,7 +100,8 @@ void disk_notes_see(struct disk_notes *notes, decree_node_id process, uint64_t d
 /* Notes the disk of a third process, which a neighbour has passed on. */
 void disk_notes_hear(struct disk_notes *notes, decree_node_id process, uint64_t disk);
 
-/* Returns true if that process itself has shown its disk to this one. */
+/* Returns true if that process has reported its disk to this process directly, and not only through
+ * a third one. */
 bool disk_notes_have_met(const struct disk_notes *notes, decree_node_id process);
 
 /* Returns true if this process has had another disk before. `told` is the disk number that a

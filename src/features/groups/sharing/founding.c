@@ -27,14 +27,16 @@ struct founding founding_judge(const struct tenant *tenant, const struct roster 
         if (member == self || (member->flags & ROSTER_REPLACED) != 0)
             continue;
         if ((tenant->is_in_doubt && !route_has_cleared(route)) ||
-            (tenant->waits_for_founders && (route == NULL || !route->is_met))) /* rule 3 */
+            (tenant->waits_for_founders &&
+             (route == NULL || !route->is_met))) /* rule 3 of founding.h */
             founding.waits_for = member->id;
     }
     return founding;
 }
 
-/* A founder with is_unproved may use a route only if it waits for no member's answer, and the
- * peer has durably noted this process's disk. These are the rules of founding.h. */
+/* A founder that may have lost data (is_unproved) can use a route only under two conditions. It
+ * waits for no member's answer, and the peer has durably recorded the number of this process's
+ * disk. founding.h gives the reasons. */
 bool founding_admits(struct founding founding, const struct route *route)
 {
     return !founding.is_unproved ||

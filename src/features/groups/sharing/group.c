@@ -16,12 +16,13 @@
 /* A group that cannot wake for lack of memory tries again after this time. */
 #define RISE_AGAIN_NS UINT64_C(10000000)
 #define FRAME_TYPE_AT 3u
-/* Only a few groups may be waking at a time, and each of them holds a "place" (waking_line.h). A
- * group that is still awake after this many election timeouts gives up its place. */
+/* Only a few groups may be waking at a time (waking_line.h). A group that is still awake after this
+ * many election timeouts no longer counts as waking, so that another group can wake. */
 #define PLACE_ELECTIONS 3u
 
-/* A founder that still may not take part (founding.h) after this many inquiries logs a warning.
- * The warning cannot come later, because the group would fall asleep after its next inquiry. */
+/* A founder may have to wait for its peers' permission to take part (founding.h). It logs a warning
+ * once it has asked them this many times in vain. The number cannot be higher, because the group
+ * falls asleep after its next inquiry. */
 #define QUIET_INQUIRIES 2u
 
 static const struct shared_links_limits *group_limits(const struct group *group)
@@ -558,8 +559,9 @@ static void group_free_buffers(struct group *group)
     byte_buffer_release(&group->mail);
 }
 
-/* Ends the turn of a sleeping group, and returns the time of its next turn. The group normally
- * has no work left. If it has some, its engine has failed to wake, and it tries again soon. */
+/* Ends the turn of a sleeping group, and returns the time of its next turn. The group normally has
+ * no work left. If work is left, its engine has failed to wake, and the next turn comes soon to try
+ * again. */
 static uint64_t group_stay_asleep(struct group *group, uint64_t now_ns)
 {
     bool has_work;
@@ -687,9 +689,9 @@ int group_route(struct group *group, const struct route_wish *wishes, uint32_t c
     return error;
 }
 
-/* If the engine has found that this member lost its data, the process assumes that it may have
- * lost its whole disk (disk_notes.h). Peers of release 0.3.0 do not note disks, so this is the
- * only way in which they can reveal a lost disk. */
+/* If the engine has found that this member lost its data, the process assumes that it may have lost
+ * its whole disk (disk_notes.h). Peers of release 0.3.0 do not note disks, so with such peers, this
+ * is the only way to detect a lost disk. */
 void group_leave(struct group *group)
 {
     if (!group->has_entered)

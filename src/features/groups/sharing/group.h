@@ -36,7 +36,7 @@ struct group {
     struct group_journal *journal;
     struct encoder encoder;
     struct frame *frame; /* This is the last frame that was encoded since the flush, or NULL. */
-    /* This is the message in that frame, if it belongs to the Paxos log. */
+    /* This is the message that `frame` encodes, if it is a message of the Paxos log. */
     struct decree_message framed;
     struct decoder decoder;
     struct byte_buffer mail;
@@ -49,10 +49,13 @@ struct group {
     uint64_t place_ends_ns;
     struct founding founding;
     struct group_lead lead;
-    uint64_t inquiry_ns; /* The group sends no inquiry (group_clerk.h) before this time. */
+    /* The group asks its silent peers about itself (an inquiry, see group_clerk.h) no earlier than
+     * this. */
+    uint64_t inquiry_ns;
     /* This counts the inquiries that the group has sent while it waited for its peers' permission to take part (founding.h). */
     unsigned inquiries;
-    /* Each of these is set once its warning has been logged. */
+    /* Each of these flags stands for a warning that is logged only once. The flag is set when its
+     * warning has been logged. */
     bool knows_other_life, knows_namesake, knows_removal, knows_rival;
 
     /* The lock guards the following fields. */

@@ -69,8 +69,8 @@ int group_clerk_start(struct sharing *sharing, const struct group_folders *folde
             disk_notes_doubt(notes);
         sharing_lock(sharing);
         clerk_keep_notes(sharing, folders);
-        /* If the write has failed, the clerk cannot schedule its retry, because it has no timer
-         * yet. The value 0 makes sharing.c wake it for that. */
+        /* If the write has failed, the clerk cannot schedule a retry, because it has no timer yet.
+         * With notes_again_ns at 0, sharing.c wakes the clerk for the retry. */
         sharing->notes_again_ns = 0;
         sharing_unlock(sharing);
     }

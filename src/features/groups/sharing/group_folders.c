@@ -209,10 +209,10 @@ static const char *members_ending(uint64_t life, char ending[MEMBERS_ENDING_BYTE
     return ending;
 }
 
-/* Keeps the roster of a group that is being removed, if its members have changed. A member that
- * was down while the group moved to other processes can then still find out here where it has
- * gone. This also deletes the roster that was kept for the generation `next` - 1, which is the
- * last one removed before. */
+/* Keeps the roster of a group that is being removed, if its members have changed. A member that was
+ * down while the group moved to other processes can then still find out here where it has gone.
+ * This also deletes the roster that was kept for the generation `next` - 1, the previously removed
+ * generation. */
 static int folder_leave_members(const struct group_folders *folders, const struct directory *folder,
                                 const char *name, uint64_t life, uint64_t next)
 {

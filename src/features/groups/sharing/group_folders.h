@@ -41,7 +41,7 @@ struct group_folders {
     int (*remove_directory)(const char *path);
 };
 
-struct group_names { /* the caller frees names */
+struct group_names { /* The caller frees the array `names`. */
     char (*names)[GROUP_NAME_BYTES];
     size_t count, room;
 };

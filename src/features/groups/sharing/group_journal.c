@@ -256,8 +256,8 @@ static uint64_t journal_run_jobs(struct group_journal *journal, unsigned jobs_ma
     return jobs > before ? 0 : due_ns;
 }
 
-/* Frees an idle journal's buffers and descriptors, because those of a thousand groups would be too
- * many. */
+/* Frees an idle journal's buffers, and closes its files. A process with a thousand groups could not
+ * afford to keep them for all journals. */
 static void journal_rest(struct group_journal *journal)
 {
     struct journal_schedule *schedule = &journal->driver.schedule;

@@ -12,7 +12,7 @@
 #include "sharing.h"
 
 struct group_lead {
-    /* At this time, the group next tells its process whether it leads. */
+    /* the time at which the group next tells its process whether it leads */
     uint64_t publish_ns;
     decree_node_id successor; /* the process has asked for a hand-over to this member; 0: none */
     bool hands_over; /* The group hands over in this turn because the process has asked for it. */

@@ -38,9 +38,10 @@ struct group_sleep {
     uint64_t activity;
     bool is_told; /* SLEEP has arrived in this turn, and `told` has its notice. */
     struct sleep_notice told;
-    /* A number derived from the ballot and the roster's epoch when engine_trim() was last
-     * called. A change of either touches unused pages of the engine's tables. So when this
-     * number differs, the group trims the engine again before it sleeps. */
+    /* This number is derived from the ballot and the roster's epoch at the last call of
+     * engine_trim(), which frees unused pages of the engine's tables. A new ballot or epoch touches
+     * these pages again. So if the number has changed, the group trims the engine again before it
+     * sleeps. */
     uint64_t trimmed;
 };
 

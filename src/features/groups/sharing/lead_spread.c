@@ -5,16 +5,19 @@
 
 #include "arithmetic.h"
 
-/* These times are in election timeouts. */
+/* These times are counted in election timeouts. A process may take over as a leader after it has
+ * run for STEADY_ELECTIONS. Its earlier failures are forgotten after it has run for
+ * FORGIVEN_ELECTIONS. REST_ELECTIONS is the pause of rules 3 and 4 in lead_spread.h. */
 #define STEADY_ELECTIONS 3u
 #define FORGIVEN_ELECTIONS 300u
 #define REST_ELECTIONS 60u
 
 #define DOUBLINGS_MAX 5u
 
-/* At most this many groups change their leader in one round, which lasts an election timeout.
- * Each change keeps its group awake for more than a round, and only a few groups may be waking
- * at a time (waking_line.h). With this limit, most of those can still be other groups. */
+/* At most this many groups change their leader in one round, which lasts an election timeout. Each
+ * change keeps its group awake for more than a round, and only a few groups may be waking at a time
+ * (waking_line.h). This limit leaves most of that capacity to groups that wake for other
+ * reasons. */
 #define ROUND_MOVES_MAX 32u
 
 /* Another process that may take over the leadership of groups in this round. */
@@ -22,8 +25,9 @@ struct receiver {
     struct neighbour *neighbour;
     /* The process leads this many groups, including those that it is getting. */
     uint64_t leads;
-    uint64_t quota;         /* It may get this many more groups to lead. */
-    struct list_link *next; /* the first of its routes that was not considered yet */
+    uint64_t quota; /* The process may get this many more groups to lead in this round. */
+    /* the next route to this process whose group may be asked to hand over */
+    struct list_link *next;
 };
 
 /* Tracks how long the neighbour has run without a failure. It may take over as a leader only

@@ -24,7 +24,7 @@
 #include "shared_links.h"
 
 struct lead_spread {
-    uint64_t round_ns; /* the time of the next round */
+    uint64_t round_ns; /* the time at which leaders are next rebalanced */
     /* The process accepts no leadership of further groups until this time (rule 4 above). */
     uint64_t declines_until_ns;
 };

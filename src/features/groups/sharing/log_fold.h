@@ -13,8 +13,8 @@
 #include "disk_notes.h"
 #include "logger.h"
 
-/* At most this many different log lines are summarised at a time. Further ones are written as they
- * come. */
+/* At most this many different log lines are summarised at a time. Any other lines are written as
+ * they come. */
 #define FOLDS_MAX 32u
 
 #define FOLD_EVENT_BYTES 48u

@@ -52,7 +52,8 @@ static struct bundle *queue_pop(struct bundle_queue *queue)
     return bundle;
 }
 
-/* Takes the route's oldest large message. If more wait, the route goes to the end of the line. */
+/* Removes and returns the oldest large message that waits on the route. If more messages wait, the
+ * route moves to the end of the neighbour's list, so that the routes take turns. */
 static struct bundle *flow_pop(struct route *route)
 {
     struct neighbour *neighbour = route->neighbour;
@@ -130,8 +131,9 @@ static void neighbour_add(const struct shared_links *links, struct neighbour *ne
         neighbour->sent += posting->is_urgent;
 }
 
-/* Queues a large message on its route. The message is dropped if the routes to this neighbour
- * together hold queue_bytes, and this route already holds an equal share of that limit. */
+/* Queues a large message on its route. The message is dropped if two conditions hold: all routes to
+ * this neighbour together have queued queue_bytes, and this route has used up its equal share of
+ * that limit. */
 static void flow_add(const struct shared_links *links, struct route *route,
                      const struct section *section, const struct posting *posting)
 {

@@ -67,18 +67,21 @@ struct neighbour_place {
 struct steadiness {
     uint64_t run;
     uint64_t since_ns; /* since when the neighbour has been up; 0: it is down */
-    uint32_t losses;   /* how often it has gone down since it was last steady for long */
+    /* This counts the neighbour's failures. It is reset after a long time without a failure. */
+    uint32_t losses;
 };
 
 struct neighbour {
     decree_node_id id;
     struct neighbour_place places[NEIGHBOUR_PLACES];
-    /* This is the index of the address that stays in use when no group has a route to the
-     * neighbour. */
+    /* This is an index into `places`. It selects the address that stays in use when no group has a
+     * route to the neighbour. */
     uint32_t last_place;
     struct list_link routes;
-    uint64_t unused_ns; /* when a tick first found it without routes; 0: no tick has yet */
-    bool is_kept;       /* It stays a neighbour even without a route. */
+    /* This is when shared_links_tick() first found that no group has a route to this neighbour, or
+     * 0. */
+    uint64_t unused_ns;
+    bool is_kept; /* The link is kept even while no group has a route to this neighbour. */
 
     uint64_t run, heard_ns, received;
     bool is_up, has_refused;
@@ -95,12 +98,13 @@ struct neighbour {
 
     bool is_linked; /* The owner sets this once it has told the transport of this neighbour. */
     uint64_t sent;
-    struct bundle *urgent, *ordinary; /* These two bundles are being filled. */
+    /* These are the two bundles of messages that are being filled for the neighbour. */
+    struct bundle *urgent, *ordinary;
     struct bundle_queue ready;
-    struct list_link flows; /* routes with large messages, in the order of their turns */
+    struct list_link flows; /* the routes with queued large messages; the first one sends next */
     uint32_t flow_count;
     size_t flow_bytes;
-    uint64_t link_bytes; /* The link has at most this many bytes left to deliver. */
+    uint64_t link_bytes; /* an upper bound of the bytes that the link still has to deliver */
 };
 
 struct route {
@@ -116,11 +120,13 @@ struct route {
     unsigned news;
     bool has_link_failed;
     bool may_lead; /* the group leads, and could hand over to this member */
-    /* Only the group's turns use these, so they need no lock. */
+    /* Only the group's turns use the following fields, so they need no lock. */
     unsigned taken_news;
     bool is_up, is_absent;
-    /* If this process is a founder of the group and may have lost its disk, these flags decide
-     * whether it may exchange messages with this member. founding.h has the rules. */
+    /* A founder that may have lost its disk needs these flags to decide whether it may talk to this
+     * member (founding.h). has_noted_disk says that the peer has recorded this process's disk, and
+     * has_census that it has sent the filter of its groups. has_cleared says that the peer has no
+     * objection to this founder. is_met says that the two processes have been in direct contact. */
     bool has_noted_disk, has_census, has_cleared, is_met;
     bool has_taken_link_failure;
 };
@@ -133,15 +139,18 @@ struct tenant {
     struct route *routes;
     struct byte_buffer inbox; /* Each entry has the sender's id in 4 bytes, and then a section. */
     bool has_news;
-    bool has_namesake; /* a neighbour has a different group (another wire_id) of the same name */
+    /* A neighbour runs a different group with the same name. Its wire_id differs. */
+    bool has_namesake;
 
     /* The next three fields are for spreading the leaders; see lead_spread.h. */
     bool leads;
     decree_node_id successor; /* the group is asked to hand over to this member; 0: it is not */
     uint64_t rests_until_ns;  /* The group is not asked to hand over again before this time. */
 
-    /* If this process is a founder of the group and may have lost its disk, these flags decide
-     * whether it may take part in the group (founding.h). Only the group's turns use them. */
+    /* A founder needs these flags to decide whether it may take part in the group (founding.h).
+     * is_in_doubt says that this process may have lost a disk. is_in_census says that a neighbour
+     * may have this group on its disk. waits_for_founders is a copy of the option. Only the group's
+     * turns use these flags. */
     bool is_in_doubt, is_in_census, waits_for_founders;
 };
 

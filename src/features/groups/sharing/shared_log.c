@@ -77,8 +77,9 @@ static bool batch_add(struct shared_log *log, struct log_share *share,
     return true;
 }
 
-/* Returns the batch that has been filled. A cut of the journal needs a record at cut_lsn. If no
- * group has supplied one, an empty batch is returned for that purpose. */
+/* Returns the batch that has been filled. The shared journal's beginning can be cut off only if a
+ * record exists at cut_lsn. If no group has supplied such a record, an empty batch is returned to
+ * serve as that record. */
 struct decree_value *shared_log_take(struct shared_log *log, decree_lsn *ret_sync_lsn)
 {
     struct decree_value *value = NULL;

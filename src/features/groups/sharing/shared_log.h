@@ -65,27 +65,29 @@ struct log_share {
     /* The records that wait for the group's own journal take at most this much memory. */
     uint64_t backlog;
     /* The group's own journal was asked to sync up to spill_lsn, which is 0 if no such sync is
-     * pending. When the sync is done, `backlog` shrinks by spill_bytes. */
+     * pending. When the sync is done, spill_bytes is subtracted from `backlog`. */
     decree_lsn spill_lsn;
     uint64_t spill_bytes;
     bool has_copies; /* The group has copied records into the shared journal in this run. */
     /* A group that closes cancels its copies in the shared journal. These flags say that the
      * cancelling has begun, and that it is durable. */
     bool is_leaving, has_left;
-    /* The group is in this list while the shared journal has a record that its own journal
-     * lacks. */
+    /* The group is in this list while the shared journal has one of its records that the group's
+     * own journal lacks. */
     struct list_link unspilled;
 };
 
 struct shared_log_hooks { /* The hooks must not call the functions of this file. */
     void (*sync_own)(struct log_share *share, decree_lsn lsn);
-    void (*on_news)(struct log_share *share); /* durable or has_left has changed */
+    /* This is called when share->durable or share->has_left has changed. */
+    void (*on_news)(struct log_share *share);
 };
 
 /* An entry of the shared journal that is not durable yet. */
 struct log_flight {
     struct log_share *share;
-    /* This is the group's last record in the entry, or 0 if the entry voids earlier ones. */
+    /* This is the lsn of the group's last record in the entry. It is 0 if the entry cancels the
+     * group's earlier entries. */
     decree_lsn last;
     decree_lsn batch;
 };

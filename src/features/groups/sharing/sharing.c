@@ -47,7 +47,7 @@ static void sharing_on_trouble(void *context, int system_errno, const char *what
 {
     struct sharing *sharing = context;
 
-    (void)what; /* The journal has logged the error. */
+    (void)what; /* The journal has already logged the error. */
     sharing_lock(sharing);
     sharing->is_stuck = system_errno != 0;
     sharing->executor->on_trouble(sharing);

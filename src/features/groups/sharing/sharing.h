@@ -49,7 +49,8 @@ struct sharing_limits {
     uint64_t segment_bytes; /* The segments of those journals grow to this size. */
     /* A group's own journal writes without a sync when this many records wait. */
     uint32_t write_records;
-    /* This many groups may wake at a time for work that no request waits for (waking_line.h). */
+    /* This limits how many sleeping groups may wake at the same time (waking_line.h). Groups that
+     * wake for a request do not count. */
     uint32_t waking_places;
 };
 
@@ -71,14 +72,15 @@ struct sharing {
      * The first failure of any journal is kept here, and ends all groups. Its code is 0 until then.
      */
     struct store_error failure;
-    bool is_stuck;   /* the shared journal cannot write */
-    bool is_closing; /* a group's journal does not wait for a full disk any more */
+    bool is_stuck; /* the shared journal cannot write */
+    /* The process is closing, so the groups' journals no longer wait for room on a full disk. */
+    bool is_closing;
 
     /* Only the centre (see the head of this file) uses the following fields. */
     struct journal *journal; /* the shared journal; the owner sets it */
     bool is_cutting;
-    /* A checkpoint is being written to cut the shared journal. Once it is complete, the records
-     * before this one are discarded. */
+    /* While a checkpoint is being written to shorten the shared journal, this is the first record
+     * to keep. The records before it are discarded once the checkpoint is complete. */
     decree_lsn cut_lsn;
 };
 

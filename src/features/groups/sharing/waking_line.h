@@ -33,13 +33,12 @@ void waking_ticket_init(struct waking_ticket *ticket);
  * Otherwise the ticket waits in the line. */
 bool waking_line_ask(struct waking_line *line, struct waking_ticket *ticket, bool is_urgent);
 
-/* The ticket stops waiting. If it already has a place, it keeps that. */
+/* Removes the ticket from the queue of groups that wait to wake. If the ticket already has a place,
+ * it keeps the place. */
 void waking_line_step_out(struct waking_ticket *ticket);
 
-/*
- * The ticket stops waiting, and gives up its place. Returns the ticket that gets this place, or
- * NULL.
- */
+/* Removes the ticket from the queue of groups that wait to wake, and frees its place. Returns the
+ * ticket that gets this place, or NULL. */
 struct waking_ticket *waking_line_leave(struct waking_line *line, struct waking_ticket *ticket);
 
 #endif

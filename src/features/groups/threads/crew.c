@@ -27,9 +27,9 @@
 /* A timer that is more than FAR_STEPS * grid_ns away is rounded up to a multiple of grid_ns. */
 #define FAR_STEPS 4u
 
-/* A group counts as slow if about one in eight of its turns is long, or if a single turn is very
- * long. A single long turn is not enough, because the system may stop any thread for some
- * milliseconds. */
+/* A turn of a group counts as long from this duration on. The group counts as slow if about one in
+ * eight of its turns is long, or if one turn takes VERY_LONG_TURN_NS. A single long turn is not
+ * enough, because the system may stop any thread for some milliseconds. */
 #define LONG_TURN_NS (2 * MS_NS)
 #define VERY_LONG_TURN_NS (100 * MS_NS)
 #define LONG_TURN_POINTS 8u

@@ -33,7 +33,7 @@ struct crew_task {
     struct crew_queue *queue;
     struct list_link link;
     bool is_running, is_woken;
-    bool is_watched; /* The end of each run signals the condition `changed`. */
+    bool is_watched; /* If this is set, crew.changed is signalled after each run of the task. */
     unsigned slowness;
 };
 

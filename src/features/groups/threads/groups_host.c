@@ -22,10 +22,11 @@
  * divided by this number. */
 #define GRID_STEPS 8u
 /* Free heap memory is returned to the system when the number of awake groups has fallen to a
- * quarter of its peak, and by at least this many. */
+ * quarter of its peak. It must also have fallen by at least this many groups. */
 #define TRIM_GROUPS 32u
 #define CUT_BYTES (32 * MIB)
-/* The transport is asked for a link's backlog once the estimate reaches this size. */
+/* neighbour.link_bytes estimates how many bytes a link has left to deliver. Once the estimate
+ * reaches this size, the transport is asked for the real number. */
 #define MEASURED_BYTES (256 * KIB)
 
 static struct groups_host *host_of(struct sharing *sharing)
@@ -285,7 +286,7 @@ static uint64_t centre_flush(void *context, uint64_t now_ns)
 
 static void on_timer(uv_timer_t *timer)
 {
-    uv_stop(timer->loop); /* Otherwise the loop would wait after this timer. */
+    uv_stop(timer->loop); /* Otherwise the loop would go on to wait for I/O. */
 }
 
 static void centre_poll(void *context, uint64_t until_ns)
@@ -331,7 +332,7 @@ static void centre_interrupt(void *context, bool is_lead)
 
 static void on_transport_closed(void *context)
 {
-    (void)context; /* the loop ends by itself */
+    (void)context; /* The loop ends by itself once all handles are closed. */
 }
 
 static void centre_close(void *context)
@@ -644,7 +645,8 @@ int groups_host_open(struct groups_host *host, const struct groups_host_options 
     if (error == 0 && (!crew_add(&host->crew.disks, &host->trim, host_trim) ||
                        !crew_add(&host->crew.disks, &host->clerk, host_run_clerk)))
         error = sentence_explain(sentence, DECREE_NOMEM);
-    /* Both tasks wait for their first wake. */
+    /* crew_add() has marked both tasks as running. Clear that, so that their first wake runs
+     * them. */
     host->trim.is_running = host->clerk.is_running = false;
     if (error == 0 && crew_start(&host->crew) != 0)
         error = sentence_fail(sentence, DECREE_IO, "cannot start a thread");

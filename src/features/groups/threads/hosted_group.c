@@ -111,10 +111,11 @@ static int carrier_start(struct host_carrier *carrier, const struct host_carried
     options.logger = &group->journal_logger.logger;
     group_journal_start(&group->journal, &group->shared->sharing, &group->group, &group->fs,
                         carried->disk, &options);
-    parked_fs_park(&group->fs, true); /* The writer threads may not get to this group soon. */
+    /* Close the journal's files now, because the writer threads may not get to this group soon. */
+    parked_fs_park(&group->fs, true);
     crew_lock(crew_of(group));
     group->has_journal = true;
-    /* No other thread writes to the group now. */
+    /* Trimming the struct's pages is safe here, because no other thread writes to the group now. */
     pages_trim(pages_system(), group, sizeof(*group));
     crew_let_run(crew_of(group), &group->listed.disk);
     crew_unlock(crew_of(group));
@@ -282,9 +283,9 @@ static bool group_is_done(const struct hosted_group *group)
     return !group->has_journal || group->journal.state == GROUP_JOURNAL_GONE;
 }
 
-/* Reserves the name of a group that is still listed. That fails if another caller has reserved
- * it. Otherwise the group is closed, but its journal still waits for the disk. Only a removal
- * may claim such a group, and it makes the journal give up. */
+/* Reserves the name of a group that is still in the host's table. That fails if another caller has
+ * reserved it. Otherwise the group is closed, but its journal still waits for the disk. Only a
+ * removal may claim such a group, and the journal then stops waiting. */
 static int group_claim_closed(struct hosted_group *group, bool for_removal, char *sentence)
 {
     if (group->is_claimed)
@@ -592,9 +593,9 @@ static void group_begin_close(struct hosted_group *group)
     crew_wake(crew_of(group), &group->listed.disk);
 }
 
-/* If the member has turned out to have lost its data, closing also erases its new directory.
- * That is safe, because the member has not voted with this directory. Its next start must find
- * no directory. */
+/* If the member has turned out to have lost its data, closing also erases the directory that this
+ * start has made, because its next start must find no directory. That is safe, because the member
+ * has not voted with this directory. */
 void hosted_group_close(struct hosted_group *group)
 {
     struct crew *crew = crew_of(group);
