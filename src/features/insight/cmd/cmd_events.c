@@ -31,7 +31,7 @@ struct events_arguments {
 struct timeline_entry {
     const Decree__V1__MemberEvent *event;
     const struct survey_member *member;
-    size_t order;     /* This orders entries with equal times. */
+    size_t order;     /* This breaks the tie when entries with equal times are sorted. */
     uint64_t members; /* a bit for each surveyed member that has reported this event */
     char seen_by[SHOWN_BYTES];
 };
@@ -106,8 +106,8 @@ static bool entry_is(const struct timeline_entry *entry, const char *kind, const
            (subject == NULL || strcmp(entry->event->subject, subject) == 0);
 }
 
-/* entries[back] is a member's event peer_back. This drops that member's last earlier peer_lost
- * for the same peer. */
+/* entries[back] is an event peer_back. This finds the last earlier event peer_lost of the same
+ * member about the same peer, and drops it. */
 static void entries_drop_loss(struct timeline_entry *entries, size_t back)
 {
     for (size_t i = back; i-- > 0;) {

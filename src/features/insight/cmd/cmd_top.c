@@ -10,7 +10,8 @@
 #include "screen.h"
 
 #define WINDOW_MS_DEFAULT 10000u
-/* Members keep the load of one minute only. */
+/* This limits the time span that `decree top` can show. Members keep only the load of the last
+ * minute. */
 #define WINDOW_MS_MAX 60000u
 #define INTERVAL_MS_DEFAULT 2000u
 #define ROWS_DEFAULT 10u

@@ -11,8 +11,8 @@
 #include "message_json.h"
 #include "table.h"
 
-/* When rows are sorted by load, each call counts as CALL_BYTES bytes, and each millisecond as
- * MS_BYTES. */
+/* To sort rows by load, calls and time are converted to bytes. Each call counts as CALL_BYTES
+ * bytes, and each millisecond as MS_BYTES bytes. */
 #define CALL_BYTES 1024.0
 #define MS_BYTES 256.0
 
@@ -20,7 +20,8 @@ struct view_row {
     const ProtobufCMessage *message; /* a LoadRow, a SlowRequest or a LaggingWatcher */
     char members[SHOWN_BYTES];
     double rank;
-    uint64_t sums[4]; /* calls, received, sent, ms */
+    /* These are the totals of calls, bytes received, bytes sent and milliseconds. */
+    uint64_t sums[4];
     double rates[4];
 };
 
@@ -32,7 +33,9 @@ struct view_rows {
 static const struct {
     /* These are the section's name in JSON, and its field in LoadReport. */
     const char *name, *field;
-    const char *head; /* This is the heading, if the section's rows have a single text. */
+    /* If the section's rows are named by a single column, this is its heading. Otherwise it is
+     * NULL. */
+    const char *head;
 } SECTION_ROWS[SECTIONS] = {
     [SECTION_MEMBERS] = {"totals", "total", "MEMBER"},
     [SECTION_FLOWS] = {"flows", "flows", NULL},

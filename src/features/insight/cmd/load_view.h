@@ -21,7 +21,7 @@ enum load_section {
 enum load_order { ORDER_LOAD = 0, ORDER_CALLS, ORDER_BYTES, ORDER_TIME };
 
 struct load_view {
-    const struct survey *survey; /* Its answers are LoadReports. */
+    const struct survey *survey; /* the members and their answers, which are LoadReports */
     enum load_order order;
     size_t limit; /* the most rows of a section */
     size_t width; /* the width of the terminal; 0: there is none */

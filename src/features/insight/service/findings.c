@@ -9,20 +9,20 @@
 #include "memory_budget.h"
 #include "publisher.h"
 
-/* These are the numbers of recent events that give a finding. In order, the events are broken
- * links, replaced connections, changes of leader, and starts. */
+/* A finding is reported when this many events of one kind have happened recently. The four limits
+ * are for broken links, replaced connections, changes of leader, and starts of the member. */
 #define BREAKS_MANY 3u
 #define REPLACEMENTS_MANY 2u
 #define LEADERS_MANY 3u
 #define STARTS_MANY 3u
-/* A disk is reported as slow from this mean sync time on. A lower mean would be printed as "10
- * ms", which is a healthy figure and would confuse the reader. */
+/* A disk is reported as slow only if its syncs take at least this long on average. A lower mean
+ * would be printed as "10 ms", which is a healthy figure and would confuse the reader. */
 #define DISK_NOTABLE_US 10500u
 /* A disk counts as stuck when a write has waited this long. */
 #define DISK_STUCK_MS 500u
 /* Commands that wait this long without any decision give a finding. */
 #define UNDECIDED_MS 2000u
-/* A link counts as slow from this round trip on. */
+/* A link counts as slow if its round trip takes at least this long. */
 #define LINK_SLOW_US 50000u
 #define BEHIND_SLOTS 10000u
 /* A member's own writes leave at least this much of its disk free, which is the size of the smallest segment. */
@@ -118,7 +118,8 @@ static void find_no_quorum(struct findings *findings, struct backend *backend,
     const struct vitals *vitals = &findings->insight->vitals;
     struct quorum_view quorum = insight_quorum(backend, status);
     uint64_t undecided_ms = vitals_undecided_ms(vitals);
-    /* A waiting probe reveals a lack of decisions earlier than status->stall does. */
+    /* The cluster decides nothing if the node reports a stall, or if a command or probe has waited
+     * too long. The wait shows the trouble sooner than status->stall does. */
     bool is_undecided = status->stall != NULL ||
                         (undecided_ms != 0 && vitals->now_ms - undecided_ms >= UNDECIDED_MS);
     char text[2 * SHOWN_BYTES];

@@ -42,7 +42,9 @@ void findings_add(struct findings *findings, const struct finding *head, const c
     shown_copy(finding->text, sizeof(finding->text), text);
 }
 
-/* A member's own report has the kind "trouble", and may be about its full disk. */
+/* Returns true for the kinds of findings whose age starts anew when they return; see
+ * findings_end_episodes(). These are the findings about free space. The kind "trouble" is included,
+ * because a member may report its full disk with it. */
 static bool has_episodes(const char *kind)
 {
     return strcmp(kind, "disk_near") == 0 || strcmp(kind, "disk_low") == 0 ||

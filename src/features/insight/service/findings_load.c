@@ -22,17 +22,21 @@
 #define LARGE_READS_MIN 5u
 #define LARGE_READ_BYTES 100000u
 #define LARGE_READS_BYTES 4000000u
-/* Fewer calls than this have no rate. One large call is not yet a heavy client. */
+/* A client's rate of bytes is judged only if it has made at least this many calls. A single large
+ * call does not make a heavy client. */
 #define RATED_CALLS_MIN 3u
-/* A client is reported from this rate on, if it also causes most of the traffic. */
+/* A client is reported if it transfers at least this many bytes a second, and also causes most of
+ * the traffic. */
 #define BYTES_PER_SECOND_HIGH 1000000u
-/* A client is reported from this rate of calls on, if it makes at least half of all calls. */
+/* A client is reported if it makes at least this many calls a second, and at least half of all
+ * calls. */
 #define CALLS_PER_SECOND_NOTABLE 100u
-/* Calls other than reads are worth a finding from this rate on. */
+/* Calls other than reads give a finding only if there are at least this many a second. */
 #define OTHER_CALLS_PER_SECOND_NOTABLE 500u
-/* A connection gives a warning if it makes calls at this rate, and most of all calls. */
+/* A connection gives a warning if it makes at least this many calls a second, and most of all
+ * calls. */
 #define CALLS_PER_SECOND_HIGH 1000u
-/* Reads count as slow from this mean time on. */
+/* A client's reads count as slow if they take at least this long on average. */
 #define SLOW_READ_MS 10u
 /* This many refusals within a minute are worth a finding. */
 #define REFUSALS_NOTABLE 10u
@@ -52,7 +56,7 @@ struct heavy_search {
     enum load_table table;
     struct amounts total; /* the recent load of all clients together */
     uint64_t covered_ms;
-    /* If the whole cluster is slow, a call's time is not its client's fault. */
+    /* The whole cluster is slow, so a slow call is not blamed on its client. */
     bool is_cluster_slow;
     bool is_grave_only;
 };

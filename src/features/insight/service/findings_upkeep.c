@@ -14,9 +14,9 @@
 #define DISK_FREE_BYTES_MIN (UINT64_C(16) << 20)
 
 #define LEASES_SAMPLED 512u
-/* This many leases without a key give a finding. */
+/* A finding is reported if at least this many leases have no key. */
 #define KEYLESS_LEASES_MANY 1000u
-/* This many leases of any kind give a finding too. */
+/* A finding is reported if there are at least this many leases, with or without keys. */
 #define LEASES_NOTABLE 10000u
 
 /* ---- certificates ---- */

@@ -26,8 +26,8 @@
  * has grown and shrunk. */
 enum growth_amount { GROWTH_WRITES = 0, GROWTH_BYTES, GROWTH_RISEN, GROWTH_FALLEN };
 
-/* Returns the last size of a key's value. row->mark holds that size, and how often in a row it has
- * grown. */
+/* Returns the last size of a key's value. The low 32 bits of row->mark hold that size plus 1. The
+ * high 32 bits count how many times in a row the value has grown. */
 static inline uint64_t growth_value_size(const struct hitter *row)
 {
     return (row->mark & UINT32_MAX) - 1;
@@ -44,7 +44,7 @@ struct growth {
      * taken when it reaches gap_bytes. */
     uint64_t pending_bytes, gap_bytes;
     uint64_t second_ms, second_bytes, second_samples, period_ms;
-    /* These are valid only while a sample is taken. */
+    /* These three fields are valid only while growth_sample() counts the changes of one command. */
     uint64_t sample_bytes, command_bytes, changes_left;
     struct prng prng;
     struct backend *backend;

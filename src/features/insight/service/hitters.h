@@ -28,7 +28,7 @@ struct amounts {
 
 struct hitter {
     struct amounts periods[PERIODS];
-    uint64_t mark; /* free for the owner's use; 0 in a new row */
+    uint64_t mark; /* The table's owner may store anything here. It is 0 in a new row. */
     size_t label_size;
     uint8_t label[HITTER_LABEL_BYTES];
 };

@@ -19,7 +19,7 @@
 #define TICK_MS 200u
 /* Findings are computed at this interval, or at each tick during an alarm. */
 #define JUDGE_MS 1000u
-/* A finding that returns within this time counts as the same one. */
+/* A finding that disappears and returns within this time does not count as new. */
 #define FORGET_MS 30000u
 /* Findings of one kind are logged at most once in this time. */
 #define RECORD_MS 10000u
@@ -74,9 +74,9 @@ static void insight_note_deletion(const struct grpc_call *call, int64_t revision
 
 /* ---- links, disk and leaders ---- */
 
-/* Call this when a slow disk has recovered. Returns true if the recovery should become an event,
- * which is so only if the slowness was one. In that case the finding disk_slow is also
- * forgotten, so that it counts as new if it returns. */
+/* Call this when a slow disk has recovered. Returns true if the recovery should be recorded as an
+ * event, which is so only if the slowness was recorded too. In that case the finding disk_slow is
+ * also forgotten, so that it counts as new if it returns. */
 static bool insight_end_slow_disk(struct insight *insight)
 {
     const struct chronicle *chronicle = insight_lock(insight);

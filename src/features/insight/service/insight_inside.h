@@ -54,7 +54,7 @@ struct known_finding {
     /* These say when the finding began, and when it was last seen. findings_end_episodes() may
      * reset since_ms to 0. */
     uint64_t since_ms, seen_ms;
-    uint64_t recorded_ms; /* when it was recorded as an event; 0: not yet */
+    uint64_t recorded_ms; /* when the finding was recorded as an event; 0: not yet */
 };
 
 struct quorum_view {
@@ -67,7 +67,8 @@ struct insight {
     const struct services *services;
     struct grpc_server *calls;
     struct insight_port port;
-    /* NULL if the server supplies the history of events (insight_port.h) */
+    /* This is the service's own history of events. It is NULL if the server supplies the history
+     * (insight_port.h). */
     struct chronicle *own_chronicle;
     const struct logger *logger;
     struct task tick;

@@ -8,7 +8,7 @@
 #include "roster.h"
 #include "service_feature.h"
 
-/* A sync that takes more than this counts as long. */
+/* A sync of the journal counts as long if it takes more than this time. */
 #define NODE_LONG_SYNC_MS 256u
 
 struct backend;

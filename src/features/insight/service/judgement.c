@@ -31,8 +31,10 @@ struct views {
     uint32_t count;
     const Decree__V1__Diagnosis *own[MARGIN_MEMBERS_MAX]; /* NULL: that member has not answered */
     uint32_t answered, alive, voters;
-    uint32_t counted[MARGIN_MEMBERS_MAX]; /* the voters that each member hears, and that can vote */
-    uint32_t missed[MARGIN_MEMBERS_MAX];  /* the members that each reports as lost */
+    /* for each member, the set of the voters that it hears and that can vote */
+    uint32_t counted[MARGIN_MEMBERS_MAX];
+    /* for each member, the set of the members that it reports as lost */
+    uint32_t missed[MARGIN_MEMBERS_MAX];
 };
 
 void names_append(char names[SHOWN_BYTES], const char *name)
@@ -144,7 +146,8 @@ static bool views_is_starting(const struct views *views, uint32_t place)
     return own != NULL && own->now_at_ms - own->started_at_ms < STARTING_MS;
 }
 
-/* Returns the living members whose link to this one is cut, in either direction. */
+/* Returns the set of running members whose link to the member at index `place` is cut, in either
+ * direction. */
 static uint32_t views_cuts_of(const struct views *views, uint32_t place)
 {
     uint32_t cuts = views->missed[place];
@@ -154,7 +157,8 @@ static uint32_t views_cuts_of(const struct views *views, uint32_t place)
     return cuts & views->alive;
 }
 
-/* Returns the living members that this one reaches in both directions, itself included. */
+/* Returns the set of running members that the member at index `place` reaches in both directions,
+ * itself included. */
 static uint32_t views_reached_by(const struct views *views, uint32_t place)
 {
     return views->alive & ~views_cuts_of(views, place);
@@ -217,8 +221,8 @@ static struct shown views_names(const struct views *views, uint32_t set, const c
 
 /* ---- the margin ---- */
 
-/* Returns the set of members that can vote. For a member that has answered, only its own report
- * counts. */
+/* Returns the set of members that can vote. If a member has answered, its own report decides that.
+ * Otherwise the reports of the others do. */
 static uint32_t views_voting(const struct views *views)
 {
     uint32_t set = 0;

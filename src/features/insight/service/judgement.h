@@ -20,7 +20,8 @@
 
 struct judgement_finding {
     const char *kind, *key, *severity, *text, *advice;
-    /* These say when the finding began, by the clock of the first member that found it. Both are 0 if unknown. */
+    /* since_at_ms is when the finding began, and age_ms how long ago that was. They come from the
+     * clock of the first member that found it, and are 0 if unknown. */
     uint64_t since_at_ms, age_ms;
     char seen_by[SHOWN_BYTES];
 };

@@ -17,14 +17,15 @@
 #define EXACT_CALLS_PER_SECOND 32u
 #define TOOL_CALLS_PER_SECOND \
     100u /* Calls of the diagnostic methods count as load only above this rate. */
-/* The mean gap between samples is the number of calls in this second, divided by this. */
+/* The mean number of calls between two samples is the number of calls so far in this second,
+ * divided by GAP_DIVISOR. So the higher the load is, the fewer calls are sampled. */
 #define GAP_DIVISOR 8u
 #define GAP_MEAN_MAX 128u
 #define LARGE_BYTES 65536u
 /* In a row's weight, a call counts as CALL_WEIGHT bytes, and each millisecond of it as MS_WEIGHT bytes. */
 #define CALL_WEIGHT 1024u
 #define MS_WEIGHT 256u
-/* The limit on logged slow requests applies to intervals of this length. */
+/* At most SLOW_LINES_MAX slow requests are logged in each interval of this length. */
 #define SLOW_LINES_MS 10000u
 #define SLOW_LINES_OF_SOURCE_MAX 3u
 #define FLOW_HEAD_BYTES 3u

@@ -50,9 +50,11 @@ struct slow_request {
 };
 
 struct load_meter {
-    uint64_t notable_ms; /* the least of slow_ms, slowest_ms and unusual_ms */
-    /* Only some calls are sampled. These count the calls until the next sample, and since the last
-     * one. */
+    /* A call that takes this long gets a closer look. This is the least of slow_ms, slowest_ms and
+     * unusual_ms. */
+    uint64_t notable_ms;
+    /* Only some calls are sampled. gap_left counts the calls until the next sample, and `gap` the
+     * calls since the last sample. */
     uint32_t gap_left, gap;
     uint64_t slow_ms, slowest_ms, unusual_ms;
     uint64_t slow_keys_ms, slow_other_ms;
@@ -65,8 +67,8 @@ struct load_meter {
     struct {
         uint64_t since_ms, suppressed;
         uint32_t count;
-        /* These hash the host and method of each slow request that was logged in the present
-         * interval. */
+        /* These are hashes of the host and method of each slow request that was logged in the
+         * present interval. */
         uint64_t sources[SLOW_LINES_MAX];
     } lines;
     struct slow_request slowest[PERIODS][SLOWEST_PER_PERIOD];

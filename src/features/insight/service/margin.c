@@ -4,7 +4,8 @@
 
 #include <assert.h>
 
-/* The search tries each subset of the voters that have cut links, so their number needs a bound. */
+/* The search tries each subset of the voters that have cut links. That takes exponential time, so
+ * it is done for at most this many such voters. */
 #define SEARCHED_MAX 14u
 
 /* Returns true if a voter of the set reaches a quorum within it. reaches[i] is the set of voters that voter i reaches in

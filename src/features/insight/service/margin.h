@@ -21,8 +21,9 @@ struct margin_links {
 
 struct margin {
     bool works; /* some voter reaches a quorum */
-    /* The number of voters that are reached by some voter that could lead. If none could lead,
-     * it is the largest number that any one voter reaches. */
+    /* This counts the voters that a possible leader reaches. A possible leader is a voter that
+     * reaches a quorum. If there is none, this is the largest number of voters that any one voter
+     * reaches. */
     uint32_t running;
     uint32_t survives; /* the number of further failures that the cluster survives */
     uint32_t critical; /* the set of the voters whose loss alone stops a working cluster */

@@ -19,7 +19,8 @@ struct usage_options {
     struct kv_bytes prefix, start; /* The scan copies both. `start` may be empty. */
     uint8_t separator;
     uint32_t depth, limit; /* Each is at least 1, and at most USAGE_DEPTH_MAX or USAGE_LIMIT_MAX. */
-    /* The scan lists the first folders and keys of one level, instead of the largest folders. */
+    /* If this is set, the scan lists the first folders and keys of one level, instead of the
+     * largest folders. */
     bool lists;
     int64_t revision; /* Folders are ranked by their bytes that are newer than this revision. */
 };
@@ -42,7 +43,7 @@ enum usage_order { USAGE_LARGEST = 0, USAGE_MOST_REWRITTEN, USAGE_MOST_HISTORY, 
 
 struct usage_scan {
     struct usage_options options;
-    /* When the scan has ended, the reader's key is the start of the next page. */
+    /* When the scan has ended, reader.key is the key at which the next page of results begins. */
     struct kv_usage_reader reader;
     struct kv_usage total;
     struct usage_list folders; /* When the scan has ended, these are sorted by name. */

@@ -7,10 +7,11 @@
 /* A gap of this length between two measurements means that this member itself was held up. The
  * silence of its peers is then ignored for a while. */
 #define LATE_MS 450u
-/* A lost leader is reported only if none is found within this time. Also, a connection that ends
- * within this time after its link came back does not count as a new break. */
+/* A lost leader is reported only if none is found within this time. The same time applies to a link
+ * that has just come back: if its old connection ends that soon, this is not counted as another
+ * break. */
 #define SETTLE_MS 1000u
-/* A lack of disk space still counts for this long after it has ended. */
+/* A disk still counts as short of space for this long after the shortage has ended. */
 #define ROOM_SETTLE_MS 5000u
 /* After a full disk, a member may need this long to write a checkpoint and to fetch what it has missed. */
 #define CATCH_UP_MS 30000u

@@ -24,8 +24,8 @@
 struct occasions {
     uint64_t times_ms[OCCASIONS_MAX];
     uint64_t count;
-    /* This is when the present series of events began, after a pause of at least
-     * VITALS_RECENT_MS. */
+    /* This is when the present series of events began. A series begins with the first event after a
+     * pause of at least VITALS_RECENT_MS. */
     uint64_t series_ms;
 };
 
@@ -33,7 +33,7 @@ struct peer_vitals {
     decree_node_id id; /* 0 if no peer has this seat */
     bool is_heard, is_silent, is_broken, was_heard, is_reported;
     uint64_t since_ms;    /* when is_heard last changed */
-    uint64_t received_ms; /* when bytes last came */
+    uint64_t received_ms; /* when bytes from the peer last arrived */
     uint64_t mended_ms;   /* when the link last came back after a break */
     uint32_t link_breaks, link_replacements;
     struct occasions breaks, replacements;
@@ -76,23 +76,24 @@ struct vitals {
     void (*on_change)(void *context, enum vitals_change change, uint32_t seat, uint64_t ms);
     void *context;
     uint64_t began_ms, now_ms, period_ms, blind_until_ms;
-    /*
-     * The member has lacked a leader, or a quorum, since these times. They are 0 while it has one.
-     */
+    /* These are the times since which the member has lacked a leader, and a quorum. Each is 0 while
+     * nothing is lacking. */
     uint64_t leaderless_ms, quorumless_ms;
     /* These say when the member was last seen without a quorum, and when it last saw a decision
      * while it had a leader. */
     uint64_t last_quorumless_ms, decided_ms;
     bool is_quorum_reported;
     bool was_led; /* The member has had a leader, and has not reported its loss yet. */
-    /* Since these times the disk has been slow, and a write has waited for it. Each is 0 otherwise. */
+    /* disk_slow_ms is the time since which the disk has been slow. disk_waits_ms is the time since
+     * which a write has waited for the disk. Each is 0 if that is not the case. */
     uint64_t disk_slow_ms, disk_waits_ms;
     /* These say when the disk was last seen low on space, and full. They are 0 if that has not
      * happened. */
     uint64_t last_low_ms, last_full_ms;
     /* Since this time, commands of this member have waited while no slot was decided. It is 0 if none waits. */
     uint64_t undecided_ms;
-    /* The owner sets this to the time at which the oldest open probe began, and to 0 when a probe is decided. */
+    /* This is when the oldest waiting call of the method Probe began. The owner sets it, and resets
+     * it to 0 when a probe's command is decided. */
     uint64_t probe_ms;
     uint64_t stall_length_ms; /* the length of the last stall */
     struct occasions leaders, stalls;

@@ -26,7 +26,7 @@ struct kv_usage_reader { /* The owner sets the first three fields, and zeroes th
     struct kv_bytes range_end;
     int64_t revision;
     uint32_t counted;  /* how many revisions of the present key are counted so far */
-    int64_t compacted; /* the store's compacted revision when they were counted */
+    int64_t compacted; /* the store's compacted revision when the counting of this key began */
     struct kv_usage usage;
 };
 
