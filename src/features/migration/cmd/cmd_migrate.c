@@ -26,13 +26,14 @@
 #define LINE_MS 1000u
 /* A member of decree needs at most this long to find out that etcd does not answer. */
 #define TROUBLE_MS 8000u
-#define AWAY_MS 3000u /* An etcd that only elects a leader is back within this time. */
-/* Without --force, --back refuses an etcd that lacks more revisions than this. Sending so many
+#define AWAY_MS 3000u /* An etcd that is only electing a leader answers again within this time. */
+/* Without --force, --back refuses an etcd that lacks more revisions than this. Sending that many
  * takes about a quarter of an hour. */
 #define REPLAYED_REVISIONS_MAX 1000000
-/* The command ends after so long without an answer of decree. */
+/* `decree migrate` gives up if the cluster of decree has not answered for this long. */
 #define LOST_MS 120000u
-/* Members that were started together have told each other their releases within this time. */
+/* The command waits at most this long for members that have just started to tell each other their
+ * releases. */
 #define STARTING_MS 10000u
 
 static const struct client_row CALLS[] = {
@@ -244,7 +245,7 @@ static int ask_patiently(struct run *run, const ProtobufCMessage *order)
 
         if (code == GRPC_FAILED_PRECONDITION && order != NULL &&
             strstr(client_error_text(run->client), "phase") != NULL)
-            return ask_patiently(run, NULL); /* the caller reports a wrong phase */
+            return ask_patiently(run, NULL); /* The caller reports the wrong phase. */
         if (code == GRPC_OK)
             return EXIT_OK;
         if ((code != GRPC_UNAVAILABLE && code != GRPC_DEADLINE_EXCEEDED) ||

@@ -100,7 +100,7 @@ bool alarm_fences_end_fullness(struct remote *remote, const struct fence_owner *
     return true;
 }
 
-/* The test revokes the lease 0, which never exists. */
+/* The test write revokes the lease 0. That lease never exists, so the write changes nothing. */
 bool alarm_fence_test(struct remote *remote, bool *ret_holds)
 {
     Etcdserverpb__LeaseRevokeRequest request = ETCDSERVERPB__LEASE_REVOKE_REQUEST__INIT;

@@ -14,7 +14,8 @@
 #define OWN_USER TEXT(REMOTE_OWN_USER)
 #define FIRST_BATCH 16u
 #define RECORD_VERSION 1u
-#define RECORD_BYTES_MAX ((size_t)1 << 20) /* etcd surely takes a request of this size. */
+/* This limits the lock's record to a size that etcd surely accepts in one request. */
+#define RECORD_BYTES_MAX ((size_t)1 << 20)
 
 enum { IS_ENABLED = 1, HAS_ROOT = 2, CHANGES_ROOT = 4 };
 
@@ -171,8 +172,8 @@ static void write_grants(struct writer *writer, const struct kv *users)
 }
 
 /* Computes the flags of the lock's record. The lock changes root's password only if the operator
- * has logged in as root with a password. That is decided for the first record, and later records
- * copy the flag, because the operator's password is known to be root's only at that first time. */
+ * has logged in as root with a password. That is decided when the first record is written, because
+ * only then is the operator's password known to be root's. Later records copy the flag. */
 static uint8_t flags_of(const struct etcd_lock *lock, const struct kv *users)
 {
     const Decree__V1__MigrationSource *source = lock->remote->source;
@@ -232,8 +233,8 @@ bool etcd_lock_record(struct etcd_lock *lock, const struct kv *users)
 
 /* ---- the migration's own user, and root ---- */
 
-/* If the migration's own user is left over from an earlier lock, it may have another password.
- * Its password is then set again. */
+/* The migration's own user may be left over from an earlier lock of etcd, with another password. In
+ * that case this function sets the password again. */
 bool etcd_lock_add_own_user(struct etcd_lock *lock, const struct kv *present)
 {
     struct remote *remote = lock->remote;

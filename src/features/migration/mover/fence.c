@@ -108,10 +108,10 @@ bool fence_raise(struct mover *mover)
 
 /* ---- lifting ---- */
 
-/* Disarms all alarms that this cluster has raised in etcd, even those with a later attempt than
- * the mover's. That is safe, because the mover confirms that its attempt is the current one
- * after it has listed the alarms. So no listed alarm belongs to a newer mover. One with a later
- * attempt can only stem from a part of the log that `decree recover` has lost. */
+/* Disarms all alarms that this cluster has raised in etcd, even those with a later attempt than the
+ * mover's. That is safe, because the mover confirms that its attempt is the current one after it
+ * has listed the alarms. So no listed alarm belongs to a newer mover. An alarm with a later attempt
+ * can only stem from a part of the log that `decree recover` has lost. */
 bool fence_lift_alarms(struct mover *mover)
 {
     struct alarm_fences fences;
@@ -222,9 +222,9 @@ static void log_breach(void *argument, const struct member_view *view)
         "etcd has lost its fence or has changed, although decree serves; stop etcd, and see `decree migrate --status`");
 }
 
-/* Decides whether a failed test of the fence is an error, and returns false if so. It is an
- * error if etcd has refused the mover's login, because etcd may then be open to others. It is
- * none if etcd does not answer, because the operator is expected to stop etcd. */
+/* Decides whether a failed test of the fence is an error, and returns false if so. It is an error
+ * if etcd has refused the mover's login, because etcd may then be open to others. It is not an
+ * error if etcd does not answer, because the operator is expected to stop etcd. */
 static bool judge_failed_test(struct mover *mover)
 {
     enum grpc_status status = mover->remote.status;

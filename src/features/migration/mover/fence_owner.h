@@ -12,8 +12,8 @@
 struct fence_owner {
     uint64_t identity; /* New fences are marked with this identity. */
     /* Fences with these identities belong to this cluster too; 0 marks an unused entry. They are
-     * needed for a migration that release 0.3.0 has begun. It has not recorded which identity it
-     * used, and `decree recover` may have changed the cluster's identity since. */
+     * needed for a migration that release 0.3.0 has begun. That release has not recorded which
+     * identity it used, and `decree recover` may have changed the cluster's identity since. */
     uint64_t others[2];
     /* If set, the fences of every cluster count as this owner's. */
     bool is_anybody;

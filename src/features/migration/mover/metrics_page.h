@@ -14,14 +14,15 @@ struct metrics_page {
     size_t peer_count;
     uint64_t started;       /* when the process started, in seconds since 1970 */
     uint64_t auth_revision; /* etcd's auth revision plus 1; 0: the page lacks it */
-    unsigned cluster_minor; /* The oldest member has the version 3.N; 0: unknown. */
+    /* The N of the version 3.N that etcd's oldest member runs, or 0 if it is unknown. */
+    unsigned cluster_minor;
     /* The page has the counters from which foreign_calls and open_renewals are computed. */
     bool counts_clients;
     /* The number of calls for keys, watches, leases and locks that clients other than decree have
      * made since the member's start. */
     int64_t foreign_calls;
-    int64_t open_renewals; /* So many of the open streams renew leases. */
-    /* So many streams of watches, renewals and observers are open, including decree's. */
+    int64_t open_renewals; /* the number of open streams that renew leases */
+    /* This counts the open streams of watches, renewals and observers, including decree's. */
     int64_t open_streams;
 };
 

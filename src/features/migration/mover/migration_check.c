@@ -11,9 +11,9 @@
 
 #define MINOR_MIN 4u
 #define MINOR_MAX 7u
-/* A key takes about so much memory in the index. */
+/* This estimates the memory that one key takes in the store's index. */
 #define KEY_BYTES 24u
-/* A lease takes about so much memory, with its deadline. */
+/* This estimates the memory that one lease takes, with its deadline. */
 #define LEASE_BYTES 200u
 #define DISK_MARGIN_BYTES (UINT64_C(256) << 20)
 #define PROBED_BYTES_MAX (UINT64_C(64) << 20)

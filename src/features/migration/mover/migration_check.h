@@ -18,11 +18,11 @@ struct migration_check {
     struct remote *remote;
     const struct checked_member *members; /* at least one member of decree */
     size_t member_count;
-    /* If set, keys or leases in decree are an obstacle. It is false if decree holds an old copy of
-     * etcd's data. */
+    /* If this is set, the migration is refused if decree has any keys or leases. It is false if
+     * decree holds an old copy of etcd's data. */
     bool must_be_empty;
     void *context;
-    /* The text may contain any bytes. */
+    /* This is called for each finding of the check. The text may contain any bytes. */
     void (*found)(void *context, enum finding_kind kind, const char *text);
     size_t obstacles; /* the number of obstacles that were found */
 };

@@ -401,7 +401,8 @@ static bool open_etcd(struct mover *mover, uint64_t paused_since_ms)
         await_logins(mover);
         mover_count_pause(mover, paused_since_ms);
     } else {
-        mover->progress.paused_ms = 0; /* An earlier mover began the pause. */
+        /* The length of the pause is unknown, because an earlier mover began it. */
+        mover->progress.paused_ms = 0;
     }
     mover->work = (struct mover_work){0};
     return mover_note(mover, "");
@@ -498,7 +499,7 @@ static bool go_back(struct mover *mover)
     if (!mover_note(mover, REPLAYING))
         return false;
     if (work->is_proven &&
-        work->locked_revision != mover->auth_revision) /* new users reach etcd before the pause */
+        work->locked_revision != mover->auth_revision) /* send new users before the pause */
         return return_users_can_travel(mover, mover->state.passwords_revision) &&
                return_users_set(mover, USERS_LOCKED);
     began_ms = mover_now_ms(mover);

@@ -17,7 +17,8 @@
 #define SILENCE_MS 5000u
 #define RETRY_MS 1000u
 #define GAP_ROUNDS_MAX 16u
-/* The migration is given up if so many copies of etcd in a row end without equal hashes. */
+/* The migration is given up after this many copies of etcd in a row whose hashes did not match
+ * etcd's. */
 #define COPIES_MAX 3u
 #define MISMATCHES_MAX 3u
 #define LEASES_ASKED_AGAIN_MAX 256u
@@ -306,7 +307,7 @@ struct cut {
     bool is_old_etcd, locks;
     /* This is remote.users_changed as it was before the fence was raised. */
     uint64_t users_changed;
-    /* So much of the allowed pause is reserved for unlocking etcd after a failure.
+    /* This part of the allowed pause is reserved for unlocking etcd after a failure.
      * etcd_lock_close() also reserves the time for giving the roles back. */
     uint64_t reserve_ms;
 };

@@ -7,13 +7,15 @@
 
 #define IDLE_MS 1000u
 #define RETRY_MS 200u
-/* A store without a quota keeps history for the way back up to this size. */
+/* After a cut-over, the store keeps its history, so that a migration back to etcd can replay it. If
+ * the store has no quota, this limits the size of that history. */
 #define HISTORY_BYTES_MAX (UINT64_C(8) << 30)
 #define TEND_MS 250u
 #define LIST_MS 500u
 #define FENCED_LIST_MS 5000u
 #define RENEW_MS 1000u /* the timeout of a call that renews leases */
-/* After so long without a leader, a member may have missed the end of the migration, and stops renewing leases. */
+/* A member stops renewing etcd's leases after this long without a leader, because it may have
+ * missed the end of the migration. */
 #define LEADERLESS_MS 60000u
 
 /* This is the callback remote.may_act. It returns true if the mover may change etcd now. It

@@ -30,7 +30,7 @@
 #define MOVER_TEXT_BYTES 1000u
 /* A batch of changes has about this size, so that a member applies it in a few milliseconds. */
 #define MOVER_BATCH_BYTES ((size_t)256 << 10)
-/* A cut-over or a hand-over is given up after so many tries. */
+/* A cut-over or a hand-over is given up after this many failed tries. */
 #define MOVER_TRIES_MAX 5u
 #define MOVER_HASH_MS 3600000u
 
@@ -53,7 +53,7 @@ struct lease_row {
     int64_t number;
 };
 
-struct lease_rows { /* sorted by id; all zero: empty */
+struct lease_rows { /* A list of leases, sorted by id. It is empty if it is all zero. */
     struct lease_row *all;
     size_t count, room;
 };
@@ -94,12 +94,12 @@ struct mover_work {
     bool told_enabled;
 
     /* The following fields are for the move from etcd to decree. */
-    bool has_lifted; /* Alarms that earlier attempts may have left in etcd are lifted. */
+    bool has_lifted; /* Alarms that earlier attempts may have left have been lifted. */
     /* While a failed cut-over is being taken back, this is when it paused the clients. Otherwise it
      * is 0. */
     uint64_t paused_since_ms;
-    /* The mover has read wish_order and wish_identity from the store into mover.progress; see
-     * keep_wish(). */
+    /* The mover has loaded the details of the operator's request for a cut-over (wish_order and
+     * wish_identity) into mover.progress; see keep_wish(). */
     bool knows_wish;
     bool is_watching;
     uint64_t watched_member;
@@ -107,8 +107,8 @@ struct mover_work {
     int64_t watch_main, watch_sub;
     unsigned copies, refusals;
     uint64_t next_chores_ms, chores_ms;
-    /* `tries` and `clients` are reset for each new order of the operator. This is the number of the
-     * last one. */
+    /* This is the number of the operator's last order. `tries` and `clients` are reset when a new
+     * order comes. */
     uint64_t order;
     struct other_clients clients;
 
@@ -130,9 +130,10 @@ struct mover_work {
     /* Until this time, decree's writers stay slowed even if the mover meets an error. A few
      * seconds of writes at full speed could take etcd minutes to catch up on. */
     uint64_t limited_until_ms;
-    /* The writers have the short delay that comes before a hand-over, and `pace` does not change it. */
+    /* A hand-over is near, so decree's writers have the short delay of pace_last_delay_ms(). `pace`
+     * does not change that delay. */
     bool has_last_delay;
-    /* replay.c may send this many revisions more than CHAIN_REVISIONS at once. */
+    /* replay.c sends up to CHAIN_REVISIONS + extra_revisions revisions to etcd at once. */
     size_t extra_revisions;
     unsigned resting_windows;
     /* etcd has refused this revision as too large, so it is sent without compares. */
@@ -258,11 +259,13 @@ bool mover_list_leases_here(struct mover *mover, struct lease_rows *rows, int64_
 bool mover_list_leases_of_etcd(struct mover *mover, struct lease_rows *rows);
 
 enum lease_action {
-    LEASES_GRANT = 1, /* grants each with the row's TTL; one that exists is fine */
+    /* Grants each lease with its row's TTL. A lease that already exists is no error. */
+    LEASES_GRANT = 1,
     LEASES_REVOKE,
-    LEASES_RENEW,   /* renews each, and stores its TTL in the row; 0: there is no such lease */
-    LEASES_ASK,     /* stores each TTL in its row, without a renewal */
-    LEASES_ASK_LEFT /* stores the seconds that are left; INT64_MAX: there is no such lease */
+    LEASES_RENEW, /* Renews each lease, and stores its TTL in the row, or 0 if it is gone. */
+    LEASES_ASK,   /* Stores each lease's TTL in its row, without renewing the lease. */
+    /* Stores each lease's remaining seconds in its row, or INT64_MAX if etcd has no such lease. */
+    LEASES_ASK_LEFT
 };
 
 bool mover_call_for_leases(struct mover *mover, enum lease_action action, struct lease_rows *rows);
@@ -310,7 +313,7 @@ bool other_clients_are_gone(struct mover *mover, bool *ret_are_gone);
 bool other_clients_stay_away(struct mover *mover, uint64_t paused_at_ms);
 
 bool move_in_step(struct mover *mover);
-/* Keeps the copy of etcd's users up to date in the phase PASSING. */
+/* Keeps the store's copy of etcd's users up to date while etcd serves (the phase PASSING). */
 bool move_in_keep_users(struct mover *mover);
 bool move_back_step(struct mover *mover);
 /* Renews etcd's leases after the way back, while state.owes_renewals is set. */

@@ -14,7 +14,8 @@
 #include "mover_inside.h"
 
 #define LOOK_MS 250u
-/* The cut-over is refused if a running member shows no metrics for so long. */
+/* The cut-over is refused if the metrics of a running member of etcd cannot be read for this
+ * long. */
 #define BLIND_MS 15000u
 #define STREAMS_MS 20u
 #define READS_MAX 3u

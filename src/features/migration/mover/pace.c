@@ -5,10 +5,11 @@
 /* If etcd lags by fewer revisions than this, it is often idle, waiting for new ones. Its
  * measured rate is then lower than the rate that it could sustain. */
 #define SMALL_LAG 128
-/* After a longer time between two updates, no rates are measured, because the mover has done other
- * work meanwhile. */
+/* No rates are measured if more than this time has passed between two updates, because the mover
+ * has then done other work in between. */
 #define BREAK_MS 5000u
-/* In each period of this length etcd's lag must shrink, or the period counts as a failed trial. */
+/* etcd's lag must shrink within each period of this length. If it has not shrunk in
+ * FAILED_TRIALS_MAX periods in a row, etcd is taken to be unable to catch up. */
 #define TRIAL_MS 15000u
 #define FAILED_TRIALS_MAX 2u
 #define GAP_US_MIN 20u

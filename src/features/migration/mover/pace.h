@@ -21,7 +21,8 @@ struct pace {
     uint64_t gap_us;
     /* These are revisions per second: how many etcd applies, and how many decree's writers make. */
     uint64_t sent, written;
-    uint64_t left_ms; /* etcd will have caught up after about so long; 0: unknown. */
+    /* This estimates how long etcd still needs to catch up. It is 0 if unknown. */
+    uint64_t left_ms;
     bool is_hopeless;
 
     uint64_t at_ms, trial_ms;

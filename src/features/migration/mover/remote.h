@@ -39,7 +39,7 @@ struct remote {
     bool has_private_data; /* decree's authentication is on; see remote_own_password(). */
     /* All calls end by this time. If it is 0, each call has only timeout_ms. */
     uint64_t deadline_ms;
-    /* A call may take so long; 0 means the default. */
+    /* This is the timeout of each call. 0 means the default. */
     uint64_t timeout_ms;
     /* The present call sets a password. etcd hashes it first, so the change may take effect later
      * than others would. */
@@ -79,8 +79,9 @@ struct remote {
 
 struct remote_call {
     const ProtobufCMessage *request;
-    ProtobufCMessage *response; /* NULL after a failure; see remote_release() */
-    struct link_call wire;      /* has the status and its text */
+    /* The response is NULL after a failure. remote_release() frees it. */
+    ProtobufCMessage *response;
+    struct link_call wire; /* the encoded call, with its gRPC status and error text */
 };
 
 /* Takes ownership of the source, which may be NULL, and frees the previous one. */

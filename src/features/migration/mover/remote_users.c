@@ -57,7 +57,8 @@ static bool take_role(struct remote *remote, struct kv *kv, const char *name,
         return true;
     is_taken = build(remote, kv, change);
     change.action = AUTH_ROLE_GRANT;
-    /* etcd shows a permission for the role root that it does not store. */
+    /* Skip the permissions of the role root. etcd shows one for that role, but does not store
+     * it. */
     for (size_t i = 0; is_taken && i < role->n_perm && strcmp(name, "root") != 0; i++) {
         const Authpb__Permission *permission = role->perm[i];
 

@@ -35,14 +35,15 @@
 #include "kv_walk.h"
 #include "mover_inside.h"
 
-/* The mover reads the store's changes in portions of at most so many revisions. */
+/* The mover reads the store's changes in portions of at most this many revisions. */
 #define REVISIONS_MAX 1024u
-/* A portion that has reached this size ends with its present revision. */
+/* Once a portion of changes has reached this size, no further revision is added to it. */
 #define PORTION_BYTES ((size_t)1 << 20)
 /* At most this many bytes of a revision's deletions are kept in memory. Further deletions are only
  * counted. */
 #define DELETED_BYTES_MAX ((size_t)2 << 20)
-/* Every etcd takes a request of this size. */
+/* Every etcd accepts a request of this size. A revision with many ops whose txn is larger is sent
+ * as the revocation of a lease instead; see make_revocation(). */
 #define REQUEST_BYTES ((size_t)1 << 20)
 #define CHANGES_PER_LOOK 1024u
 #define FLAT_OPS_MAX 120u
@@ -56,11 +57,13 @@
  * n-th revision. */
 #define SHORT_CHAIN 8u
 #define SHORT_CHAIN_AHEAD 2u
-/* Sending more than CHAIN_REVISIONS revisions at once does not always pay. If it has made fewer
- * revisions than that, it is not tried again for this many windows. */
+/* Sending more than CHAIN_REVISIONS revisions at once does not always pay. If such a long window
+ * has advanced etcd by fewer than CHAIN_REVISIONS, no long window is tried for this many
+ * windows. */
 #define RESTING_WINDOWS 16u
 #define WINDOW_REVISIONS REMOTE_BATCH
-/* A chain of txns has at most about this size. */
+/* This limits the bytes of a chain, which is a request with the nested txns of several revisions.
+ * The limit is approximate. */
 #define WINDOW_BYTES ((size_t)48 << 10)
 #define COMPARES_MAX 3u
 #define RUN_MIN 64u
@@ -69,7 +72,8 @@
 #define STAND_IN_SECONDS 60
 /* Members of the release 0.3.0 delay each write by at most this time. */
 #define DELAY_MS_MAX 512u
-/* After an error, the limit on decree's writers ends once etcd has applied nothing for so long. */
+/* After an error, the limit on decree's writers ends once etcd has applied nothing for this
+ * long. */
 #define LIMIT_KEPT_MS 15000u
 /* At the start of the way back, etcd's rate is not known yet. So the rate of decree's writers is
  * measured for AHEAD_WATCH_MS, and compared with AHEAD_PER_SECOND revisions, which is more than
@@ -94,7 +98,7 @@ struct portion {
     /* main_at is the offset in `bytes` at which the revision `main` starts. key_at and key_size
      * locate the key of its last deletion. */
     size_t main_at, key_at, key_size;
-    /* So many deletions of the last revision did not fit into `bytes`, and were only counted. */
+    /* This counts the deletions of the last revision that did not fit into `bytes`. */
     uint64_t skipped;
     /* This is the key of the last skipped deletion. */
     struct byte_buffer last_key;
@@ -285,7 +289,8 @@ static struct op *op_new(struct arena *arena, Etcdserverpb__RequestOp__RequestCa
         return NULL;
     etcdserverpb__request_op__init(&op->op);
     op->op.request_case = kind;
-    op->op.request_txn = &op->u.txn; /* This sets every pointer of the union. */
+    /* The pointers of the union overlap, so this works for every kind of op. */
+    op->op.request_txn = &op->u.txn;
     if (kind == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT)
         etcdserverpb__put_request__init(&op->u.put);
     else if (kind == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_DELETE_RANGE)
@@ -351,7 +356,8 @@ static void add_compare(struct revision_txn *txn, struct kv_bytes key,
     compare->target_union_case = target == ETCDSERVERPB__COMPARE__COMPARE_TARGET__MOD
                                      ? ETCDSERVERPB__COMPARE__TARGET_UNION_MOD_REVISION
                                      : ETCDSERVERPB__COMPARE__TARGET_UNION_VERSION;
-    compare->version = number; /* This sets every number of the union. */
+    /* The numbers of the union overlap, so this works for every target. */
+    compare->version = number;
     txn->compare_list[txn->txn.n_compare++] = compare;
     txn->txn.compare = txn->compare_list;
 }

@@ -19,7 +19,7 @@ struct plan {
     struct mover *mover;
     struct etcd_lock lock;
     struct kv *present, *wanted;
-    struct kv *open; /* These are the users that etcd is to have without the lock. */
+    struct kv *open; /* These are the users and roles that etcd should have once it is unlocked. */
     struct command_auth *changes;
     size_t count, room;
 };
@@ -55,7 +55,7 @@ static void shape_wanted(struct plan *plan, enum users_goal goal)
         for (; user.role_count > 0; (void)kv_user_at(plan->wanted, i, &user))
             edit(plan->wanted, AUTH_USER_REVOKE_ROLE, user.name, user.roles[0]);
     while (kv_role(plan->wanted, ROOT, &role) &&
-           role.permission_count > 0) /* remote_users_read() omits root's too */
+           role.permission_count > 0) /* remote_users_read() omits root's permissions too. */
         (void)kv_build_auth(plan->wanted,
                             &(struct command_auth){.action = AUTH_ROLE_REVOKE,
                                                    .role = ROOT,

@@ -18,8 +18,8 @@
 #include "kv_walk.h"
 #include "mover_inside.h"
 
-/* After each so many bytes of the snapshot, the mover checks its attempt and publishes its
- * progress. */
+/* Each time the mover has read this many bytes of the snapshot, it checks that its attempt is still
+ * current, and publishes its progress. */
 #define NOTE_BYTES ((uint64_t)1 << 20)
 
 struct sighting {

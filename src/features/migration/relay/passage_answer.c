@@ -129,7 +129,7 @@ static bool passage_change_proof(struct passage *passage)
     else if (!passage->borrows_certificate && passage_has_named_certificate(passage->call) &&
              etcd_says(passage, "user name is empty"))
         passage->borrows_certificate =
-            true; /* authentication is on, which the store does not show yet */
+            true; /* etcd's authentication is on, but the store's copy does not show that yet. */
     else
         return false;
     return true;

@@ -47,9 +47,10 @@ struct passage {
     /* A stream keeps the messages that it has sent before etcd's first answer, so that it can send them again to another
      * member. Each follows its gRPC prefix. */
     struct byte_buffer unanswered;
-    /* A stream has had an answer, or the call is too large. So it cannot be repeated. */
+    /* The call can no longer be repeated, because it is too large, or is a stream that has had an
+     * answer. */
     bool is_under_way;
-    size_t token_refusals; /* so many members of etcd have refused the token */
+    size_t token_refusals; /* the number of etcd's members that have refused the call's token */
     bool has_end, is_untouched;
     uint64_t ended_ms;
     enum grpc_status status;

@@ -30,12 +30,14 @@ struct relay {
     /* This many LeaseTimeToLive calls are under way to etcd, to check clients' rights for the keys
      * of a lease (relay_hearing.h). */
     unsigned questions;
-    /* asked_ms is when the relay last asked for etcd's users. `answered` is a copy of
-     * relay_users.answered from the relay's last turn. */
+    /* asked_ms is when the relay last asked for etcd's users. `answered` is the value that
+     * relay_users.answered had in the relay's last turn. */
     uint64_t asked_ms, answered;
-    /* etcd has refused the dummy token of pick_proof(), so that is not sent again. */
+    /* etcd has refused the dummy token of pick_proof(), so the relay does not send that token
+     * again. */
     bool refuses_any_token;
-    /* These are copied from struct migration in each turn, to notice changes. */
+    /* These are copies of the fields of struct migration. Each turn compares them with the present
+     * values, to notice changes. */
     uint64_t attempt, order, delay_ms;
     bool is_active; /* New calls are checked by relay_takes(). */
     bool has_local_streams;

@@ -120,8 +120,8 @@ static void passage_run(struct task *task)
         passage_stream(passage);
     else if (passage->has_end)
         passage_answer(passage);
-    /* The local store now serves the wait for the lock. It has a copy of the waiter's key, so
-     * the waiter keeps its place. */
+    /* The call waits for a lock or an election, and the local store has taken over. The store has a
+     * copy of the waiter's key, so the waiter keeps its place in the queue. */
     else if (!passage->is_unary && migration_serves(migration))
         passage_go_home(passage);
 }

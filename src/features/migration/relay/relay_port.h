@@ -42,12 +42,13 @@ struct relay_request {
     bool requires_leader;
     /* etcd is to ignore the user name in decree's certificate. */
     bool hides_certificate;
-    /* Selects another member of etcd than the usual one: 0 is the usual one, 1 the next, and so
-     * on. */
+    /* This selects the member of etcd that gets the call. 0 is the member that gets calls by
+     * default, 1 the next one, and so on. */
     size_t skipped_members;
     void *owner;
     void (*message)(void *owner, const uint8_t *message, size_t size);
-    /* If this is not NULL, it gets large messages in pieces, instead of message(). So none is ever whole in memory. */
+    /* If this callback is set, it gets large messages in pieces, and message() does not get them.
+     * So a large message never has to be in memory as a whole. */
     void (*piece)(void *owner, const uint8_t *data, size_t size, bool is_last);
     /* The last callback. It does not come after cancel(). */
     void (*ended)(void *owner, const struct relay_end *end);
@@ -68,8 +69,9 @@ struct relay_port {
     /* Called after each turn in which the state of the migration has changed. */
     void (*follow)(void *context);
     struct relay_users *users;
-    void (*ask_users)(void *context);      /* This is called after users->asked has grown. */
-    const char *(*trouble)(void *context); /* why calls to etcd fail; empty: they succeed */
+    void (*ask_users)(void *context); /* This is called after users->asked has grown. */
+    /* This returns why calls to etcd fail, or an empty text if they succeed. */
+    const char *(*trouble)(void *context);
     uint64_t (*disk_bytes)(void *context); /* returns the free space on the disk */
 };
 

@@ -12,8 +12,9 @@
 #include "txn_request.h"
 
 #define DECODED_BYTES_MAX ((size_t)64 << 20)
-#define LEASES_MAX 1024u   /* A request may name at most this many leases. */
-#define TXN_OPS_MAX 65536u /* bounds decree's work; etcd checks its own, lower limit */
+#define LEASES_MAX 1024u /* A request may name at most this many leases. */
+/* This limits the ops of a txn, to bound decree's work. etcd checks its own, lower limit. */
+#define TXN_OPS_MAX 65536u
 
 #define IS(name) (((const ProtobufCMessage *)request)->descriptor == &name##__descriptor)
 #define AS(type) ((const type *)request)

@@ -6,7 +6,9 @@
 #include "move_world.h"
 #include "protobuf_wire.h"
 
-#define OLD_VERSION "\022\0063.5.16" /* This field replaces the version in an answer of Status. */
+/* This is an encoded protobuf field with the version 3.5.16. Appended to an answer of Status, it
+ * overrides the real version. */
+#define OLD_VERSION "\022\0063.5.16"
 
 struct answer {
     struct link_call *call;

@@ -13,20 +13,21 @@
 #include "move_world.h"
 #include "sim_feature.h"
 
-#define GAP_MAX 80u /* At most so many calls lie between two faults. */
+#define GAP_MAX 80u /* At most this many calls of the mover lie between two faults. */
 
-#define PHASES MIGRATION_RECALLING /* NONE is not counted. */
-#define KINDS_OF_ETCD 4u           /* It is old or new, and has users or none. */
+#define PHASES MIGRATION_RECALLING /* This is the number of the migration's phases, without NONE. */
+#define KINDS_OF_ETCD 4u           /* The simulated etcd is old or new, and has users or none. */
 /* This many consecutive seeds cover each kind of etcd, each phase and each lost side once. */
 #define ROUND (KINDS_OF_ETCD * PHASES * 2)
 
 struct run {
     struct move_world world;
-    struct remote remote; /* The operator's command reaches etcd with it. */
+    struct remote remote; /* The operator's command uses this client of etcd. */
     struct prng faults;
     unsigned faults_left;
     int64_t first_revision; /* etcd's revision before the migration */
-    /* The last fault of the run is this loss, in this phase. */
+    /* The run's last fault is `loss`, the loss of etcd or of decree. It happens in the phase
+     * loss_phase. */
     enum move_fault loss;
     enum migration_phase loss_phase;
 };
@@ -47,7 +48,7 @@ static enum migration_phase phase_to_cancel(struct run *run)
 
 static void choose_fault(void *owner)
 {
-    /* A mover makes about so many calls in each phase. */
+    /* This estimates how many calls a mover makes in each phase. */
     static const unsigned calls[PHASES + 1] = {GAP_MAX, 8, 32, 20, 4, 60, 8, 12, 2, 6, 12};
     struct run *run = owner;
     struct move_world *world = &run->world;

@@ -48,11 +48,11 @@ enum move_fault {
     MOVE_FAULT_STALL,  /* The mover freezes until another has ended the move. */
     MOVE_FAULT_DISARM, /* A person disarms etcd's alarms before the commit. */
     MOVE_FAULTS,
-    /* Only the runs with seeds have these: */
+    /* The following faults occur only in the runs of `decree sim --migration`. */
     MOVE_FAULT_RECOVER = MOVE_FAULTS, /* The mover dies, and the cluster gets a new identity. */
     MOVE_FAULT_DECREE_LOST,
     MOVE_FAULT_ETCD_LOST,
-    MOVE_FAULT_OF_TEST /* Only after_fault() acts. */
+    MOVE_FAULT_OF_TEST /* The fault has no effect of its own, and only calls after_fault(). */
 };
 
 /* A test can hold up the first call of one method until the way back has ended. This says where
@@ -65,12 +65,13 @@ enum move_hold {
     MOVE_HOLDS
 };
 
-/* An actor is one life of a mover, or the operator's command. */
+/* An actor is whoever calls the ports: a mover from its start to its death, or the operator's
+ * command. */
 struct move_actor {
     struct move_world *world;
     struct mover *mover;
     bool is_dead, is_operator;
-    int64_t watch_next; /* 0: no watch */
+    int64_t watch_next; /* the next revision that the watch delivers; 0: no watch is open */
     bool is_watch_compacted;
     struct byte_buffer message, snapshot;
 };
@@ -102,9 +103,10 @@ struct move_world {
     uint64_t identity, former_identity;
     /* Unless this is NONE, only the calls that are made in this phase count toward fault_at. */
     enum migration_phase fault_phase;
-    void (*after_fault)(void *owner); /* It may choose the next fault. */
+    /* This is called after a fault, and may choose the next one. */
+    void (*after_fault)(void *owner);
     void *owner;
-    uint64_t sums[MOVE_REVISIONS_MAX]; /* The keys had this sum at each revision. */
+    uint64_t sums[MOVE_REVISIONS_MAX]; /* the checksum of the keys in `truth` at each revision */
     enum move_hold hold;
     const char *held_method;
     bool awaits_timeout; /* A call that is held in the network fails only when its time is over. */
@@ -112,15 +114,17 @@ struct move_world {
     char late_token[REMOTE_TOKEN_BYTES];
     uint64_t late_until_ms;
     uint64_t round_ms; /* the duration of each exchange of more than 8 calls */
-    /* etcd takes so long to hash a password, and to give or take a role. */
+    /* These are the times that etcd needs to hash a password, and to grant or revoke a role. */
     uint64_t hash_ms, role_ms;
-    unsigned writes_in_rest; /* The client makes so many writes during the mover's next rest. */
+    unsigned writes_in_rest; /* The client makes this many writes during the mover's next sleep. */
     uint64_t closed_ms, longest_pause_ms;
     /* While writers are slowed for the way back, these describe the write that may be held the
      * longest. It is released at due_ms, after a wait of held_ms. */
     uint64_t due_ms, held_ms;
-    uint64_t held_at_pause_ms; /* A write may have waited so long when a hand-over began. */
-    void (*on_snapshot)(struct byte_buffer *snapshot); /* It may change the file that etcd sends. */
+    /* This is the longest time that a write may already have waited when a hand-over began. */
+    uint64_t held_at_pause_ms;
+    /* This callback may change the snapshot that etcd sends. */
+    void (*on_snapshot)(struct byte_buffer *snapshot);
     /* For each lease, this says whether etcd has had a renewal since decree last served. */
     bool is_renewed[MOVE_LEASES_MAX];
 };
@@ -172,8 +176,10 @@ bool move_meets_fault(struct move_actor *actor, bool is_at_etcd);
 void move_run_until(struct move_world *world, bool has_served);
 
 void move_check_one_side_has_all(struct move_world *world);
-void move_check_users(struct move_world *world); /* etcd's users must be as at first. */
-void move_check_fence(struct move_world *world); /* A new leader must fence an open etcd. */
+/* Checks that etcd has the same users as at the start. */
+void move_check_users(struct move_world *world);
+/* Checks that a new leader fences an etcd that accepts writes. */
+void move_check_fence(struct move_world *world);
 
 /* ---- move_etcd.c ---- */
 

@@ -113,17 +113,17 @@ enum migration_touch { MIGRATION_UNTOUCHED = 0, MIGRATION_WAS_OPEN, MIGRATION_HA
     X(order)           /* counts the operator's orders */                                     \
     X(source_id)       /* etcd's cluster id; 0: any */                                        \
     X(wants_cut_over)  /* the operator has ordered a cut-over, with the next three options */ \
-    X(pause_ms)        /* the longest pause of writers */                                     \
+    X(pause_ms)        /* writers may be paused for at most this long */                      \
     X(quiet_ms)        /* etcd must have had no direct client for this long */                \
     X(ignores_clients) /* the check for direct clients is skipped */                          \
     X(last_main)       /* with last_sub: the revision of the last copied change */            \
     X(last_sub)                                                                               \
-    X(is_partial)         /* that revision may have more changes */                           \
+    X(is_partial)         /* more changes of last_main may follow */                          \
     X(has_users)          /* etcd's users were copied whole at least once */                  \
     X(users_mark)         /* etcd's auth revision at the last copy, plus 1; 0: unknown */     \
     X(passwords_revision) /* etcd has the passwords that were set up to this auth revision */ \
     X(holds)              /* compactions keep the history above `floor` */                    \
-    X(floor)              /* a revision, plus 1 */                                            \
+    X(floor)              /* the revision above which history is kept, plus 1 */              \
     X(delay_ms)           /* see MIGRATION_GAP and migration_relays_streams() */              \
     X(touch)              /* enum migration_touch */                                          \
     X(owes_renewals)      /* etcd may end long leases earlier than their clients expect */    \

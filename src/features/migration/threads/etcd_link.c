@@ -18,14 +18,16 @@
 #include "unnamed_file.h"
 
 #define CALLS_MAX 64u
-#define PING_MS 10000u /* etcd drops a client that pings more often than every 5 s */
+/* This is the interval of pings to etcd. etcd drops a client that pings more often than every 5
+ * s. */
+#define PING_MS 10000u
 #define PROGRESS_MS 100u
 #define SNAPSHOT_SILENCE_MS 60000u
 #define METRICS_BYTES_MAX ((size_t)32 << 20)
 #define ROOM_CHECK_BYTES (UINT64_C(16) << 20)
 #define SECTOR_BYTES 512u
 
-struct spooled { /* a stream whose messages go to a file */
+struct spooled { /* A stream from etcd whose messages are buffered in a file. */
     struct grpc_client_call call;
     struct etcd_link *link;
     int file; /* -1: none */

@@ -11,10 +11,14 @@
 #define DIAL_MS 2000u
 #define REDIAL_MS 200u
 #define PROBE_EVERY_MS 1000u
-#define PROBE_AGAIN_MS 200u /* the interval after a probe that has failed */
-#define PROBE_SLOW_MS 500u  /* after this time, new calls prefer a member that has answered */
-#define PROBE_MS 4000u      /* a member whose answer takes longer does not serve */
-#define PING_MS 6000u       /* etcd drops a client that pings more often than every 5 s */
+#define PROBE_AGAIN_MS 200u /* After a failed probe, the next probe is sent this much later. */
+/* If a probe has had no answer for this long, new calls prefer another member of etcd. */
+#define PROBE_SLOW_MS 500u
+/* A member of etcd counts as not serving if a probe has had no answer for this long. */
+#define PROBE_MS 4000u
+/* This is the interval of pings to etcd. etcd drops a client that pings more often than every 5
+ * s. */
+#define PING_MS 6000u
 /* The connection to a member of etcd is closed if its probes fail for this long while another
  * member serves. Such a member is cut off or frozen, and the calls to it have timed out by then.
  * Closing the connection makes clients resume their streams at another member. */
@@ -26,7 +30,7 @@ struct relay_connection {
     struct list_link link;
     struct relay_link *owner;
     struct grpc_client *client;
-    struct relay_url *url; /* NULL: it takes no new calls */
+    struct relay_url *url; /* NULL if the connection takes no new calls */
     char name[256];
     bool is_ready, serves, is_probing;
     size_t call_count; /* the open calls, not counting the probe */
@@ -88,7 +92,8 @@ size_t relay_link_count(const struct relay_link *link)
     return count;
 }
 
-/* Returns one of the fittest connections, or NULL if none can take a call. */
+/* Returns a connection that has the best enum fitness, or NULL if none can take a call. It passes
+ * over `skipped` such connections first. */
 static struct relay_connection *choose(struct relay_link *link, size_t skipped)
 {
     enum fitness best = best_fitness(link);

@@ -39,8 +39,8 @@ struct relay_link { /* the fields are for relay_link.c alone */
 void relay_link_init(struct relay_link *link, uv_loop_t *loop, struct loop_part *owner);
 
 /* Sets etcd's addresses and credentials. `bytes` is a packed MigrationSource, or empty. `number`
- * selects the first member of etcd to use. Members of decree pass different numbers, so that they
- * spread over etcd's. */
+ * selects the first member of etcd to use. Members of decree pass different numbers, so that their
+ * calls are spread over etcd's members. */
 void relay_link_set_source(struct relay_link *link, struct kv_bytes bytes, uint64_t number);
 
 /* Opens, probes and closes connections. Call it several times a second. If is_wanted is false,
