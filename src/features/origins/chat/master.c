@@ -35,8 +35,8 @@ struct sent {
     struct sent *next;   /* the next older message */
     struct child *child; /* the process that was given the message */
     bool acked;
-    /* If no majority was running, the script's wait for this message's ack was postponed. This
-     * is the number of the line that has asked for the wait, or 0. */
+    /* The script's wait for this message's ack is postponed while no majority runs. This is then
+     * the number of the script's line that waits, and otherwise 0. */
     unsigned put_off;
     char *text;
     char name[];

@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: MIT */
-/* master.h -- plays scripts: starts processes of the chat log, talks to them, crashes them.
+/* master.h -- plays a script that starts processes of the chat log, talks to them, and crashes
+ * them.
  *
- * A line is done when what it asks for has happened, so nothing needs to sleep: a process that is
- * started answers, one that is crashed is gone, a point is armed, an ack is here. A message goes on
- * its way without waiting, except to a process whose crash was ordered: that is waited for.
+ * The master goes on to the next line only when the present one has had its effect, so scripts need
+ * no sleeps. For example, a started process must answer, and a crashed process must be gone. `msg`
+ * is the exception: it waits only if its process has been ordered to crash.
  *
- *     waitForAck   If the process that has the message is gone, the message is given to another, as
- *                  the client of any replicated service would do it; a text is never entered twice.
- *                  As long as fewer than a majority run no ack can come: then the wait is put off
- *                  until enough run again, which a later line may see to.
+ *     waitForAck   Waits for the ack of a message. If the process that got the message is gone, the
+ *                  master sends the message to another process, as any client would. The log never
+ *                  takes a text twice. While no majority runs, no ack can come. The wait is then
+ *                  postponed until later lines have started enough processes.
  *     get chatLog  Waits until that process has everything that was acknowledged so far.
  */
 #ifndef DECREE_CMD_MASTER_H
@@ -16,16 +17,16 @@
 
 #include "master_child.h"
 
-struct master_options {   /* borrowed until master_run() returns */
-    const char *script;   /* a file; NULL or "-": standard input */
-    const char *folder;   /* NULL: a fresh one, removed at the end */
-    bool keep;            /* the fresh folder stays */
-    bool quiet;           /* nothing is told but logs and errors */
-    uint64_t patience_ms; /* for anything that is waited for */
+struct master_options {   /* The options are borrowed until master_run() returns. */
+    const char *script;   /* the script's file; NULL or "-": standard input */
+    const char *folder;   /* the folder for the processes' data; NULL: a temporary folder */
+    bool keep;            /* The temporary folder is not removed at the end. */
+    bool quiet;           /* Only chat logs and errors are printed. */
+    uint64_t patience_ms; /* the timeout of each wait */
 };
 
-/* Returns the exit status: 0, EXIT_FAILED or EXIT_USAGE, with sentences on standard error; 130 when
- * it was interrupted. */
+/* Plays the script, and returns the exit status: 0, EXIT_FAILED, EXIT_USAGE, or 130 after an
+ * interruption. Errors are printed to standard error. */
 int master_run(const struct master_options *options);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* master_child.c -- starts a process, hears that it is ready, and talks to it; see master_child.h. */
+/* master_child.c -- starts a process, waits until it is ready, and talks to it; see
+ * master_child.h. */
 #include "master_child.h"
 
 #include <assert.h>
@@ -63,7 +64,7 @@ void child_signal(struct child *child, int number)
 
 /* ---- the connection ---- */
 
-/* libuv wants room for what it reads: it goes behind what is there. */
+/* Gives libuv room for its next read, behind the bytes that child->buffer already holds. */
 static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *ret_buffer)
 {
     struct child *child = handle->data;
@@ -76,8 +77,8 @@ static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *ret_buffer
         *ret_buffer = uv_buf_init(NULL, 0);
 }
 
-/* One "LENGTH-text" at the front: its size with the head, and where the text begins; 0: it is not
- * complete. */
+/* Parses the frame "LENGTH-text" at the offset `from` of the buffer. Returns the size of the whole
+ * frame, or 0 if it is incomplete. *ret_head is set to the size of "LENGTH-". */
 static size_t find_frame(const struct child *child, size_t from, size_t *ret_head)
 {
     size_t at = from, length = 0;
@@ -114,7 +115,7 @@ static void on_answer(uv_stream_t *stream, ssize_t size, const uv_buf_t *buffer)
 
     (void)buffer;
     if (size < 0) {
-        uv_read_stop(stream); /* its end will be told */
+        uv_read_stop(stream); /* on_exit_of() reports the end of the process. */
         return;
     }
     child->used += (size_t)size;
@@ -197,7 +198,8 @@ static void on_output(uv_stream_t *stream, ssize_t size, const uv_buf_t *buffer)
         return;
     child->port = (uint16_t)strtoul(port + 6, NULL, 10);
     child->used = 0;
-    uv_read_stop(stream); /* it says no more, and the buffer is the connection's now */
+    /* The child prints nothing more, and the TCP connection uses the buffer from now on. */
+    uv_read_stop(stream);
     dial(child);
 }
 
@@ -235,7 +237,8 @@ static int spawn(struct child *child, uv_loop_t *loop, const char *folder, uint3
         {.flags = UV_CREATE_PIPE | UV_WRITABLE_PIPE, .data.stream = (uv_stream_t *)&child->output},
         {.flags = UV_INHERIT_FD, .data.fd = log},
     };
-    /* In a group of its own, so that a Ctrl-C in the terminal reaches the master alone. */
+    /* The child gets its own process group, so that a Ctrl-C in the terminal reaches only the
+     * master. */
     uv_process_options_t options = {.exit_cb = on_exit_of,
                                     .file = "/proc/self/exe",
                                     .args = arguments,

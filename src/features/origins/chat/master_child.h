@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* master_child.h -- a process that the master started: its life, and the connection to it.
+/* master_child.h -- a process that the master has started, and the connection to it.
  *
  *     child_start() --> STARTING -- 'ready' on its standard output, then connected --> UP --> GONE
  *
- * It ends with the master, whatever becomes of that one. One that is started again is a new child.
+ * A child dies with the master, however the master ends. A process that is started again gets a new
+ * struct child.
  */
 #ifndef DECREE_CMD_MASTER_CHILD_H
 #define DECREE_CMD_MASTER_CHILD_H
@@ -21,47 +22,50 @@ struct child;
 
 struct child_observer {
     void *context;
-    /* A message came; text ends with a zero, and is borrowed. */
+    /* This is called for each message from the process. `text` ends with a zero, and is
+     * borrowed. */
     void (*said)(void *context, struct child *child, char *text);
-    /* It is CHILD_GONE. */
+    /* This is called when the process has ended. Its state is then CHILD_GONE. */
     void (*gone)(void *context, struct child *child);
 };
 
-struct child { /* zero what is not named at the start */
+struct child { /* child_start() makes this struct. The fields that it does not set begin as zero. */
     uint32_t id;
     struct child_observer observer;
     enum child_state state;
     uint16_t port;
     int64_t exit_status;
     int exit_signal;
-    bool armed;       /* a crash was ordered, now or at a point */
-    unsigned ordered; /* the line that did */
-    bool told;        /* its end was expected by who waits for it */
+    bool armed;       /* The process was ordered to crash, at once or at a crash point. */
+    unsigned ordered; /* the number of the script's line that has ordered the crash */
+    bool told;        /* The master expects the process to end, so its end is not reported. */
 
     uv_process_t process;
     uv_pipe_t output;
     uv_tcp_t tcp;
     uv_connect_t connect;
-    uint32_t handles; /* not yet closed */
-    char *buffer;     /* of what came, up to used */
+    uint32_t handles; /* the number of libuv handles that are not closed yet */
+    char *buffer;     /* The first `used` bytes were received, and are not handled yet. */
     size_t used, room;
 };
 
-/* Starts process id of count, to listen on port, or on another if that is taken. NULL, with a
- * sentence of SENTENCE_BYTES: it could not be started. */
+/* Starts the process `id` of a cluster with `count` processes. It listens on `port`, or on any free
+ * port if `port` is taken. Returns NULL after a failure, with a reason in `sentence`
+ * (SENTENCE_BYTES). */
 struct child *child_start(uv_loop_t *loop, const char *folder, uint32_t id, uint32_t count,
                           uint16_t port, const struct child_observer *observer, char *sentence);
 
-/* Sends a line, which needs no newline; does nothing when the child is not up. */
+/* Sends a line to the child, and adds the newline. Does nothing unless the child is CHILD_UP. */
 void child_say(struct child *child, const char *line, size_t size);
 
-/* Sends it a signal, if it lives. */
+/* Sends a signal to the child, unless it has already ended. */
 void child_signal(struct child *child, int number);
 
-/* When its handles are closed: child->handles is 0. NULL is fine. */
+/* Frees the child. All its handles must be closed, so that child->handles is 0. NULL is allowed. */
 void child_free(struct child *child);
 
-/* The last line that it wrote to its log, in ret_line[line_bytes]; "" if there is none. */
+/* Copies the last line of the process's log file to ret_line, which has line_bytes of room. The
+ * result is "" if there is no such line. */
 void child_last_words(const char *folder, uint32_t id, char *ret_line, size_t line_bytes);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* master_script.c -- takes the lines of a script apart; see master_script.h. */
+/* master_script.c -- parses the lines of a script; see master_script.h. */
 #include "master_script.h"
 
 #include <assert.h>
@@ -27,7 +27,7 @@ __attribute__((format(printf, 2, 3))) static bool refuse(char *sentence, const c
     return false;
 }
 
-/* Splits off the next word; "" when there is none. */
+/* Splits the next word off *rest, and returns it. Returns "" if no word is left. */
 static char *master_script_next_word(char **rest)
 {
     char *word = *rest + (text_skip_blanks(*rest) - *rest), *end = word;
@@ -116,7 +116,8 @@ static bool parse_get(char *rest, struct script_line *line, char *sentence)
     return at_end(rest, "ID get chatLog", sentence);
 }
 
-/* The words go to the process as they are, if they are known here. */
+/* Parses a line that orders a crash. It checks the words, and keeps them in line->text, which the
+ * master sends to the process. */
 static bool parse_crash(const char *word, char *rest, struct script_line *line, char *sentence)
 {
     static const char *const alone[] = {"crashAfterP1b", "crashAfterP2b"};

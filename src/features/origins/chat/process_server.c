@@ -54,7 +54,7 @@ struct message {
 struct ask {
     struct ask *next;
     struct session *session;
-    /* The answer waits until this slot is applied. 0 asks for the log as it is. */
+    /* The answer waits until this slot is applied. If it is 0, the request has named no slot. */
     decree_slot slot;
     uint64_t iteration; /* the iteration of the loop in which the request came */
     uint64_t since_ms;
@@ -467,7 +467,7 @@ static void on_decided(void *argument, int error, decree_slot slot, void *result
 
     (void)slot;
     assert(error != 0 || result != NULL);
-    if (error == 0) /* an error means that the process is ending */
+    if (error == 0) /* An error means that the process is ending, so no ack is sent. */
         session_reply(message->session, "ack", "%s %llu", message->id,
                       (unsigned long long)*(const decree_slot *)result);
     message_free(message);

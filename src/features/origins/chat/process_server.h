@@ -1,28 +1,28 @@
 /* SPDX-License-Identifier: MIT */
-/* process_server.h -- one process of the replicated chat log: a node with all roles, and the port
- * where a master talks to it.
+/* process_server.h -- one process of the replicated chat log. It runs a node with all roles of
+ * Paxos, and has a port on which a master talks to it.
  *
- * To the process, lines; the words are known in any case:
+ * The process accepts these lines. Keywords are not case-sensitive.
  *
  *     msg ID TEXT          put the text into the log; ID is the sender's name for it
- *     get chatLog [SLOT]   the log; with SLOT, as soon as every slot up to it is there
- *     crash                stop at once
- *     crashAfterP1b        ... after the next promise
- *     crashAfterP2b        ... after the next vote
- *     crashP1a [IDS]       ... when it next asks for promises, having asked only the processes named
- *     crashP2a [IDS]       ... when it next asks for votes, likewise
- *     crashDecision [IDS]  ... when it next has led to a decision, having told only those named
+ *     get chatLog [SLOT]   return the log; with SLOT, wait until it has every slot up to SLOT
+ *     crash                crash at once
+ *     crashAfterP1b        crash after the next promise
+ *     crashAfterP2b        crash after the next vote
+ *     crashP1a [IDS]       send the next request for promises only to IDS, and crash
+ *     crashP2a [IDS]       send the next request for votes only to IDS, and crash
+ *     crashDecision [IDS]  as the leader, send the next decision only to IDS, and crash
  *     ping, help
  *
- * From the process, each with its length before it and nothing between them:
+ * Each answer begins with its length, and there is no separator between answers:
  *
- *     LENGTH-ack ID SLOT       the text stands in SLOT; a text that was there before, in its old one
+ *     LENGTH-ack ID SLOT       the text is in SLOT; a repeated text keeps its first slot
  *     LENGTH-chatLog A,B,C     the texts in the order of their slots
  *     LENGTH-pong, LENGTH-help ..., LENGTH-error SENTENCE
  *
- * A point that only who leads can reach makes the next msg at this process open a ballot of its
- * own. Apart from that a process opens one only while a message of its own waits, so what a crash
- * left undecided stays so until somebody has something to say.
+ * Only a leader reaches the last three crash points. After such an order, the next msg makes this
+ * process start an election. Otherwise a process starts an election only while one of its own
+ * messages waits. So a slot that a crash has left undecided stays so until the next message.
  */
 #ifndef DECREE_CMD_PROCESS_SERVER_H
 #define DECREE_CMD_PROCESS_SERVER_H
@@ -30,17 +30,17 @@
 #include "logger.h"
 #include "run_folder.h"
 
-struct process_options { /* borrowed until process_run() returns */
+struct process_options { /* The options are borrowed until process_run() returns. */
     uint32_t id, count;
     uint16_t port;
-    bool any_port; /* if port is taken, another will do */
+    bool any_port; /* If `port` is taken, the process listens on another port. */
     const char *folder;
     const struct logger *logger;
 };
 
-/* Prints one line that begins with 'ready' on standard output when the port answers, and serves
- * until SIGTERM or SIGINT; then it returns 0. A decree_error if it could not start; sentence, of
- * SENTENCE_BYTES, says why. */
+/* Runs the process until SIGTERM or SIGINT, and then returns 0. Once its port is open, it prints a
+ * line that begins with 'ready' to standard output. If it cannot start, it returns a decree_error,
+ * with a reason in `sentence` (SENTENCE_BYTES). */
 int process_run(const struct process_options *options, char *sentence);
 
 #endif

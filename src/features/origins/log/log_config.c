@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* log_config.c -- reads spaxos' JSON and says of every mistake where it is. */
+/* log_config.c -- reads a configuration in spaxos' JSON format. Each error names the place of the
+ * mistake. */
 #include "log_config.h"
 
 #include <assert.h>
@@ -41,7 +42,8 @@ static char *json_text_skip_string(char *at)
     return *at == '"' ? at + 1 : at;
 }
 
-/* Overwrites with spaces, so that errors keep their line. Stops at a comment without an end. */
+/* Turns the text into strict JSON. Comments and trailing commas are overwritten with spaces, so
+ * that errors keep their line numbers. It stops at a comment that has no end. */
 static void json_text_make_strict(char *at)
 {
     char *comma = NULL;
@@ -79,7 +81,8 @@ static int json_text_explain(const char *path, const char *text, const json_erro
                          advice != NULL ? ". The line has " : "", advice != NULL ? advice : "");
 }
 
-/* The caller releases the root. Errors: IO, INVALID, NOMEM; error_text holds SENTENCE_BYTES. */
+/* Reads and parses the JSON file. The caller releases *ret_root. Errors: IO, INVALID, NOMEM, with a
+ * reason in error_text (SENTENCE_BYTES). */
 static int json_text_load(const char *path, char *error_text, json_t **ret_root)
 {
     json_error_t where;
@@ -103,7 +106,9 @@ static int json_text_load(const char *path, char *error_text, json_t **ret_root)
 
 #define HEARTBEAT_MS_DEFAULT 100
 #define MS_MAX 3600000
-#define HEARTBEATS_MIN 5 /* in an election timeout */
+/* The election timeout is at least this many heartbeats, so that one lost heartbeat causes no
+ * election. */
+#define HEARTBEATS_MIN 5
 #define PLACE_BYTES 64u
 #define NAMES_BYTES 256u
 
@@ -111,7 +116,8 @@ struct reading {
     const char *file;
     struct log_tls *tls;
     char *sentence;
-    int64_t ids[DECREE_MEMBERS_MAX]; /* of the groups, in order */
+    /* the members' ids from the list "groups", in ascending order */
+    int64_t ids[DECREE_MEMBERS_MAX];
 };
 
 __attribute__((format(printf, 2, 3))) static int wrong(struct reading *reading, const char *format,
@@ -129,7 +135,8 @@ __attribute__((format(printf, 2, 3))) static int wrong(struct reading *reading, 
 
 /* ---- values ---- */
 
-/* What the value is, for a sentence; text holds PLACE_BYTES. */
+/* Describes a JSON value for an error message. The result may point to `text`, a buffer of
+ * PLACE_BYTES. */
 static const char *describe(const json_t *value, char *text)
 {
     switch (json_typeof(value)) {
@@ -156,7 +163,8 @@ static const char *describe(const json_t *value, char *text)
     return "something else";
 }
 
-/* Go's reader, for which these files are written, ignores the case of names. */
+/* Finds the object's key with this name, ignoring case. These files were written for Go's JSON
+ * reader, which ignores case too. */
 static const char *log_config_find_key(const json_t *object, const char *name)
 {
     const char *key;
@@ -175,7 +183,7 @@ static json_t *log_config_get(const json_t *object, const char *name)
     return json_object_get(object, log_config_find_key(object, name));
 }
 
-/* Returns 0 unless the value is a whole number, such as 1, 1.0 or "1". */
+/* Returns the value if it is a whole number, such as 1, 1.0 or "1". Otherwise it returns 0. */
 static int64_t log_config_number(const json_t *value)
 {
     int64_t number = json_integer_value(value);
@@ -187,7 +195,8 @@ static int64_t log_config_number(const json_t *value)
     return number;
 }
 
-/* Returns advice if the text is unlikely to be meant as it is. A path that exists is meant. */
+/* Returns advice if the text looks like a typing mistake, and otherwise NULL. The path of an
+ * existing file never counts as a mistake. */
 static const char *log_config_text_advice(const char *text)
 {
     if (access(text, F_OK) == 0)
@@ -234,7 +243,8 @@ static int read_string(struct reading *reading, const json_t *object, const char
     return 0;
 }
 
-/* Says of a key that is none of names what it is. */
+/* Fails if the object has a key that is not in `names`, or has a key twice. `place` is the object's
+ * path, for the error message. */
 static int check_keys(struct reading *reading, json_t *object, const char *place,
                       const char *const *names)
 {
@@ -288,7 +298,8 @@ static int read_group(struct reading *reading, json_t *group, size_t index, int6
     return error;
 }
 
-/* Puts the member in its place by id. */
+/* Inserts the member into the cluster, which is sorted by id. Fails if another member has the same
+ * id or address. */
 static int add_member(struct reading *reading, struct cluster_spec *cluster, size_t index,
                       int64_t id, const struct cluster_member *member)
 {

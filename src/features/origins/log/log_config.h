@@ -7,10 +7,10 @@
  *      "tls": {"certs": "certs/n1"},
  *      "stimeout": {"heartbeat": 100, "instimeoutbase": 200, "instimeoutrange": 30}}
  *
- * The members are called n<id>, in the order of their ids, so that the order in the file does not
- * matter. Times are milliseconds. spaxos waited instimeoutbase and up to instimeoutrange more for an
- * instance before another member took it over; here it is the leader whose silence is waited for,
- * so long and at least five heartbeats, that a lost one is not taken for a death.
+ * The members are called n<id>. They are sorted by id, so their order in the file does not matter.
+ * Times are milliseconds. In spaxos, another member took over a stalled instance after
+ * instimeoutbase plus up to instimeoutrange. Here the sum of the two is the election timeout. That
+ * timeout is at least five heartbeats, so that one lost heartbeat causes no election.
  */
 #ifndef DECREE_CMD_LOG_CONFIG_H
 #define DECREE_CMD_LOG_CONFIG_H
@@ -28,8 +28,8 @@ struct log_config {
     uint32_t heartbeat_ms, election_ms;
 };
 
-/* Reads the file, and adds its TLS settings to tls. INVALID or IO: sentence, of SENTENCE_BYTES, says
- * what is wrong and where. */
+/* Reads the file, and adds its TLS settings to `tls`. After the errors INVALID and IO, `sentence`
+ * (SENTENCE_BYTES) says what is wrong and where. */
 int log_config_read(struct log_config *ret_config, const char *file, struct log_tls *tls,
                     char *sentence);
 

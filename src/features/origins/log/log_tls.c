@@ -70,7 +70,7 @@ static error_t log_tls_parse_option(int key, char *argument, struct argp_state *
 
     if (index >= LOG_TLS_SETTINGS)
         return ARGP_ERR_UNKNOWN;
-    tls->values[index][0] = '\0'; /* the last of two options counts */
+    tls->values[index][0] = '\0'; /* If an option is given twice, the last value counts. */
     mistake = log_tls_set(tls, SETTINGS[index].name, argument != NULL ? argument : "true");
     if (mistake != NULL)
         argp_error(state, "--%s %s", SETTINGS[index].name, mistake);

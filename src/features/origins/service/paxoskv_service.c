@@ -32,12 +32,13 @@
 
 METHODS_DECLARE(PAXOSKV_METHODS)
 
-#define ROUND_MAX ((INT64_C(1) << 62) - 1) /* leaves the members room to go higher */
+/* This is the highest round that a client may use. It leaves the members room for higher rounds. */
+#define ROUND_MAX ((INT64_C(1) << 62) - 1)
 #define PROPOSER_MAX INT32_MAX
-#define DIGITS_MAX 20u /* of an int64, with its sign */
+#define DIGITS_MAX 20u /* the length of the longest int64 in decimal, with its sign */
 
 struct paxoskv_call {
-    struct decree_ballot ballot; /* of the request */
+    struct decree_ballot ballot; /* the ballot of the client's request */
 };
 
 static struct paxoskv_call *paxoskv_call_of(struct grpc_call *call)
@@ -48,7 +49,7 @@ static struct paxoskv_call *paxoskv_call_of(struct grpc_call *call)
 
 /* ---- from one side to the other ---- */
 
-struct ballot_num { /* as it comes */
+struct ballot_num { /* A ballot in the form that paxoskv's messages have. */
     int64_t n, proposer_id;
 };
 
@@ -82,7 +83,8 @@ static struct decree_value *value_of(int64_t number)
     return decree_value_copy(text, (uint32_t)size);
 }
 
-/* Returns false unless these are digits as value_of() writes them. */
+/* Parses a register's value as a decimal number. Returns false unless the value has exactly the
+ * form that value_of() writes. */
 static bool paxoskv_number(const struct decree_value *value, int64_t *ret_number)
 {
     char text[DIGITS_MAX + 1], again[DIGITS_MAX + 1];
@@ -92,7 +94,8 @@ static bool paxoskv_number(const struct decree_value *value, int64_t *ret_number
         return false;
     memcpy(text, value->data, value->size);
     text[value->size] = '\0';
-    number = strtoll(text, NULL, 10); /* whatever it makes of them, it must print the same */
+    /* Printing the number again, below, detects any invalid text. */
+    number = strtoll(text, NULL, 10);
     snprintf(again, sizeof(again), "%" PRId64, number);
     if (strlen(text) != value->size || strcmp(text, again) != 0)
         return false;
@@ -132,7 +135,8 @@ static void reply_with_vote(struct grpc_call *call, struct decree_ballot last,
                   "the value of this version is not a decimal int64");
 }
 
-/* Called when the acceptor refuses. The client can see the reason only if it is a higher ballot. */
+/* Answers a call that the acceptor has refused. A paxoskv reply can express only one reason, a
+ * higher ballot. Any other reason becomes a gRPC error. */
 static void refuse(struct grpc_call *call, const struct decree_register_message *message)
 {
     if (message->first > message->version)
@@ -154,7 +158,7 @@ static void replied(void *argument, int error, const struct decree_register_mess
     case DECREE_REGISTER_PROMISE:
         reply_with_vote(call, message->ballot, message->voted, message->value);
         break;
-    case DECREE_REGISTER_DECIDED: /* a vote that all others will join */
+    case DECREE_REGISTER_DECIDED: /* Report the decided value as this acceptor's vote. */
         reply_with_vote(call, paxoskv_call_of(call)->ballot, message->ballot, message->value);
         break;
     case DECREE_REGISTER_ACCEPTED:
@@ -179,7 +183,8 @@ static void replied(void *argument, int error, const struct decree_register_mess
 
 /* ---- requests ---- */
 
-/* Decoded without protobuf-c, which ends a string at its first zero byte. */
+/* The fields of a request. They are decoded without protobuf-c, which ends a string at its first
+ * zero byte. */
 struct proposer {
     struct kv_bytes id, bal, val;
 };
@@ -224,8 +229,8 @@ static const char *paxoskv_check(const struct instance_id *id, const struct ball
     return NULL;
 }
 
-/* Converts the request, without its value. Returns false if it is malformed, and the call is
- * answered. */
+/* Decodes the request, except for its value. Returns false if the request is malformed, and the
+ * call has then been answered with an error. */
 static bool decode(struct grpc_call *call, const uint8_t *bytes, size_t size,
                    struct proposer *proposer, struct decree_register_message *ret_message)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* cmd_synod.c -- decree synod: a node that takes part in choosing one value, and stays to tell it.
+/* cmd_synod.c -- decree synod: a node that takes part in choosing one value, and then keeps running
+ * to tell others that value.
  *
  *     open -> lines as it goes -> chosen -> stays until SIGTERM, or with --exit until all know it
  */
@@ -18,7 +19,9 @@
 #include "synod_lines.h"
 #include "synod_warnings.h"
 
-#define LINGER_MS 3000u /* with --exit, for nodes that do not say that they know */
+/* With --exit, a node that knows the chosen value waits at most this long for the other nodes to
+ * confirm that they know it too. */
+#define LINGER_MS 3000u
 
 struct run {
     struct synod_arguments arguments;
@@ -69,7 +72,8 @@ static void on_linger(uv_timer_t *timer)
     synod_stop(run);
 }
 
-/* Prints; and with --exit sees when it is time to leave. */
+/* Prints a step of the synod. With --exit, it also schedules the end of the process once the value
+ * is known. */
 static void on_happening(void *context, const struct synod_happening *happening)
 {
     struct run *run = context;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* synod_arguments.c -- reading the flags. They are long ones that may begin with one dash, as Go's
- * flag package has them, so there are no short ones. */
+/* synod_arguments.c -- parses the flags of `decree synod`. As in Go's flag package, a long flag may
+ * begin with a single dash. So there are no short flags. */
 #include "synod_arguments.h"
 
 #include <argp.h>
@@ -113,7 +113,7 @@ const char *synod_kind_name(enum peer_network kind)
     return "?";
 }
 
-/* Keeps the first complaint. */
+/* Records an error in the arguments, unless an earlier one is already recorded. */
 __attribute__((format(printf, 2, 3))) static void complain(struct given *given, const char *format,
                                                            ...)
 {
@@ -208,7 +208,7 @@ static error_t synod_parse_option(int key, char *text, struct argp_state *state)
             "'%.64s' is not a flag; flags begin with '-', and a value with spaces needs quotes",
             text);
         return 0;
-    default: /* argp has keys of its own */
+    default: /* argp also passes special keys, such as ARGP_KEY_INIT */
         return ARGP_ERR_UNKNOWN;
     }
 }

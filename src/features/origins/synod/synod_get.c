@@ -136,7 +136,7 @@ static void synod_answer_release(struct synod_answer *answer)
 /* ---- the command ---- */
 
 #define TIMEOUT_MS_DEFAULT 5000u
-/* This limits one attempt, if there is time for several. */
+/* This is the timeout of one attempt to ask the node, if the total time allows several attempts. */
 #define TRY_MS 2000u
 /* This is the pause between two attempts. */
 #define AGAIN_MS 100u

@@ -18,7 +18,7 @@
 #include "time_units.h"
 #include "value_source.h"
 
-/* A node asks the others for the decision at growing intervals, up to this one. */
+/* A node asks the others for the decision at growing intervals, up to this limit. */
 #define ASK_AGAIN_MAX_NS (2000 * MS_NS)
 
 /* A synod's journal usually needs only a few kilobytes. Its first segment is small, so that a
@@ -118,7 +118,7 @@ static void synod_host_on_message(void *context, const struct peer_message *mess
     if (!host->common.is_running || message->protocol != PEER_SYNOD)
         return;
     if (said->value != NULL && said->value->size > SYNOD_VALUE_BYTES_MAX)
-        return; /* no valid node proposes such a value */
+        return; /* A correct node never proposes such a large value. */
     if (host->decided == NULL) {
         notice_heard(host, said);
         if (said->type == DECREE_SYNOD_DECIDED)

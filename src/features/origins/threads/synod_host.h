@@ -8,9 +8,9 @@
  *            take -> journal, transport        a record; messages
  *            observer                          what happened, for people
  *
- * The turn hangs on a uv_prepare handle: once, after all callbacks of an iteration. What this node
- * has not heard of it asks for: at the start, and again and again until it knows the value. All on
- * the loop's thread, which must ignore or block SIGPIPE.
+ * A uv_prepare handle runs the turn once, after all callbacks of an iteration. A node may have
+ * missed the decision, so it asks the others for it at its start, and repeats that until it knows
+ * the value. Everything runs on the loop's thread, which must ignore or block SIGPIPE.
  */
 #ifndef DECREE_NODE_SYNOD_HOST_H
 #define DECREE_NODE_SYNOD_HOST_H
@@ -26,20 +26,21 @@
 
 #define SYNOD_VALUE_BYTES_MAX (1u << 20)
 
-/* X(name, text, what): ballot and value as they apply; peer: the other node, or 0. */
-#define SYNOD_HAPPENING_TABLE(X)                                                                  \
-    X(RESTORED, "restored")     /* from disk: ballot promised, voted, value; decided: chosen */   \
-    X(PROPOSING, "propose")     /* the time has come to propose value */                          \
-    X(PREPARING, "prepare")     /* ballot begun and claimed here; asks the others for promises */ \
-    X(PROMISE_HEARD, "promise") /* by peer for our ballot; voted, value: its last vote */         \
-    X(PROMISE_GIVEN, "promise") /* to peer's ballot; voted, value: our last vote */               \
-    X(ACCEPTING, "accept")      /* enough promises: asks the others to vote for value */          \
-    X(VOTE_HEARD, "vote")       /* by peer, in our ballot */                                      \
-    X(VOTE_GIVEN, "vote")       /* for value, in peer's ballot */                                 \
-    X(REFUSAL_HEARD, "refuse")  /* by peer; ballot: the higher one that it promised */            \
-    X(REFUSAL_GIVEN, "refuse")  /* to peer; ballot: the higher one that we promised */            \
-    X(CHOSEN, "chosen")         /* value; peer told us, or 0: we counted the votes */             \
-    X(TOLD, "told")             /* everyone has the value on disk */
+/* The steps of a synod that the observer is told about, as X(name, text). The comments refer to the
+ * fields of struct synod_happening. `peer` is the other node, or 0. */
+#define SYNOD_HAPPENING_TABLE(X)                                                                   \
+    X(RESTORED, "restored")     /* Read from disk: the promised `ballot`, `voted` and `value`. */  \
+    X(PROPOSING, "propose")     /* The time has come to propose `value`. */                        \
+    X(PREPARING, "prepare")     /* This node asks the others to promise its new `ballot`. */       \
+    X(PROMISE_HEARD, "promise") /* `peer` has promised; `voted` and `value` are its last vote. */  \
+    X(PROMISE_GIVEN, "promise") /* This node has promised `peer`, and sent its last vote. */       \
+    X(ACCEPTING, "accept")      /* A quorum has promised; this node asks for votes for `value`. */ \
+    X(VOTE_HEARD, "vote")       /* `peer` has voted in this node's ballot. */                      \
+    X(VOTE_GIVEN, "vote")       /* This node has voted for `value` in the ballot of `peer`. */     \
+    X(REFUSAL_HEARD, "refuse")  /* `peer` refuses, because it has promised the higher `ballot`. */ \
+    X(REFUSAL_GIVEN, "refuse")  /* This node refuses `peer`; it has promised a higher `ballot`. */ \
+    X(CHOSEN, "chosen")         /* `value` is chosen; `peer` reported that, unless it is 0. */     \
+    X(TOLD, "told")             /* Every node has the chosen value on disk. */
 
 enum synod_happening_type {
     SYNOD_HAPPENING_NONE = 0,
@@ -48,7 +49,8 @@ enum synod_happening_type {
 #undef SYNOD_HAPPENING_ENUM
 };
 
-struct synod_happening { /* borrowed for the call */
+/* One step of a synod. The observer borrows the struct for the duration of its call. */
+struct synod_happening {
     enum synod_happening_type type;
     decree_node_id peer;
     struct decree_ballot ballot, voted;
@@ -58,35 +60,39 @@ struct synod_happening { /* borrowed for the call */
 
 struct synod_host;
 
-struct synod_host_options { /* copied, but fs and logger */
+struct synod_host_options { /* The host copies these options, but only borrows `fs` and `logger`. */
     struct synod_spec spec;
     enum peer_network kind;
-    struct tls_policy tls;      /* the owner keeps the context current */
-    const char *data_dir;       /* made if missing, with its parents */
-    struct decree_value *first; /* to be proposed; NULL: only helps. A reference is taken */
-    uint64_t propose_after_ns;  /* unless the value is known by then */
-    struct fs *fs;              /* NULL: the system's */
+    struct tls_policy tls; /* The owner reloads the TLS context when necessary. */
+    const char *data_dir;  /* The directory and its parents are created if they are missing. */
+    /* This is the value to propose, to which the host takes a reference. If it is NULL, the node
+     * proposes no value of its own. */
+    struct decree_value *first;
+    /* The node proposes after this delay, unless it knows the chosen value by then. */
+    uint64_t propose_after_ns;
+    struct fs *fs; /* NULL: the operating system's files */
     const struct logger *logger;
-    /* As in host.h, with the context of observe. The node gives no promise or vote afterwards. */
+    /* This is called when the journal has failed, as in host.h. It gets observe_context. The node
+     * gives no promise or vote afterwards. */
     void (*journal_failed)(void *context, const char *sentence);
     void (*observe)(void *context, const struct synod_happening *happening); /* may be NULL */
     void *observe_context;
 };
 
-/* Opens the data directory, restores the state, listens; does not run the loop, except to clean up
- * after a failure. sentence holds SENTENCE_BYTES. Errors: INVALID, NOMEM, IO, LOCKED,
- * IDENTITY, VERSION, CORRUPT. */
+/* Opens the data directory, restores the state, and begins to listen. It runs the loop only to
+ * clean up after a failure. Errors, with a reason in `sentence` (SENTENCE_BYTES): INVALID, NOMEM,
+ * IO, LOCKED, IDENTITY, VERSION, CORRUPT. */
 int synod_host_open(struct synod_host **ret_host, uv_loop_t *loop,
                     const struct synod_host_options *options, char *sentence);
 
-/* The value, borrowed; NULL: not known to be chosen. */
+/* Returns the chosen value, which is borrowed, or NULL if this node does not know of one. */
 struct decree_value *synod_host_value(const struct synod_host *host);
 
-/* Begins to close: the disk gets what is queued; then closed(context) is called, from the loop,
- * and the host is gone. Not from observe. */
+/* Begins to close the host. The queued records are still written to the disk. Then the loop calls
+ * closed(context), and the host is freed. Do not call this from observe(). */
 void synod_host_close(struct synod_host *host, void (*closed)(void *context), void *context);
 
-/* "propose" and the like. */
+/* Returns the text of SYNOD_HAPPENING_TABLE for this type, such as "propose". */
 const char *synod_happening_name(enum synod_happening_type type);
 
 #endif

@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* synod_journal.c -- a synod's records to journal records and back, one write at a time. */
+/* synod_journal.c -- converts a synod's state to journal records and back. Only one write is under
+ * way at a time. */
 #include "synod_journal.h"
 
 #include <assert.h>
 #include <string.h>
 
 #define SLOT 1u
-#define RECORDS_MAX 2u /* a vote, and a promise beyond it */
+/* One change of the state needs at most two records: a vote, and a promise of a higher ballot. */
+#define RECORDS_MAX 2u
 
 void synod_journal_init(struct synod_journal *journal)
 {
@@ -58,7 +60,7 @@ int synod_journal_restore(struct synod_journal *journal, const struct decree_rec
     struct decree_synod_record *state = &journal->written;
 
     assert(journal->port == NULL);
-    if (state->decided) /* nothing is kept after that */
+    if (state->decided) /* No record may follow the decision. */
         return DECREE_CORRUPT;
     state->version++;
     switch (record->type) {
@@ -93,7 +95,8 @@ void synod_journal_start(struct synod_journal *journal, struct journal *port, de
     journal->written_lsn = journal->persisted_lsn = last_lsn;
 }
 
-/* The journal records that lead from one state to the next. */
+/* Fills in the journal records that turn the state `from` into the state `to`, and returns their
+ * number. */
 static uint32_t difference(const struct decree_synod_record *from,
                            const struct decree_synod_record *to,
                            struct decree_record records[RECORDS_MAX])
@@ -127,7 +130,7 @@ static void write_waiting(struct synod_journal *journal)
     struct decree_record records[RECORDS_MAX];
     uint32_t count = difference(&journal->written, &journal->waiting, records);
 
-    assert(count > 0); /* a new version says something new */
+    assert(count > 0); /* A new version of the state always differs from the last one. */
     assert(!journal->written.decided);
     assign(&journal->written, &journal->waiting);
     assign(&journal->waiting, &nothing);

@@ -1,21 +1,22 @@
 /* SPDX-License-Identifier: MIT */
-/* synod_journal.h -- the state of a synod on stable storage: a journal for a log of one slot.
+/* synod_journal.h -- stores the state of a synod durably, in the journal of a log with one slot.
  *
  *     synod  -- record: promise, vote, value -->  synod_journal  -- records -->  journal port
  *     synod  <-- version that is durable --                      <-- lsn --
  *
- * Why the journal, and not a small file of its own: what a promise needs of the disk is what the
- * log needs, and the journal has it: one write and one sync in a thread of its own, a torn write
- * that is told from damage, a full disk that is a pause, a lock, and the owner's name.
+ * A synod uses the journal instead of a small file of its own, because it needs the same from the
+ * disk as a log does. The journal writes and syncs on its own thread, tells a torn write from
+ * damage, and waits out a full disk. It also locks its directory, and records its owner's name.
  *
- * A synod's record is the whole of its state, and becomes what of it is new:
+ * A synod's record holds its whole state. Only the part that has changed is written, as these
+ * journal records:
  *
- *     PROMISE  ballot                      promised
- *     ACCEPT   ballot, slot 1, value       voted, and promised if that was lower
- *     DECIDE   slot 1, value               decided; what was promised and voted is then of no use
+ *     PROMISE  ballot                      the node has promised this ballot
+ *     ACCEPT   ballot, slot 1, value       the node has voted, which also promises the ballot
+ *     DECIDE   slot 1, value               the value is chosen; promises and votes no longer matter
  *
- * While one write is on its way, later records wait, and the newest of them stands for all: so a
- * disk that hangs is owed one record, however many ballots come meanwhile.
+ * While a write is under way, only the newest of the later records is kept, because it includes the
+ * others. So if the disk hangs, only one record waits, however many ballots come meanwhile.
  */
 #ifndef DECREE_NODE_SYNOD_JOURNAL_H
 #define DECREE_NODE_SYNOD_JOURNAL_H
@@ -26,29 +27,35 @@
 
 struct synod_journal {
     struct journal *port;
-    struct decree_synod_record written; /* the last one given to the port */
-    struct decree_synod_record waiting; /* version 0: none */
+    struct decree_synod_record written; /* the last state that was passed to the port */
+    /* the next state to write; its version is 0 if there is none */
+    struct decree_synod_record waiting;
     decree_lsn written_lsn, persisted_lsn;
 };
 
 void synod_journal_init(struct synod_journal *journal);
 
-/* Drops the values; the port is the owner's. */
+/* Releases the references to values. The port belongs to the owner, and stays open. */
 void synod_journal_release(struct synod_journal *journal);
 
-/* Takes in one record of the journal, oldest first. CORRUPT: it is none of a synod's. */
+/* Applies one record of the journal to the restored state. Pass the oldest record first. Returns
+ * CORRUPT if a synod cannot have written the record. */
 int synod_journal_restore(struct synod_journal *journal, const struct decree_record *record);
 
-/* What all of them came to, borrowed; NULL: there was none. */
+/* Returns the state that the restored records add up to, or NULL if there was no record. The result
+ * is borrowed. */
 const struct decree_synod_record *synod_journal_restored(const struct synod_journal *journal);
 
-/* Nothing more to restore: records go to this port, whose last one has that lsn. */
+/* Ends the restore. From now on, records are written to `port`, whose last record has the number
+ * last_lsn. */
 void synod_journal_start(struct synod_journal *journal, struct journal *port, decree_lsn last_lsn);
 
-/* Keeps a record, now or when the one before is durable. */
+/* Writes the synod's state. If an earlier write is under way, the new state waits until that write
+ * is durable. */
 void synod_journal_keep(struct synod_journal *journal, const struct decree_synod_record *record);
 
-/* The port says that everything up to lsn is durable. Returns the version that therefore is. */
+/* Call this when the port reports that all records up to lsn are durable. Returns the version of
+ * the synod's state that has become durable, or 0 if the write is not complete yet. */
 uint64_t synod_journal_persisted(struct synod_journal *journal, decree_lsn lsn);
 
 #endif

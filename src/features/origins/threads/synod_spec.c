@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* synod_spec.c -- reading and ordering the addresses, and the rule of quorums. */
+/* synod_spec.c -- parses and sorts the addresses of a synod's nodes, and checks the quorum
+ * sizes. */
 #include "synod_spec.h"
 
 #include <assert.h>
@@ -11,10 +12,12 @@
 #include "checksum.h"
 
 #define HOST_DEFAULT "127.0.0.1"
-#define ADDRESS_BYTES_MAX (CLUSTER_HOST_BYTES + 10u) /* with brackets and a port */
+/* This is the length of the longest address: a host in brackets, and a port. */
+#define ADDRESS_BYTES_MAX (CLUSTER_HOST_BYTES + 10u)
 #define SYNOD_TOKEN "decree synod"
 
-/* What people call the address; the usual host is left out, as they leave it out. */
+/* Sets the name under which the member is shown, which is its address. The default host is left
+ * out, as in ":5001". */
 static void name_member(struct synod_member *member)
 {
     const char *format = strchr(member->host, ':') != NULL ? "[%s]:%u" : "%s:%u";
@@ -81,7 +84,8 @@ static int add_others(struct synod_spec *spec, const char *text, char *sentence)
     return 0;
 }
 
-/* Sorts, and finds out which one this node is. */
+/* Sorts the members by address, and sets spec->self. On entry, this node must be the first member.
+ * Fails if an address occurs twice. */
 static int order_members(struct synod_spec *spec, char *sentence)
 {
     struct synod_member self = spec->members[0];

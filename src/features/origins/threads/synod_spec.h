@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* synod_spec.h -- who takes part in a synod, from the addresses alone: ":5001" and ":5002,:5003".
+/* synod_spec.h -- derives the nodes of a synod from their addresses alone, such as ":5001" and
+ * ":5002,:5003".
  *
- * A node is its address. The nodes get the ids 1, 2, ... in the order of their addresses, by host
- * and then by port, so all nodes come to the same ids, each from its own -self and -others. An
- * address is host:port, [host]:port or :port; no host and "localhost" are 127.0.0.1. On several
- * machines each node must therefore be named by a host that means the same to all, to itself too.
- */
+ * A node is identified by its address. The nodes get the ids 1, 2, ... in the order of their
+ * addresses, by host and then by port. So each node computes the same ids from its own flags -self
+ * and -others.
+ *
+ * An address is host:port, [host]:port or :port. A missing host and "localhost" mean 127.0.0.1. So
+ * if the nodes run on several machines, all of them must use the same host for a node, including
+ * that node itself. */
 #ifndef DECREE_NODE_SYNOD_SPEC_H
 #define DECREE_NODE_SYNOD_SPEC_H
 
@@ -23,19 +26,22 @@ struct synod_spec {
     uint32_t count;
     decree_node_id self;
     uint32_t prepare_quorum, vote_quorum;
-    struct synod_member members[DECREE_MEMBERS_MAX]; /* that of id i is at i - 1 */
+    /* The member with the id i has the index i - 1. */
+    struct synod_member members[DECREE_MEMBERS_MAX];
 };
 
-/* Reads the addresses; others may be empty or NULL. A quorum of 0 is a majority. INVALID, or QUORUM
- * if the sizes are unsafe: sentence, which holds SENTENCE_BYTES, says what is wrong. */
+/* Parses the addresses of this node and of the others. `others` may be empty or NULL. A quorum size
+ * of 0 means a majority. Errors, with a reason in `sentence` (SENTENCE_BYTES): INVALID; QUORUM if
+ * the quorum sizes are unsafe. */
 int synod_spec_parse(struct synod_spec *ret_spec, const char *self, const char *others,
                      uint32_t prepare_quorum, uint32_t vote_quorum, char *sentence);
 
-/* The name of a node; "?" for an id that is none. */
+/* Returns the name of a node, or "?" if no node has this id. */
 const char *synod_spec_name(const struct synod_spec *spec, decree_node_id id);
 
-/* What tells this synod from others on the wire and on disk: the addresses and the quorum sizes.
- * Nodes that differ in these must not talk. Never 0. */
+/* Returns the number that identifies this synod on the network and on disk. It is never 0. It is
+ * computed from the addresses and the quorum sizes, because nodes that disagree on these must not
+ * talk to each other. */
 uint64_t synod_spec_id(const struct synod_spec *spec);
 
 /* Reads one address. Errors: INVALID, with a sentence. */
