@@ -27,7 +27,7 @@ struct base_pieces {
     struct kv *kv; /* NULL: no base is loaded */
     uint8_t sum[SHA256_BYTES];
     struct base_cursor cursors[DECREE_MEMBERS_MAX];
-    size_t next_cursor; /* the cursor that a new reader takes */
+    size_t next_cursor; /* the index of the cursor that the next new reader gets */
 };
 
 /* Reads *size bytes at the offset `at` of the base's snapshot, or fewer at its end, and sets *size

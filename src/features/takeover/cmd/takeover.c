@@ -167,10 +167,8 @@ static bool founds(const struct takeover *takeover, const struct takeover_view *
                                  ignored) == roster->wire_id;
 }
 
-/*
- * Returns a member at this one's address that was added to the cluster and has not started, or
- * NULL.
- */
+/* Returns a member that has this member's address, was added to the cluster and has not started
+ * yet. Returns NULL if there is none. */
 static const struct roster_member *find_vacancy(const struct takeover *takeover,
                                                 const struct roster *roster)
 {

@@ -35,8 +35,8 @@ struct takeover_peer {
     struct roster_contact contact; /* The port is 0 if the peer is known only from its calls. */
     struct http1_call *call;       /* NULL: none is under way */
     http1_client_done *on_answer;  /* receives the answer to that call */
-    uint64_t heard_ms;             /* when its claim last came; 0: it has no claim */
-    unsigned url;                  /* which of its URLs is called */
+    uint64_t heard_ms;             /* when the peer's claim last arrived; 0: no claim is known */
+    unsigned url;                  /* the index of the peer's URL that is being called */
     /* These are values of this member's claim.ready. `telling` is being sent to the peer, and
      * `told` is the last one that the peer has received. */
     uint64_t telling, told;
@@ -49,7 +49,7 @@ struct takeover_peers {
     uv_loop_t loop;
     uv_timer_t timer;
     struct http1_server *server;
-    uint64_t announced; /* own->ready at the last round of calls */
+    uint64_t announced; /* the value of own->ready when this member last called its peers */
     struct roster successor, roster;
     uint64_t successor_ms;  /* when a running cluster last sent `successor`; 0: never */
     uint64_t converting_ms; /* when another member last answered that it is converting */
@@ -150,9 +150,9 @@ static void answer_claim(struct http_call *call)
     const char *ignored;
     struct takeover_peer *peer;
 
-    /* Until this member has a claim of its own to answer with, it does not accept the caller's.
-     * Otherwise the caller's claim might make it refuse the takeover and exit. The caller would
-     * never get this member's claim, and so never learn the reason. */
+    /* Until this member has a claim of its own to answer with, it does not accept the caller's
+     * claim. Otherwise the caller's claim might make it refuse the takeover and exit. The caller
+     * would never get this member's claim, and so never learn the reason. */
     if (!has_claim(peers)) {
         answer_roster(call);
         return;
@@ -585,7 +585,7 @@ static bool all_are_told(const struct takeover_peers *peers)
 
 static void on_port_closed(void *context)
 {
-    (void)context; /* the loop ends by itself */
+    (void)context; /* The loop ends by itself once all handles are closed. */
 }
 
 void takeover_peers_close(struct takeover_peers *peers)

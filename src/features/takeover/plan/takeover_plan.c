@@ -142,7 +142,9 @@ static const struct takeover_claim *find_source(struct hearing hearing)
     return source;
 }
 
-struct voters { /* counts the voters among the members that the source lists */
+/* A count of the voters that the source lists. The source is the claim of the member with the
+ * latest database. */
+struct voters {
     uint32_t count, lost;
     uint32_t unheard; /* a bit for each voter without a claim */
     uint32_t heard_count;

@@ -79,7 +79,7 @@ enum takeover_step {
     TAKEOVER_JOIN /* this member is a learner, or counts as lost; it waits until the cluster runs */
 };
 
-struct takeover_plan { /* borrows from the claims */
+struct takeover_plan { /* The plan's pointers refer to the claims, which must outlive it. */
     enum takeover_step step;
     /* This is the claim of the voter with the latest etcd database so far, or NULL if no voter was
      * heard. */
