@@ -6,6 +6,7 @@
 #define DECLARE(name) extern const struct kv_extension name;
 STORE_FEATURE(DECLARE)
 
-/* The list may be empty. */
+/* Expands to the address of the extension in the list. If the list is empty, only the NULL after it
+ * remains. */
 #define CHOOSE(name) true ? &(name): /* NOLINT(bugprone-macro-parentheses): NULL completes it */
 const struct kv_extension *const kv_extension = STORE_FEATURE(CHOOSE) NULL;
