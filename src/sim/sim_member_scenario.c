@@ -439,7 +439,8 @@ void scenario_script_slow_heartbeats(struct sim_run *run)
     slow->slowness = (unsigned)(2 * run->options.election / run->options.heartbeat);
     sim_node_restart(slow);
     script_serve(run, NODE(2) | NODE(3));
-    sim_run_for(run, 6 * run->options.election); /* its first greetings may take that long */
+    /* Wait for the restarted node's first greetings, which may take this long. */
+    sim_run_for(run, 6 * run->options.election);
     liveness_hand_over(&run->workload, FIRST_THREE, 1, script_limit(run));
     workload_stop(&run->workload); /* Reads would cause heartbeats too. */
     adopted = run->cluster.ballots.adopted;

@@ -31,7 +31,8 @@ struct sim_result {
     uint64_t digest; /* a checksum of the run, which is equal for equal runs */
     uint64_t events, virtual_ns, packets, crashes, partitions, disk_errors, transfers,
         unfit_programs;
-    uint64_t operations, acknowledged; /* Both count the operations of all clients. */
+    /* How many operations the clients have begun, and how many were acknowledged. */
+    uint64_t operations, acknowledged;
     uint64_t slots, leaders; /* These count the log's decided slots, and its changes of leader. */
     /* These count the registers' versions that were seen, and their ballots. */
     uint64_t versions, ballots;

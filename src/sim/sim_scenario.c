@@ -1,19 +1,23 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_scenario.c -- faults that broke others, as scripts.
+/* sim_scenario.c -- scripts faults that have broken other systems.
  *
- * The partial partitions are those of OmniPaxos (Ng et al., EuroSys 2023), of Howard and Abraham's
- * "Raft does not guarantee liveness in the face of network faults" (2020), of etcd's issue 8129 and
- * of Cloudflare's six hours of 2020-11-02. Roles are dealt out once a leader is there: whoever it
- * is plays the leader of the story.
+ * The partial partitions come from OmniPaxos (Ng et al., EuroSys 2023), from Howard and Abraham's
+ * "Raft does not guarantee liveness in the face of network faults" (2020), from etcd's issue 8129,
+ * and from Cloudflare's six-hour outage of 2020-11-02.
+ *
+ * Each script first waits for a leader. Whichever node has won then plays the leader's role in the
+ * scenario.
  */
 #include "sim_scenario_inside.h"
 
 #include <assert.h>
 #include <string.h>
 
-#define RECOVERY_ELECTIONS 4u /* in which OmniPaxos claims to recover from each of its cases */
+/* OmniPaxos claims to recover from each of its cases within this many election timeouts. */
+#define RECOVERY_ELECTIONS 4u
 #define LARGE_PACKET_BYTES 200u
-#define CALM_ELECTIONS 20u /* without a change of leader after that */
+/* After a recovery, the leader must not change for this many election timeouts. */
+#define CALM_ELECTIONS 20u
 
 /* --- what scripts are made of --- */
 
@@ -26,14 +30,14 @@ static void begin(struct sim_run *run)
                     20 * run->options.election);
 }
 
-/* Node ids, the leader's first, the others in order. */
+/* Fills ret_ids with the ids of all nodes: the leader first, and then the others in order. */
 static void deal(struct sim_run *run, unsigned *ret_ids)
 {
     unsigned leader = sim_cluster_leader(&run->cluster, sim_cluster_everyone(&run->cluster)),
              next = 1;
 
     if (leader == 0)
-        leader = 1; /* begin() has failed the run */
+        leader = 1; /* there is no leader only if begin() has failed the run */
     ret_ids[0] = leader;
     for (unsigned id = 1; id <= run->cluster.node_count; id++)
         if (id != leader)
@@ -87,7 +91,8 @@ static void pin_clients(struct sim_run *run, unsigned set)
         workload_pin(&run->workload, client, (unsigned)__builtin_ctz(set));
 }
 
-/* Within the limit of the papers every client has two operations done, from now on. */
+/* Expects that every client completes two operations within the next RECOVERY_ELECTIONS election
+ * timeouts. */
 static void expect_service(struct sim_run *run)
 {
     uint64_t from_ns = run->world.now_ns, completed[SIM_CLIENTS_MAX + 1];
@@ -104,7 +109,8 @@ static void expect_service(struct sim_run *run)
                        (unsigned)(run->workload.clients[id].completed - completed[id]));
 }
 
-/* From now on nobody else comes to lead, and every client goes on. */
+/* Expects that the leader does not change for CALM_ELECTIONS election timeouts, and that all
+ * clients are served afterwards. */
 static void expect_calm(struct sim_run *run)
 {
     uint64_t adopted = run->cluster.ballots.adopted;
@@ -133,8 +139,8 @@ static void prepare_three(struct sim_options *options)
     options->nodes = 3;
 }
 
-/* Everyone keeps only the link to A. The leader loses its quorum, and only A has one, though A
- * hears the leader. */
+/* All links are cut except those of one follower, the hub. The leader loses its quorum. Only the
+ * hub reaches a quorum, so it must take over although it still hears the leader. */
 static void script_quorum_loss(struct sim_run *run)
 {
     unsigned ids[SIM_NODES_MAX], hub;
@@ -151,7 +157,8 @@ static void script_quorum_loss(struct sim_run *run)
     expect_calm(run);
 }
 
-/* The leader is cut off, the others see only A, and A lags behind them. */
+/* The leader is cut off, and the other nodes can reach only one node, the hub. The hub must become
+ * the leader although its log lags behind theirs. */
 static void script_constrained_election(struct sim_run *run)
 {
     unsigned ids[SIM_NODES_MAX], hub;
@@ -172,7 +179,7 @@ static void script_constrained_election(struct sim_run *run)
     expect_calm(run);
 }
 
-/* One link of the leader is cut; the third node sees both ends. */
+/* The link between the leader and one follower is cut. The third node still reaches both. */
 static void script_chained(struct sim_run *run)
 {
     unsigned ids[SIM_NODES_MAX];
@@ -190,7 +197,8 @@ static void script_chained(struct sim_run *run)
     expect_calm(run);
 }
 
-/* 1, 2, 3 see each other; 4 sees only 2, 5 only 3; 3 leads. */
+/* Nodes 1, 2 and 3 reach each other, and node 3 leads. Node 4 reaches only node 2, and node 5 only
+ * node 3. */
 static void script_howard_abraham(struct sim_run *run)
 {
     unsigned ids[SIM_NODES_MAX], three, one, two, four, five;
@@ -214,7 +222,8 @@ static void prepare_one_client(struct sim_options *options)
     options->clients = 1;
 }
 
-/* All that is asked is asked at the follower that the leader does not reach. */
+/* The leader cannot reach one follower, and the only client sends all its requests to that
+ * follower. */
 static void script_etcd_8129(struct sim_run *run)
 {
     unsigned ids[SIM_NODES_MAX];
@@ -243,7 +252,8 @@ static void prepare_large_packets(struct sim_options *options)
     options->value_bytes = 4 * LARGE_PACKET_BYTES;
 }
 
-/* Half an hour of the chain, and 99 operations of 100 are done. */
+/* Runs for this time, and expects that 99 % of the operations succeed, with at most two changes of
+ * leader. */
 static void expect_available(struct sim_run *run, uint64_t ns)
 {
     uint64_t adopted = run->cluster.ballots.adopted, begun = run->workload.count;
@@ -274,7 +284,7 @@ static void script_cloudflare(struct sim_run *run)
     expect_service(run);
 }
 
-/* A path on which only small packets pass: heartbeats do, commands do not. */
+/* One link of the leader carries only small packets: heartbeats pass, but commands do not. */
 static void script_large_packets(struct sim_run *run)
 {
     unsigned ids[SIM_NODES_MAX];
@@ -287,8 +297,9 @@ static void script_large_packets(struct sim_run *run)
     expect_service(run);
 }
 
-/* A tenth of 10 Mbit/s, and values of up to a tenth of 1 MiB: on an idle link the largest takes
- * nearly as long as an election timeout, and clients write as much as the links bear. */
+/* This models links of 10 Mbit/s and values of up to 1 MiB, both scaled down to a tenth. On an idle
+ * link the largest value takes nearly an election timeout. The clients write as much as the links
+ * can carry. */
 static void prepare_slow_links(struct sim_options *options)
 {
     prepare_cloudflare(options);
@@ -302,14 +313,14 @@ static void prepare_slow_links(struct sim_options *options)
     options->timeout = 60 * SIM_SECOND;
 }
 
-/* What is large takes its time, and nobody is deposed for it. */
+/* Large values take long to send, but that must not depose the leader. */
 static void script_slow_links(struct sim_run *run)
 {
     begin(run);
     expect_available(run, 100 * SIM_SECOND);
 }
 
-/* A follower that was away comes back and deposes nobody. */
+/* A follower that was cut off comes back. That must not cause a change of leader. */
 static void script_returning_node(struct sim_run *run)
 {
     unsigned ids[SIM_NODES_MAX];
@@ -357,7 +368,7 @@ static void script_frozen_leader(struct sim_run *run)
     }
 }
 
-/* etcd's issues 15247 and 12528: the leader steps down without its disk. */
+/* The leader's disk stalls, so the leader must step down (etcd's issues 15247 and 12528). */
 static void script_slow_disk_leader(struct sim_run *run)
 {
     unsigned ids[SIM_NODES_MAX];
@@ -382,12 +393,12 @@ static void set_full(struct sim_run *run, unsigned node, bool full)
 
 static void prepare_full_disk(struct sim_options *options)
 {
-    options->segment_bytes = 32 * 1024; /* soon full */
+    options->segment_bytes = 32 * 1024; /* small, so that the journal soon needs more space */
     options->value_bytes = 2000;
 }
 
-/* First the leader's disk is full, then everyone's; with space back all goes on, and nothing is
- * lost. */
+/* First the leader's disk is full, and then all disks are. When there is space again, the cluster
+ * must continue, and must have lost nothing. */
 static void script_full_disk(struct sim_run *run)
 {
     unsigned ids[SIM_NODES_MAX];
@@ -403,7 +414,7 @@ static void script_full_disk(struct sim_run *run)
     for (unsigned id = 1; id <= run->cluster.node_count; id++)
         set_full(run, id, false);
     pin_clients(run, sim_cluster_everyone(&run->cluster));
-    sim_run_for(run, run->options.timeout); /* old operations are given up */
+    sim_run_for(run, run->options.timeout); /* let the old operations time out */
     expect_service(run);
     expect_calm(run);
 }
@@ -418,8 +429,9 @@ static void prepare_reads(struct sim_options *options)
     options->timeout = options->election;
 }
 
-/* etcd's issue 20418: a reader is frozen in the middle of its read while the leader changes. And
- * the old leader, alone and not knowing it, is asked as well. The register's history tells. */
+/* A node is frozen in the middle of a read while the leader changes (etcd's issue 20418). Clients
+ * also read at the old leader, which is cut off and does not know it yet. The linearizability
+ * checker finds any stale read. */
 static void script_stale_read(struct sim_run *run)
 {
     unsigned ids[SIM_NODES_MAX];

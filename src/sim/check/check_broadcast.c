@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* check_broadcast.c -- see check_broadcast.h. */
+/* check_broadcast.c -- checks the properties of total order broadcast; see check_broadcast.h. */
 #include "check_broadcast.h"
 
 #include <assert.h>

@@ -16,7 +16,8 @@ struct configurations_vote;
 
 struct configurations {
     struct verdict *verdict;
-    /* These members decide the next slot. The configuration's notes are left out. */
+    /* The members that decide the next slot. The checker does not keep the configuration's
+     * notes. */
     struct decree_members members;
     decree_slot decided;
     bool is_forced; /* an operator recovers the cluster, so slots are decided without votes */
@@ -38,7 +39,7 @@ void configurations_on_vote(struct configurations *checker, decree_node_id membe
 bool configurations_on_decision(struct configurations *checker, uint64_t now_ns, decree_slot slot,
                                 const struct decree_command *command);
 
-/* Call this once for each start of a member in which it takes part in the protocol. */
+/* Call this once for each start of a member, if the member then takes part in the protocol. */
 void configurations_on_run(struct configurations *checker, uint64_t now_ns, decree_node_id member,
                            uint64_t incarnation);
 

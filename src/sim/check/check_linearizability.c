@@ -24,7 +24,7 @@
 struct search {
     const struct sim_operation *operations[LINEARIZABILITY_OPERATIONS_MAX];
     size_t count;
-    uint64_t left; /* a bit for each operation that is still to come */
+    uint64_t left; /* a bit for each operation that is not in the order yet */
 };
 
 static uint64_t operation_returned(const struct sim_operation *operation)

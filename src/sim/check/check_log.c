@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* check_log.c -- see check_log.h. */
+/* check_log.c -- implements the checkers of the decided log; see check_log.h. */
 #include "check_log.h"
 
 #include <assert.h>
@@ -13,7 +13,7 @@
 
 struct agreement_slot {
     bool known;
-    unsigned node; /* the node that reported it first */
+    unsigned node; /* the first node that reported this slot's decision */
     decree_node_id origin;
     uint64_t incarnation, sequence, sum;
 };

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* check_proposals.c -- a table of facts by the hash of what they are about. */
+/* check_proposals.c -- remembers facts about the registers' ballots, in a table whose key is a hash
+ * of the ballot; see check_proposals.h. */
 #include "check_proposals.h"
 
 #include <inttypes.h>
@@ -13,7 +14,7 @@ void proposals_release(struct proposals *proposals)
     message_table_release(&proposals->facts);
 }
 
-/* True when it is new, or as it was. */
+/* Records a fact under this name. Returns false if the name already has a different value. */
 static bool state_fact(struct proposals *proposals, uint64_t name, uint64_t value)
 {
     uint64_t before = proposals->facts.count;
@@ -25,7 +26,8 @@ static bool state_fact(struct proposals *proposals, uint64_t name, uint64_t valu
     return *fact == value;
 }
 
-/* Short inputs with a seed are not mixed well enough to be told apart: all of it is hashed at once. */
+/* Returns the name of the fact that a message states. All fields are hashed in one call, because a
+ * short input with a seed is not mixed well enough to avoid collisions. */
 static uint64_t name_of(const struct decree_register_message *message)
 {
     uint64_t fields[] = {message->ballot.round, message->ballot.node,

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* check_proposals.h -- what nodes with registers may say at all: no ballot of a key is used in two
- * runs, and one ballot has one value for a version.
+/* check_proposals.h -- checks two rules for the messages of the registers. A node never reuses a
+ * key's ballot after a restart. And one ballot has only one value for each version.
  *
- * Looks at every message that is sent, and remembers.
+ * The checker sees every message that is sent.
  */
 #ifndef DECREE_SIM_CHECK_PROPOSALS_H
 #define DECREE_SIM_CHECK_PROPOSALS_H
@@ -12,17 +12,20 @@
 #include "message_table.h"
 #include "verdict.h"
 
-struct proposals { /* all zero, but for verdict: nothing said yet */
+struct proposals { /* The checker's state begins all zero, except for `verdict`. */
     struct verdict *verdict;
-    struct message_table
-        facts; /* the run of a key and ballot; the value of a key, version and ballot */
+    /* For each key and ballot, this has the start that used it. For each key, version and ballot,
+     * it has a checksum of the value. */
+    struct message_table facts;
     uint64_t ballots;
-    uint64_t runs, runs_completed; /* of a node's own values; of another node's, after a prepare */
+    /* These count the batches of versions ("runs") that nodes have proposed. `runs` have the node's
+     * own values. `runs_completed` have another node's values, found by a prepare. */
+    uint64_t runs, runs_completed;
 };
 
 void proposals_release(struct proposals *proposals);
 
-/* run: names the node's life. */
+/* Checks a message that is sent. `run` identifies the sender's present start. */
 void proposals_on_message(struct proposals *proposals, uint64_t now_ns, uint64_t run,
                           const struct decree_register_message *message);
 

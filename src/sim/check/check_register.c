@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* check_register.c -- see check_register.h. */
+/* check_register.c -- checks the history of one register; see check_register.h. */
 #include "check_register.h"
 
 #include <assert.h>
@@ -146,7 +146,7 @@ void register_history_check_absent(const struct register_history *history, uint6
                      history->key, highest);
 }
 
-/* Where the value landed, or 0; a second place is one too many. */
+/* Returns the version that has this value, or 0. Fails the verdict if two versions have it. */
 static uint64_t find_token(const struct register_history *history, uint64_t now_ns, uint64_t token)
 {
     uint64_t found = 0;
@@ -190,7 +190,8 @@ static void check_order(const struct register_history *history, uint64_t now_ns,
                      history->key, version, before, after);
 }
 
-/* Versions seen are in a row, but for those that may be gone before anybody looked. */
+/* Checks that clients have seen every version up to the highest. Versions that may have been
+ * forgotten are exempt. */
 static void check_holes(const struct register_history *history, uint64_t now_ns)
 {
     for (uint64_t version = history->may_forget > 1 ? history->may_forget : 1;

@@ -1,23 +1,32 @@
 /* SPDX-License-Identifier: MIT */
-/* check_register.h -- one key is a row of versions, each written once, in order, and read as such.
+/* check_register.h -- checks that a register is a sequence of versions, which are written once and
+ * in order, and that reads agree with this sequence.
  *
- * Each version of a key takes effect at one moment. What clients saw bounds it:
+ * Each version takes effect at one moment. The clients' calls give bounds for that moment:
  *
- *     not before   its set was called
- *                  a get that did not find it, yet was answered, was called
- *     not after    its set returned
- *                  a get that found it, or a later version, returned
- *     and, if versions are not given by clients, not before the version below
+ *     not before   the call of the set that wrote the version
+ *                  the call of a get that answered that the version does not exist
+ *     not after    the return of that set
+ *                  the return of a get that found this version or a later one
  *
- * The history is linearizable if the bounds of no version contradict each other: versions say in
- * which order the sets came, so there is nothing to search. Besides: a version has one value, ever;
- * a value lands in one version; versions that nobody numbered have no holes; what was refused never
- * lands; a version that was forgotten is not seen again.
+ * Unless clients choose the version numbers, a version also cannot take effect before the previous
+ * one. The history is linearizable if no version has contradicting bounds. The versions give the
+ * order of the sets, so no search is needed.
  *
- * A deletion is a version too. It forgets itself and all below. A key may be found absent only if a
- * deletion can be above all versions that were seen before the call, and these are never seen again.
- * Where clients give only some of the versions, appends and reads of the latest still come after all that
- * were seen before the call.
+ * The checker has five more rules:
+ *
+ *     - A version never has two values.
+ *     - A value is never in two versions.
+ *     - Versions have no gaps, unless clients choose their numbers.
+ *     - A refused set never takes effect.
+ *     - A forgotten version is never seen again.
+ *
+ * A deletion is a version too. It makes the register forget that version and all earlier ones. A
+ * get may find the key absent only if some deletion can be later than all versions that were seen
+ * before the call. Those versions must never be seen again.
+ *
+ * If clients choose only some of the numbers, an append or a read of the latest version must still
+ * come after all versions that were seen before its call.
  */
 #ifndef DECREE_SIM_CHECK_REGISTER_H
 #define DECREE_SIM_CHECK_REGISTER_H
@@ -27,24 +36,29 @@
 
 #include "verdict.h"
 
-struct register_moments {   /* of one version */
-    uint64_t token;         /* what it holds; 0: not seen */
-    uint64_t after, before; /* bounds; before 0: none */
+struct register_moments { /* What the clients have seen of one version. */
+    uint64_t token;       /* identifies the version's value; 0 if nobody has seen it */
+    /* The version took effect between these two moments. `before` is 0 if there is no upper bound
+     * yet. */
+    uint64_t after, before;
 };
 
-struct register_history { /* of one key */
+struct register_history { /* What the clients have seen of one key. */
     struct verdict *verdict;
     uint64_t key;
-    bool numbered;                     /* clients give the versions */
-    struct register_moments *versions; /* by version; 0 is not used */
-    size_t room;                       /* of versions */
-    uint64_t highest;                  /* version with a value */
-    uint64_t forgotten, forgotten_at;  /* versions below it are gone since that moment */
-    uint64_t may_forget;               /* versions below it may be gone */
-    uint64_t deletes_open;             /* that were called, and have no known outcome */
+    bool numbered;                     /* the clients choose the version numbers */
+    struct register_moments *versions; /* indexed by version; index 0 is not used */
+    size_t room;                       /* the capacity of `versions` */
+    uint64_t highest;                  /* the highest version that a client has seen */
+    /* All versions below `forgotten` have been gone since the moment forgotten_at. */
+    uint64_t forgotten, forgotten_at;
+    uint64_t may_forget;   /* The versions below this one may be gone. */
+    uint64_t deletes_open; /* the number of deletes whose outcome is not known yet */
     struct register_deletion {
         uint64_t called;
-        uint64_t version; /* UINT64_MAX: unknown; 0: it has had no effect */
+        /* The version that the delete has made. It is UINT64_MAX if that is unknown, and 0 if the
+         * delete had no effect. */
+        uint64_t version;
     } * deletions;
     size_t deletion_count, deletion_room;
 };
@@ -53,34 +67,42 @@ void register_history_init(struct register_history *history, struct verdict *ver
                            bool numbered);
 void register_history_release(struct register_history *history);
 
-/* Somebody who called and returned at these moments saw this value in a version. latest: as the
- * latest one. */
+/* Notes that a call has seen the value `token` in this version. `called` and `returned` are the
+ * moments of the call. `latest` means that the answer showed it as the latest version. */
 void register_history_saw(struct register_history *history, uint64_t now_ns, uint64_t called,
                           uint64_t returned, uint64_t version, uint64_t token, bool latest);
-/* And here: nothing in this version; 0: nothing in any. */
+/* Notes that a call has not found this version. Version 0 means that it has found no version at
+ * all. */
 void register_history_missed(struct register_history *history, uint64_t called, uint64_t version);
 void register_history_compacted(struct register_history *history, uint64_t now_ns,
                                 uint64_t version);
-/* A forget was called, with this version; what is surely gone when it returns. */
+/* Call the first function when a client asks to forget the versions below `version`. It returns the
+ * version below which all are certainly gone once the request succeeds. Pass that result to the
+ * second function when the request has returned. */
 uint64_t register_history_forgets(struct register_history *history, uint64_t version);
 void register_history_forgot(struct register_history *history, uint64_t returned, uint64_t first);
-/* An append or a read of the latest has shown this version; highest: as it was at the call. */
+/* Checks the version that an append or a read of the latest version has returned. `highest` is the
+ * value of history->highest at the time of the call. */
 void register_history_latest(struct register_history *history, uint64_t now_ns, uint64_t highest,
                              uint64_t version);
-/* A delete was called; and it has ended at a version, or with 0 without an effect. */
+/* Call the first function when a delete begins, and the second when it has ended. `version` is the
+ * version that the delete has made, or 0 if it had no effect. */
 void register_history_deletes(struct register_history *history, uint64_t called);
 void register_history_deleted(struct register_history *history, uint64_t called, uint64_t returned,
                               uint64_t version);
-/* Somebody has found the key absent; highest: as it was at the call. Once at the return, and once at the end. */
+/* These handle a call that has found the key absent. Call the first when the call returns, and the
+ * second at the end of the run. `highest` is the value of history->highest at the time of the
+ * call. */
 void register_history_absent(struct register_history *history, uint64_t called, uint64_t returned,
                              uint64_t highest);
 void register_history_check_absent(const struct register_history *history, uint64_t now_ns,
                                    uint64_t returned, uint64_t highest);
-/* At the end, of each set: returned 0: nobody knows its outcome; refused: it must not have landed. */
+/* Checks a set. Call this for each set at the end of the run. `returned` is 0 if its outcome is
+ * unknown. If it was refused, no version may have its value. */
 void register_history_set(struct register_history *history, uint64_t now_ns, uint64_t called,
                           uint64_t returned, uint64_t token, bool refused);
 
-/* All is in: are the bounds sound? */
+/* Checks that no version has contradicting bounds. Call this after all calls have been reported. */
 void register_history_check(const struct register_history *history, uint64_t now_ns);
 
 #endif

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* verdict.h -- what a checker says when a promise is broken. The first failure of a run counts.
+/* verdict.h -- records the first failure that a checker finds in a run.
  *
- * A checker judges what it sees from outside: decisions, completions, states. It shares no code
- * with what it judges, and knows nothing of how that works.
+ * A checker judges only what is visible from outside: decisions, completions and states. It shares
+ * no code with the code under test, and knows nothing of how that code works.
  */
 #ifndef DECREE_SIM_VERDICT_H
 #define DECREE_SIM_VERDICT_H
@@ -14,12 +14,12 @@
 
 struct verdict {
     bool failed;
-    const char *checker; /* a static name */
+    const char *checker; /* the name of the checker that has failed; a static string */
     uint64_t at_ns;
     char text[VERDICT_TEXT_MAX]; /* what was seen, and what was expected instead */
 };
 
-/* Keeps the first failure, drops later ones. */
+/* Records a failure, unless the verdict already has one. */
 __attribute__((format(printf, 4, 5))) void verdict_fail(struct verdict *verdict,
                                                         const char *checker, uint64_t at_ns,
                                                         const char *format, ...);

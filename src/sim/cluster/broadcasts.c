@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* broadcasts.c -- a burst now and then; see broadcasts.h. */
+/* broadcasts.c -- makes each node broadcast a few messages at random times; see broadcasts.h. */
 #include "broadcasts.h"
 
 #include <assert.h>
@@ -47,7 +47,8 @@ static void on_decided(void *argument, int error, decree_slot slot, void *result
     (void)argument;
 }
 
-/* number u64 | padding, each byte of it the low one of the number */
+/* Writes a message, and returns its size. The message is its number (u64) and then padding. Each
+ * byte of the padding is the low byte of the number. */
 static uint32_t write_message(struct broadcasts *broadcasts, uint8_t *data, uint32_t padding)
 {
     struct writer writer;
@@ -70,7 +71,7 @@ static int propose(struct broadcasts *broadcasts, struct sim_node *node, const u
     return error;
 }
 
-/* False: the node takes no more now. */
+/* Broadcasts one message. Returns false if the node has no room for it now. */
 static bool broadcast_one(struct broadcasts *broadcasts, struct sim_node *node)
 {
     struct sender *sender = &broadcasts->senders[node->id];
@@ -105,7 +106,8 @@ static void node_broadcast(struct broadcasts *broadcasts, struct sim_node *node)
     struct sender *sender = &broadcasts->senders[node->id];
     uint64_t count = random_between(&broadcasts->prng, 1, BURST_MAX);
 
-    /* A node with a wrong folder sends nothing, but would give the checkers old names again. */
+    /* A node with a wrong data folder must not broadcast. It would send nothing, but the checkers
+     * would see the names of its earlier messages again. */
     if (node->state != SIM_NODE_UP || node->member.folder != SIM_FOLDER_WHOLE)
         return;
     if (sender->incarnation == 0)

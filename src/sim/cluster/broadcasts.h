@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* broadcasts.h -- nodes that broadcast and deliver, on the hold-back that is shipped, and the checkers
- * that look on: one for each property of total order broadcast.
+/* broadcasts.h -- lets simulated nodes broadcast and deliver messages, and checks the properties of
+ * total order broadcast.
  *
- *     now and then a node broadcasts a few messages --> proposed like any command
- *     decided command of machines/broadcast/ --> hold-back of the node --> delivered: total_order, no_duplication,
- *                                                                  no_creation, fifo, uniform_agreement
+ * Now and then a node broadcasts a few messages, which it proposes like any command. Each message
+ * is a unique number and padding. Decided messages pass through the real hold-back queue of
+ * machines/broadcast/. Five checkers see each delivery: total_order, no_duplication, no_creation,
+ * fifo and uniform_agreement.
  *
- * The sixth, validity, is asked when nothing is open: what a node that stayed up has broadcast, it has
- * delivered. A message is a number of its own and padding.
+ * A sixth checker, validity, runs when no request is open. It checks that a node that stayed up has
+ * delivered all of its own messages.
  */
 #ifndef DECREE_SIM_BROADCASTS_H
 #define DECREE_SIM_BROADCASTS_H
@@ -19,50 +20,57 @@
 
 struct sim_cluster;
 
-#define BROADCASTS_PERCENT 40u                     /* of the number of operations */
-#define BROADCASTS_BYTES (ENVELOPE_BYTES_MAX + 8u) /* of a command, beside the padding */
+/* The number of messages in a run is limited to this percentage of the option `operations`. */
+#define BROADCASTS_PERCENT 40u
+/* The size of a command with a message, without the padding. */
+#define BROADCASTS_BYTES (ENVELOPE_BYTES_MAX + 8u)
 
 struct broadcasts {
     struct sim_cluster *cluster;
     struct prng prng;
-    uint64_t turn; /* events of an earlier start are void */
+    uint64_t turn; /* counts the calls of broadcasts_start(); events of earlier calls are ignored */
     unsigned nodes;
-    uint64_t numbers; /* of messages so far */
-    uint64_t limit;   /* of numbers; keeps a run short */
-    uint64_t held;    /* messages that had to wait at a node */
+    uint64_t numbers; /* the number of messages made so far */
+    uint64_t limit;   /* the limit for `numbers`, which keeps a run short */
+    uint64_t held;    /* how often a node had to hold a message back */
     struct holdback holdbacks[SIM_NODES_MAX + 1];
     struct sender senders[SIM_NODES_MAX + 1];
     struct broadcast_checks checks;
 };
 
-/* cluster is borrowed. */
+/* `cluster` is borrowed. */
 void broadcasts_init(struct broadcasts *broadcasts, struct sim_cluster *cluster);
 void broadcasts_release(struct broadcasts *broadcasts);
 
-/* The nodes of the set begin to broadcast; again after a stop. */
+/* Makes this set of nodes begin to broadcast. It may be called again after broadcasts_stop(). */
 void broadcasts_start(struct broadcasts *broadcasts, unsigned nodes);
 void broadcasts_stop(struct broadcasts *broadcasts);
 
-/* A life of the node begins: it delivers everything again. */
+/* Call this when the node starts. It will deliver all messages again. */
 void broadcasts_on_boot(struct broadcasts *broadcasts, unsigned node);
 
-/* The node loads a state: it delivers everything again, and goes on to broadcast. */
+/* Call this when the node loads a state. It will deliver all messages again, but continues the
+ * numbering of its own broadcasts. */
 void broadcasts_on_load(struct broadcasts *broadcasts, unsigned node);
 
-/* True if the bytes are a command of the broadcast machine, whatever is in it. */
+/* Returns true if the command belongs to the broadcast machine. Its contents are not checked. */
 bool broadcasts_owns(const uint8_t *data, uint32_t size);
 
-/* The number that no other message and no operation has; 0: these bytes were never broadcast. */
+/* Returns the number of the message in this command, or 0 if these bytes were never broadcast. No
+ * other message or operation has the same number. */
 uint64_t broadcasts_number(const uint8_t *data, uint32_t size);
 
-/* The node applies such a command: delivers what has become due. */
+/* Applies a command of the broadcast machine at this node, and delivers the messages that are now
+ * due. */
 void broadcasts_apply(struct broadcasts *broadcasts, unsigned node, const uint8_t *data,
                       uint32_t size);
 
-/* Nothing is open at these nodes: what they broadcast in this life they have delivered. */
+/* Checks that these nodes have delivered all messages that they have broadcast since their last
+ * start. They must have no open request. */
 void broadcasts_check_validity(struct broadcasts *broadcasts, unsigned nodes);
 
-/* The end of the run: all nodes have delivered everything that was delivered anywhere. */
+/* Checks at the end of the run that each node has delivered every message that any node has
+ * delivered. */
 void broadcasts_finish(struct broadcasts *broadcasts);
 
 #endif

@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* liveness.c -- looks at the set every quarter of an election timeout. */
+/* liveness.c -- checks the progress of a set of nodes four times per election timeout; see
+ * liveness.h. */
 #include "liveness.h"
 
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 
-#define LIVENESS_OPERATIONS 2u /* of each client */
+/* Each client must complete this many operations before the cluster counts as settled. */
+#define LIVENESS_OPERATIONS 2u
 
 struct settling {
     unsigned leader;
@@ -27,7 +29,7 @@ static void look_again(struct workload *workload)
     world_run_until(world, world->now_ns + step_ns(workload));
 }
 
-/* "n1 leads 3.n1, applied 17; n2 down" and so on. */
+/* Writes the state of each node, for the report of a failure. */
 static void describe(const struct sim_cluster *cluster, char *text, size_t size)
 {
     static const char *const states[] = {"?", "down", "up", "frozen"};
@@ -103,8 +105,9 @@ void liveness_settle(struct workload *workload, unsigned set, uint64_t steady_ns
     }
 }
 
-/* Asked for once in an election timeout, as a call that waits does: another may be quicker, when the
- * disk is slower than the heartbeats, and what came in between may have been lost. */
+/* The request is repeated once per election timeout, as a waiting call would repeat it. Another
+ * node may win first if the disk is slower than the heartbeats, and a request may have been lost
+ * meanwhile. */
 void liveness_hand_over(struct workload *workload, unsigned set, unsigned to, uint64_t limit_ns)
 {
     struct sim_cluster *cluster = workload->cluster;

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* liveness.h -- once a quorum is well again, it gets on: one leader, who stays, and
- * everything that was asked for is done.
+/* liveness.h -- checks that a healthy quorum makes progress: it elects one leader, keeps that
+ * leader, and completes all requests.
  *
- * What is asked of a set of nodes (bit per id) that are up and connected, whatever the others do.
+ * The functions take a set of nodes, with a bit for each id. These nodes must be up and connected,
+ * and must make progress whatever the other nodes do.
  */
 #ifndef DECREE_SIM_LIVENESS_H
 #define DECREE_SIM_LIVENESS_H
@@ -15,12 +16,12 @@
 void liveness_settle(struct workload *workload, unsigned set, uint64_t steady_ns,
                      uint64_t limit_ns);
 
-/* Asks who leads the set to let this member of it lead, again and again. Runs until all of the set
- * follow that one; fails the verdict when that takes longer than limit_ns. */
+/* Asks the set's leader repeatedly to hand the lead over to the node `to`, until all nodes of the
+ * set follow `to`. Fails the verdict if that takes longer than limit_ns. */
 void liveness_hand_over(struct workload *workload, unsigned set, unsigned to, uint64_t limit_ns);
 
-/* Runs until nobody waits for anything at the set and all of it has applied the same log, at least
- * up to slot; fails the verdict when that takes longer than limit_ns. Clients have been stopped. */
+/* Runs until the nodes of the set have no open request, and have all applied the same log, at least
+ * up to `slot`. Fails the verdict if that takes longer than limit_ns. Stop the clients first. */
 void liveness_drain(struct workload *workload, unsigned set, decree_slot slot, uint64_t limit_ns);
 
 /* Fails the verdict with the state of all nodes, and stops the world. */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_cluster.c -- nodes, network and checkers, put together and taken apart. */
+/* sim_cluster.c -- creates and frees the nodes, network and checkers of a cluster; see
+ * sim_cluster.h. */
 #include "sim_cluster.h"
 
 #include <assert.h>
@@ -13,7 +14,8 @@ static void cluster_deliver(void *context, unsigned from, unsigned to, const uin
     sim_node_receive(sim_cluster_node(context, to), from, bytes, size);
 }
 
-/* Such a founder starts after a failure of all power, or when the faults end. */
+/* Returns true if this founder does not start with the others (option late_founder). It starts
+ * after a power failure of all nodes, or when the faults end. */
 static bool cluster_is_late(const struct sim_cluster *cluster, unsigned id)
 {
     return cluster->options->late_founder != 0 && cluster->options->roster != 0 && id >= 3 &&
@@ -94,7 +96,7 @@ unsigned sim_cluster_everyone(const struct sim_cluster *cluster)
     return ((1u << cluster->node_count) - 1) << 1;
 }
 
-/* Longer than a round trip on a healed network with a sync. */
+/* The interval is longer than a round trip and a sync take on a healed network. */
 uint64_t sim_cluster_retry_ns(const struct sim_cluster *cluster)
 {
     return 2 * cluster->options->heartbeat;

@@ -67,7 +67,7 @@ struct sim_node {
      * node is allowed to end, or to refuse its start, for that reason. */
     bool may_be_unfit;
     struct sim_machine machine;
-    struct sim_state history; /* This is the state that the machine saves. */
+    struct sim_state history; /* the decisions so far, which the node saves in its checkpoints */
     /* After damage in the journal, a start opens a second engine. This is the last slot that the
      * first engine had replayed. */
     decree_slot replayed;
@@ -79,7 +79,8 @@ struct sim_node {
     unsigned turn_event_count;
     /* This counts how many turns in a row have asked for another turn without any delay. */
     unsigned restless_turns;
-    /* This multiplies the node's heartbeat and election timeout, unless it is 0. */
+    /* The node's heartbeat interval and election timeout are multiplied by this factor, unless it
+     * is 0. */
     unsigned slowness;
     uint64_t boot_ns, clock_offset_ns;
     int64_t clock_skew; /* in parts per million */
@@ -161,8 +162,8 @@ unsigned sim_cluster_node_of(const struct sim_cluster *cluster, decree_node_id m
 /* Returns a random one of those nodes in `set` that run a member. There must be at least one. */
 unsigned sim_cluster_draw_used(const struct sim_cluster *cluster, unsigned set, struct prng *prng);
 
-/* In this order, these initialise a node in the state DOWN, release a node, and pass an arrived
- * packet to a node. Only sim_cluster.c calls them. */
+/* sim_node_init() leaves the node in the state DOWN. sim_node_receive() passes it a packet that has
+ * arrived. Only sim_cluster.c calls these three functions. */
 void sim_node_init(struct sim_node *node, struct sim_cluster *cluster, unsigned id);
 void sim_node_release(struct sim_node *node);
 void sim_node_receive(struct sim_node *node, unsigned from, const uint8_t *bytes, size_t size);

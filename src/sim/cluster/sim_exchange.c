@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_exchange.c -- see sim_exchange.h. */
+/* sim_exchange.c -- streams a simulated node's state to a peer; see sim_exchange.h. */
 #include "sim_exchange.h"
 
 #include "arithmetic.h"

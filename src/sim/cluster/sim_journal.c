@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_journal.c -- gives each job of the schedule a duration, and carries it out when that has passed. */
+/* sim_journal.c -- gives each job of the journal a duration, and runs the job when that time has
+ * passed; see sim_journal.h. */
 #include "sim_journal.h"
 
 #include <assert.h>

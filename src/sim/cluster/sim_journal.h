@@ -76,7 +76,7 @@ void sim_journal_kill(struct sim_journal *journal);
  * makes it last until a call with 0. */
 void sim_journal_stall(struct sim_journal *journal, uint64_t until_ns);
 
-/* While a node is frozen, its disk keeps working, but the node gets no news of it. */
+/* While a node is frozen, its disk keeps working, but the node gets no reports from the journal. */
 void sim_journal_freeze(struct sim_journal *journal);
 void sim_journal_thaw(struct sim_journal *journal);
 

@@ -41,7 +41,7 @@ struct decree_value *sim_machine_encode(const struct sim_machine_command *comman
 /* Returns true if all bytes have this value. */
 bool sim_machine_is_padding(const uint8_t *data, size_t size, uint8_t byte);
 
-/* Returns false if these bytes are no command. */
+/* Decodes a command. Returns false if the bytes are not a valid command. */
 bool sim_machine_decode(struct sim_machine_command *ret_command, const uint8_t *data,
                         uint32_t size);
 

@@ -13,7 +13,7 @@
 #include "sim_transport.h"
 #include "sim_witness.h"
 
-/* From an input to the turn that deals with it, at most. */
+/* A node runs its next turn at most this long after an input has arrived. */
 #define NODE_TURN_SPREAD_NS (20 * SIM_MICROSECOND)
 
 #define NODE_RESTLESS_TURNS_MAX 2000u
@@ -28,7 +28,7 @@ struct sim_packet {
 
 /* --- the clock --- */
 
-/* A run begins: the clock gets a new offset and rate. */
+/* Gives the node's clock a new random offset and rate, when the node starts. */
 static void sim_node_set_clock(struct sim_node *node)
 {
     uint64_t skew = node->cluster->options->clock_skew;
@@ -58,7 +58,7 @@ void sim_node_set_now(struct sim_node *node)
     engine_set_now(node->engine, node_clock(node));
 }
 
-/* The world's time at which the node's clock will have passed clock_ns. */
+/* Returns the world's time at which the node's clock will have passed clock_ns. */
 static uint64_t node_world_time(const struct sim_node *node, uint64_t clock_ns)
 {
     uint64_t passed = clock_ns - node->clock_offset_ns;
@@ -77,7 +77,7 @@ static uint64_t node_world_time(const struct sim_node *node, uint64_t clock_ns)
 
 static void node_turn(void *context, uint64_t life, void *memory);
 
-/* Makes sure that an event is due by the time of the next turn. */
+/* Schedules an event for the node's next turn, unless one is already scheduled by that time. */
 static void node_add_event(struct sim_node *node)
 {
     unsigned count = node->turn_event_count;
@@ -85,7 +85,9 @@ static void node_add_event(struct sim_node *node)
     if (node->turn_at_ns == UINT64_MAX ||
         (count > 0 && node->turn_events[count - 1] <= node->turn_at_ns))
         return;
-    if (count < SIM_TURN_EVENTS_MAX) /* an event that is not noted is superfluous at worst */
+    /* If the list is full, the event is not noted. At worst, a redundant event is scheduled
+     * later. */
+    if (count < SIM_TURN_EVENTS_MAX)
         node->turn_events[node->turn_event_count++] = node->turn_at_ns;
     world_at(node->cluster->world, node->turn_at_ns, node_turn, node, node->life, NULL);
 }
@@ -104,7 +106,8 @@ void sim_node_turn_soon(struct sim_node *node)
                             random_between(&node->prng, 0, NODE_TURN_SPREAD_NS));
 }
 
-/* An engine that is always due would keep a real processor busy. */
+/* Fails the run if the engine asks for too many turns in a row without a pause. On a real
+ * processor, that would be a busy loop. */
 static void node_check_rest(struct sim_node *node, bool rests)
 {
     struct sim_cluster *cluster = node->cluster;
@@ -230,7 +233,7 @@ static void node_on_fatal_later(void *context, uint64_t life, void *memory)
     sim_node_restart(node);
 }
 
-/* A failed sync ends the process; somebody starts it again. */
+/* Simulates the end of the process after a failed sync. The node is restarted later. */
 static void node_on_fatal(void *context, const char *text)
 {
     struct sim_node *node = context;

@@ -13,7 +13,7 @@
 
 struct sim_node;
 
-/* It is empty when it is all zero. */
+/* A zeroed struct is an empty state. */
 struct sim_state {
     /* Slot 1 is at index 0. Each command holds a reference to its value. */
     struct decree_command *decisions;

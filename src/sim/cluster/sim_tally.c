@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_tally.c -- see sim_tally.h. */
+/* sim_tally.c -- keeps each node's tally, and injects errors into it; see sim_tally.h. */
 #include "sim_tally.h"
 
 #include <assert.h>

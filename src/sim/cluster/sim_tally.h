@@ -34,7 +34,7 @@ enum tally_fault {
 /* One node's sum of commands, and its errors. It is all zero at a start. */
 struct sim_tally {
     uint64_t sum;
-    /* Faults set this error, which is added to the sum. */
+    /* An error that faults have injected. It is added to `sum`. */
     uint64_t error;
     uint64_t other; /* If this is not 0, the engine's sum of commands is wrong by these bits. */
     enum tally_fault next; /* This fault happens at the next command, unless it is 0. */

@@ -5,13 +5,15 @@
 
 #include "sim_cluster.h"
 
-#define SIM_PACKET_IDS_BYTES 8u /* at the end of each packet, with a roster */
+/* In runs with a roster, each packet ends with the ids of its sender and receiver, which take this
+ * many bytes. */
+#define SIM_PACKET_IDS_BYTES 8u
 
-/* For the transport of a struct sim_node. */
+/* The functions for the field `transport` of struct sim_node. */
 extern const struct transport_ops sim_transport_ops;
 
-/* Hands the message in a packet to the node's engine. Returns false if it is for another member; or, with
- * a verdict, if it does not decode. */
+/* Passes the message in a packet to the node's engine. Returns false if the packet is for another
+ * member. If the packet does not decode, it fails the verdict and returns false. */
 bool sim_transport_receive(struct sim_node *node, unsigned from, const uint8_t *bytes, size_t size);
 
 #endif

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* workload.c -- begin, offer, wait, go on.
+/* workload.c -- runs the simulated clients; see workload.h.
  *
- * Keys are used up: the history of one is to stay short enough to be judged, and operations whose
- * outcome is unknown are what makes that hard.
+ * A key is retired after a limited number of operations, so that its history stays short enough to
+ * check. Operations with an unknown outcome have a lower limit, because they make the check harder.
  */
 #include "workload.h"
 
@@ -17,12 +17,13 @@
 #define WORKLOAD_RETRY_NS (4 * SIM_MILLISECOND)
 
 struct workload_operation {
-    struct sim_operation operation; /* first */
+    struct sim_operation operation; /* must be first */
     struct workload *workload;
     uint32_t key;
     uint64_t deadline_ns;
-    const struct byte_buffer *guest; /* its request, while the client waits; NULL: no guest */
-    bool taken;                      /* by a node: it may take effect */
+    /* The guest's request, while the client waits for it. NULL in a run without a guest. */
+    const struct byte_buffer *guest;
+    bool taken; /* A node has accepted the operation, so it may take effect. */
 };
 
 static uint64_t now_of(const struct workload *workload)
@@ -73,7 +74,7 @@ static uint32_t workload_pick_key(struct workload *workload)
     uint32_t *key = &workload->keys[prng_below(&workload->prng, workload->key_count)];
 
     while (key_is_used_up(workload, *key)) {
-        *key += workload->key_count; /* keys in use stay apart */
+        *key += workload->key_count; /* this step keeps the keys in use distinct */
         assert(*key < WORKLOAD_KEYS_MAX);
     }
     return *key;
@@ -128,7 +129,7 @@ static void client_completed(struct workload_client *client, const struct sim_op
     client->completed++;
 }
 
-/* The completion of a proposal or a read; node and engine are those that took it. */
+/* Is called when a proposal or a read has completed, by the node that accepted it. */
 static void operation_done(void *argument, int error, decree_slot slot, void *result)
 {
     struct workload_operation *one = argument;
@@ -211,8 +212,8 @@ static void client_offer(struct workload_client *client)
     client->node = 0;
 }
 
-/* Comes by again and again while an operation waits: offers it if nobody has taken it, gives it up
- * in time. */
+/* Runs repeatedly while a client waits for an operation. It offers the operation again if no node
+ * has accepted it, and gives it up at its deadline. */
 static void client_poll(void *context, uint64_t turn, void *memory)
 {
     struct workload_client *client = context;

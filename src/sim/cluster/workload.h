@@ -21,13 +21,15 @@ struct workload_operation;
 struct workload_client {
     struct workload *workload;
     unsigned id;
-    unsigned pinned; /* the only node it talks to; 0: any of workload.nodes */
-    unsigned node;   /* the one it talks to now */
+    unsigned pinned; /* the only node that this client calls; 0: any of workload.nodes */
+    unsigned node;   /* the node that the client calls now */
     struct workload_operation *waiting;
-    uint64_t turn; /* events of an earlier operation are void */
-    bool rests;    /* at the limit of operations */
+    uint64_t turn; /* counts the client's operations; events of earlier ones are ignored */
+    bool rests;    /* The client pauses, because the workload has reached operations_limit. */
     uint64_t completed;
-    uint64_t longest_wait_ns; /* of a completed operation, or between two of them */
+    /* The longest time between two completed operations. For the first operation, the time counts
+     * from its call. */
+    uint64_t longest_wait_ns;
     uint64_t last_completed_ns;
 };
 
@@ -41,33 +43,36 @@ struct workload {
     unsigned client_count;
     struct workload_operation **operations;
     size_t count, capacity;
-    uint64_t moments; /* calls and returns so far: their order */
+    uint64_t moments; /* counts all calls and returns, which gives their order */
     uint64_t acknowledged;
-    uint32_t *key_counts, *key_unknown; /* operations of each key; those given up */
-    uint32_t *keys;                     /* the keys in use */
+    /* For each key, these count all its operations, and those that were given up with an unknown
+     * outcome. */
+    uint32_t *key_counts, *key_unknown;
+    uint32_t *keys; /* the keys in use */
     uint32_t key_count;
 };
 
-/* cluster is borrowed, and released before the workload. */
+/* `cluster` is borrowed. Release it before the workload. */
 void workload_init(struct workload *workload, struct sim_cluster *cluster);
 void workload_release(struct workload *workload);
 
-/* Clients begin, on these nodes; again after workload_stop(). */
+/* Starts the clients on this set of nodes. It may be called again after workload_stop(). */
 void workload_start(struct workload *workload, unsigned nodes);
 
-/* Sets the limit to so many more operations for each client, and wakes clients that rest. */
+/* Allows `each` further operations per client, and wakes the clients that have paused at the
+ * limit. */
 void workload_allow(struct workload *workload, uint64_t each);
 
-/* This client talks to this node only. */
+/* Makes this client call only this node. */
 void workload_pin(struct workload *workload, unsigned client, unsigned node);
 
-/* No further operation is begun. */
+/* Makes the clients begin no further operation. */
 void workload_stop(struct workload *workload);
 
-/* Operations that clients wait for now. */
+/* Returns the number of operations that clients are waiting for. */
 unsigned workload_waiting(const struct workload *workload);
 
-/* Looks at every key's history. */
+/* Checks that the history of each key is linearizable. */
 void workload_check(struct workload *workload);
 
 #endif

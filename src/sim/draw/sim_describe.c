@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_describe.c -- what of a message matters to who follows a run. */
+/* sim_describe.c -- formats messages and events briefly for the trace; see sim_describe.h. */
 #include "sim_describe.h"
 
 #include <assert.h>
@@ -48,7 +48,7 @@ void sim_describe_message(char *text, size_t size, const struct decree_message *
         snprintf(text, size, "%s %" PRIu64, name, message->round);
         return;
     case DECREE_READ:
-    case DECREE_READ_OK: /* incarnation and number */
+    case DECREE_READ_OK: /* `round` holds an incarnation and a number */
         snprintf(text, size, "%s %" PRIu64 ".%" PRIu64, name, message->round >> 32,
                  message->round & UINT32_MAX);
         return;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_svg.c -- keeps what happens in the window; sim_svg_draw.c draws it. */
+/* sim_svg.c -- records the events within the diagram's time window. sim_svg_draw.c draws them. */
 #include "sim_svg.h"
 
 #include <assert.h>
@@ -29,7 +29,7 @@ void sim_svg_release(struct sim_svg *svg)
     *svg = (struct sim_svg){.node_count = 0};
 }
 
-/* True if one more event is to be kept. */
+/* Counts an event, and returns true, if it is within the window and there is room for it. */
 static bool take_event(struct sim_svg *svg, uint64_t now_ns)
 {
     if (now_ns < svg->window.from_ns || now_ns > svg->window.to_ns ||
@@ -65,7 +65,7 @@ static void on_fate(void *context, uint64_t now_ns, uint64_t number, bool arrive
     if (message == NULL)
         return;
     if (!arrived || svg->states[message->to] == SIM_MARK_DOWN)
-        message->lost_ns = now_ns; /* on the way, or nobody is there */
+        message->lost_ns = now_ns; /* the network has lost it, or its receiver is down */
     else if (message->arrived_ns == 0)
         message->arrived_ns = now_ns;
     else

@@ -18,14 +18,14 @@
 
 #define MARGIN_LEFT 90
 #define COLUMN_WIDTH 230
-#define COLUMN_RIGHT 200 /* room for the text at the last line */
+#define COLUMN_RIGHT 200 /* the room for text to the right of the last node's line */
 #define HEAD_HEIGHT 118
-#define TEXT_AT 120 /* of a message, from its sender */
+#define TEXT_AT 120 /* the horizontal distance of a message's text from its sender */
 #define STEP_MIN 16
 #define STEP_MAX 44
-#define STEP_NS UINT64_C(60000) /* of time, for a pixel */
+#define STEP_NS UINT64_C(60000) /* the time that one pixel of height stands for */
 #define WIDTH_MIN 760
-#define TITLE_LETTER 9 /* its width */
+#define TITLE_LETTER 9 /* the width of one letter of the title */
 #define TITLE_MAX 256u
 
 struct moment {
@@ -171,7 +171,7 @@ static void draw_arrow(FILE *out, const char *class, int x, int y, int to_x, int
 
 /* ---- what is on the page ---- */
 
-/* As many options as fit; who points at the drawing is shown all of them. */
+/* Draws the title, with as many of its options as fit. The drawing's tooltip shows all of them. */
 static void draw_title(const struct drawing *drawing, const char *title)
 {
     char text[TITLE_MAX];
@@ -309,8 +309,9 @@ static void draw_times(const struct drawing *drawing)
     }
 }
 
-/* A message that did not arrive ends before its receiver: at a cross, or, if it is still under way at
- * the end of the run, at nothing. */
+/* Draws a message that did not arrive, as a line that stops short of its receiver. The line ends in
+ * a cross if the message was lost, and without one if it is still under way at the end of the
+ * run. */
 static void draw_lost(const struct drawing *drawing, const struct sim_svg_message *message)
 {
     int x = x_of(message->from), to_x = x_of(message->to), y = y_of(drawing, message->sent_ns);
@@ -337,7 +338,8 @@ static void draw_message(const struct drawing *drawing, const struct sim_svg_mes
         draw_lost(drawing, message);
 }
 
-/* One text is enough for what goes to several the same way. */
+/* Returns true if this message needs no label of its own, because its sender has just sent an equal
+ * message in the same direction. */
 static bool has_text(const struct sim_svg *svg, uint32_t index)
 {
     const struct sim_svg_message *message = &svg->messages[index];
@@ -352,7 +354,8 @@ static bool has_text(const struct sim_svg *svg, uint32_t index)
     return false;
 }
 
-/* The text stands a little way along the arrow, past that of marks at the node. */
+/* Draws a message's text some way along its arrow, so that it does not cover the marks at the
+ * sender. */
 static void draw_message_text(const struct drawing *drawing, const struct sim_svg_message *message)
 {
     int x = x_of(message->from), to_x = x_of(message->to), y = y_of(drawing, message->sent_ns);
@@ -413,8 +416,8 @@ static bool same_place(const struct sim_svg_mark *a, const struct sim_svg_mark *
     return a->at_ns == b->at_ns && a->node == b->node;
 }
 
-/* The text of all marks of one node at one moment is one line, below the point, so that arrows that
- * come from the right end above it. */
+/* Draws the texts of all marks of one node at one moment, in one line. The line is below the point,
+ * so that arrows from the right end above it. */
 static void draw_mark_texts(const struct drawing *drawing, uint32_t first)
 {
     const struct sim_svg *svg = drawing->svg;
@@ -424,7 +427,7 @@ static void draw_mark_texts(const struct drawing *drawing, uint32_t first)
 
     for (uint32_t i = first; i > 0 && svg->marks[i - 1].at_ns == mark->at_ns; i--)
         if (same_place(&svg->marks[i - 1], mark))
-            return; /* the first of them has drawn it */
+            return; /* the text was drawn with an earlier mark at this place */
     fprintf(drawing->out, "<text x=\"%d\" y=\"%d\">", x + 8, y_of(drawing, mark->at_ns) + 11);
     for (uint32_t i = first; i < svg->mark_count && svg->marks[i].at_ns == mark->at_ns; i++) {
         if (!same_place(&svg->marks[i], mark) || svg->marks[i].text[0] == '\0')

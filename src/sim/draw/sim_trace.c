@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_trace.c -- one pending line; it is printed when time goes on or a cell is full. */
+/* sim_trace.c -- collects one line of the trace, and prints it when the time advances or a cell is
+ * full. */
 #include "sim_trace.h"
 
 #include <assert.h>
@@ -56,7 +57,8 @@ void sim_trace_stop(struct sim_trace *trace)
     trace->listener = (struct sim_trace_listener){0};
 }
 
-/* text is cut to what fits into a cell. */
+/* Adds the text to the node's cell of the pending line. It truncates `text` to the width of a
+ * cell. */
 static void put_cell(struct sim_trace *trace, uint64_t now_ns, unsigned node, char *text)
 {
     size_t used, limit = node == 0 ? SIM_TRACE_CELL_MAX - 1 : trace->width;

@@ -24,7 +24,9 @@ enum sim_trace_detail {
     SIM_TRACE_EVERYTHING /* heartbeats too */
 };
 
-struct sim_trace_listener { /* receives each event uncut, but no messages; all zero: none */
+/* A listener gets the full text of each event, but no messages. A zeroed struct means that there is
+ * no listener. */
+struct sim_trace_listener {
     void *context;
     void (*on_event)(void *context, unsigned node, const char *text);
     bool wants_protocol;
@@ -34,36 +36,41 @@ struct sim_trace {
     struct sim_trace_listener listener;
     enum sim_trace_detail detail;
     FILE *out;
-    struct sim_svg *svg; /* borrowed; draws the same; NULL, as after init: nothing is drawn */
+    /* The diagram that also gets the events. It is borrowed, and NULL at first. */
+    struct sim_svg *svg;
     unsigned node_count, width;
     uint64_t at_ns;
     bool pending;
-    char cells[SIM_NODES_MAX + 1][SIM_TRACE_CELL_MAX]; /* 0: the margin */
+    /* The pending line, with a cell for each node. Cell 0 is the margin. */
+    char cells[SIM_NODES_MAX + 1][SIM_TRACE_CELL_MAX];
 };
 
-/* out is borrowed; detail NOTHING makes every call a no-op, without svg and listener. */
+/* `out` is borrowed. With SIM_TRACE_NOTHING the trace prints nothing, but a diagram or a listener
+ * still gets the events. */
 void sim_trace_init(struct sim_trace *trace, FILE *out, enum sim_trace_detail detail,
                     unsigned node_count);
 
-/* Return true if the trace shows any events; if it shows the steps of the protocol. */
+/* The first function returns true if anybody wants events. The second returns true if anybody wants
+ * the steps of the protocol. */
 bool sim_trace_wants(const struct sim_trace *trace);
 bool sim_trace_wants_protocol(const struct sim_trace *trace);
 
-/* Something happened at node, or, with node 0, in between. */
+/* These record an event at this node. Node 0 stands for an event that belongs to no node. */
 __attribute__((format(printf, 4, 5))) void sim_trace_put(struct sim_trace *trace, uint64_t now_ns,
                                                          unsigned node, const char *format, ...);
 __attribute__((format(printf, 5, 6))) void sim_trace_mark(struct sim_trace *trace, uint64_t now_ns,
                                                           unsigned node, enum sim_mark mark,
                                                           const char *format, ...);
 
-/* Messages are sent, perhaps to several; the drawing has them from sim_svg_sent(). */
+/* Prints that the node sends a message, perhaps to several receivers. The diagram does not get it
+ * from here, but from sim_svg_sent(). */
 __attribute__((format(printf, 4, 5))) void sim_trace_send(struct sim_trace *trace, uint64_t now_ns,
                                                           unsigned node, const char *format, ...);
 
-/* The end of the world is no news. */
+/* Switches the trace off, so that it does not show the cleanup after a run. */
 void sim_trace_stop(struct sim_trace *trace);
 
-/* Prints what is pending. */
+/* Prints the pending line. */
 void sim_trace_flush(struct sim_trace *trace);
 
 #endif

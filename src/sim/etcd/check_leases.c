@@ -25,8 +25,8 @@
 #define ROUNDING_NS (3 * MS)
 /* A new leader adds this much time to each lease. */
 #define GRACE_MS 250
-#define PROOF_NS \
-    (100 * MS) /* For this long, a deposed leader may renew a lease that another has revoked. */
+/* For this long, a deposed leader may renew a lease that another leader has revoked. */
+#define PROOF_NS (100 * MS)
 /* A lease of fewer seconds may end without a lease checkpoint in the log. */
 #define CHECKPOINTED_SECONDS 4
 

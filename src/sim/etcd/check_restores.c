@@ -56,8 +56,9 @@ void check_backup_restored(struct etcd_checks *checks, const struct kv *kv, int6
     const char *part = "revisions";
     bool has_users = !is_exact;
 
-    /* The snapshot may have a later compaction than the changes, which give users and leases. So
-     * these may be of different steps of the revision. */
+    /* One revision may span several steps. The users and leases come from the backup's changes, and
+     * the compaction may come from the snapshot, which can be later. So the two may match different
+     * steps of this revision. */
     for (size_t step = 0; step <= model->step && part != NULL; step++) {
         if (model->steps[step].revision != revision || kv_revision(kv) != revision)
             continue;

@@ -12,7 +12,8 @@
 
 struct open_write {
     const char *request;
-    /* Of the callers of these writes, this is the one with the latest login. */
+    /* Several callers may have sent this same write. This field is the caller that logged in
+     * last. */
     struct model_caller caller;
     size_t count; /* the number of equal writes that are under way */
 };

@@ -31,7 +31,8 @@ struct inspector {
 struct question {
     const char *path;
     const ProtobufCMessageDescriptor *answer;
-    /* These two may be NULL. The first writes the request. The second returns true if the answer fits the model after this step. */
+    /* These two may be NULL. write() encodes the request. fits() returns true if the answer matches
+     * the model after this step. */
     void (*write)(struct inspector *inspector, struct byte_buffer *out);
     bool (*fits)(struct inspector *inspector, const void *answer, size_t step);
     bool is_linearizable;
@@ -132,7 +133,7 @@ static bool auth_status_fits(struct inspector *inspector, const void *answer, si
     return (status->enabled != 0) == rights->is_enabled && status->authrevision == rights->revision;
 }
 
-/* Returns true if the list has exactly the names of the set. */
+/* Returns true if the list has exactly the names whose bits are in `set`. */
 static bool names_are(char *const *names, size_t count, const char *(*name_of)(unsigned),
                       unsigned set)
 {

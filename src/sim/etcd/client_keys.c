@@ -5,7 +5,7 @@
 
 #include "arithmetic.h"
 
-/* This limits the ops of a txn, including those of nested ones. */
+/* A random txn has at most this many ops, including the ops of nested txns. */
 #define TXN_OPS_MAX 8u
 #define FEW_KEYS 10u
 #define BULK_OPS_MAX 48u
@@ -236,7 +236,8 @@ const struct etcd_role etcd_writer = {.size = sizeof(struct etcd_client), .act =
 
 struct administrator {
     struct etcd_client client;
-    /* when the next compaction, change of users, and move of the leader are due */
+    /* When the next compaction, the next change of users, and the next move of the leader are
+     * due. */
     uint64_t compact_ns, users_ns, move_ns;
     bool has_set_up, compacts_ahead;
 };

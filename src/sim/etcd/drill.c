@@ -129,9 +129,10 @@ bool drill_settle(struct drill *drill)
     return drill_goes_on(drill);
 }
 
-/* A node may draw half of value_bytes as its limit. slab_rot lets a store wait for its repair, and
- * damages nothing after the faults have ended. A member that lags can vote only within its window
- * of slots, so that must not be tiny. */
+/* The options are raised for these reasons. value_bytes has a margin, because a node may draw half
+ * of it as its limit. slab_rot lets a store wait for its repair; it damages nothing after the
+ * faults have ended. log_slots_max must not be tiny, because a lagging member can vote only within
+ * its window of slots. */
 bool drill_upgrade(struct drill *drill)
 {
     struct sim_options *options = &drill->etcd->run.options;

@@ -35,11 +35,12 @@ struct drill {
 struct drill_call {
     struct drill *drill;
     struct check_call check;
-    struct grpc_local *local;  /* NULL after the end */
-    struct grpc_call *blocked; /* This call waits until the operator reads its next piece. */
+    struct grpc_local *local; /* NULL once the call has ended */
+    /* The server's call, while it waits for the operator to read its next piece. */
+    struct grpc_call *blocked;
     enum grpc_status status;
     const char *text;
-    uint8_t *answer; /* Of a stream, this is the last message. */
+    uint8_t *answer; /* the answer, or the last message of a stream */
     size_t size;
 };
 
@@ -110,12 +111,12 @@ struct model_op *drill_op(struct drill *drill, enum command_op kind, const char 
                           const char *end);
 struct model_op *drill_put(struct drill *drill, const char *key, size_t value_bytes);
 
-/* The first sends an op, and the second has the model judge its answer. */
+/* drill_offer() sends an op. drill_judge() checks its answer against the model. */
 struct drill_call *drill_offer(struct drill *drill, unsigned node, const struct model_op *op);
 void drill_judge(struct drill_call *call);
 
-/* Both repeat these two steps until the outcome is known. drill_try() returns false if the member
- * has no room for the op, and drill_perform() then fails the run. */
+/* Both repeat drill_offer() and drill_judge() until the outcome is known. If the member has no room
+ * for the op, drill_try() returns false, and drill_perform() fails the run. */
 bool drill_try(struct drill *drill, unsigned node, const struct model_op *op);
 void drill_perform(struct drill *drill, unsigned node, const struct model_op *op);
 
@@ -135,7 +136,8 @@ struct kv_bytes drill_save_native(struct drill *drill, const struct kv *kv);
 struct kv_bytes drill_save_database(struct drill *drill, const struct kv *kv,
                                     const struct annex_source *annex);
 
-/* Returns a copy of the bytes, which must not be empty, with a flipped bit or without their end. */
+/* Returns a damaged copy of the bytes: one bit is flipped, or the end is cut off. The bytes must
+ * not be empty. */
 struct kv_bytes drill_spoil(struct drill *drill, struct kv_bytes bytes);
 
 /* ---- the drills; each has a file with its name ---- */

@@ -15,7 +15,7 @@ static int call_on_message(void *context, const uint8_t *message, size_t size)
     return 0;
 }
 
-/* The operator reads slowly, and so refuses some pieces. */
+/* Receives a piece of an answer. It refuses one piece in three, to simulate a slow reader. */
 static int call_on_piece(void *context, struct grpc_call *sender, const struct grpc_piece *piece)
 {
     struct drill_call *call = context;
@@ -116,7 +116,8 @@ void drill_await(struct drill_call *call)
     drill_cancel(call);
 }
 
-/* Locks and elections have the status UNKNOWN for all errors, so the text counts too. */
+/* Locks and elections report all errors with the status UNKNOWN, so the error's text is checked
+ * too. */
 bool drill_is_unknown(const struct drill_call *call)
 {
     return call->status == GRPC_UNAVAILABLE || call->status == GRPC_DEADLINE_EXCEEDED ||
@@ -173,7 +174,7 @@ struct model_op *drill_put(struct drill *drill, const char *key, size_t value_by
     struct model_op *op = drill_op(drill, COMMAND_PUT, key, "");
     uint8_t *value = memset(model_new(&drill->heap, value_bytes + 1), '.', value_bytes);
 
-    /* Two letters make many values begin alike. */
+    /* Use only two letters, so that many values have the same prefix. */
     for (size_t i = 0; i < value_bytes && i < 16; i++)
         value[i] = drill_one_in(drill, 2) ? 'x' : 'y';
     op->value = (struct kv_bytes){value, value_bytes};

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /* drill_disks.c -- one member's disk runs out of room (the checker "disks"); see drill.h.
  *
- * The shipped disk_guard.h judges the disk, and shortage.h what the member does about its peers.
- * This file stands in for the server's disk_watch.c. The small disk has only the slab files, as if
- * the journal had a large disk of its own.
+ * The shipped disk_guard.h judges the disk, and shortage.h decides how the member treats its peers'
+ * commands. This file stands in for the server's disk_watch.c. The small disk has only the slab
+ * files, as if the journal had a large disk of its own.
  *
- * The member must refuse puts, and drop the large commands of its peers, but still vote if they
- * need it. When they have deleted enough, it must catch up without getting any more room.
+ * The member must refuse puts, and drop the large commands of its peers, but still vote if the
+ * peers need its vote. When they have deleted enough keys, the member must catch up without getting
+ * any more room.
  */
 #include "drill.h"
 
@@ -17,7 +18,8 @@
 #include "kv_files.h"
 #include "kv_mend.h"
 
-/* The guard reckons in MiB, so it sees each simulated byte as this many. */
+/* The disk guard's thresholds are in MiB, but simulated files are small. So the guard sees each
+ * simulated byte as this many bytes. */
 #define SCALE UINT64_C(64)
 #define SEGMENT_BYTES (UINT64_C(4) << 20)
 #define AMPLE_BYTES (UINT64_C(1) << 40)
@@ -27,7 +29,8 @@ struct small_disk {
     struct drill *drill;
     unsigned node;
     uint64_t bytes; /* the size of the disk, as the guard sees it */
-    /* Another program leaves only the room for the journal's next segment and a checkpoint. */
+    /* Another program has filled the disk, except for the room for the journal's next segment and a
+     * checkpoint. */
     bool is_squeezed;
     struct disk_guard guard;
 };
@@ -108,7 +111,7 @@ static void disk_look(void *context)
 
 /* ---- the drill ---- */
 
-/* The values are too large for the grace that small commands have. */
+/* Puts values so large that the allowance for small commands on a full disk does not cover them. */
 static void disks_fill(struct drill *drill, unsigned node)
 {
     for (unsigned key = 0; key < KEYS; key++)

@@ -18,7 +18,7 @@ struct contest {
     struct model_pair holder;
 };
 
-/* Tells the checker of a write that the next call implies. */
+/* Tells the checker about a write that the member will propose for the next call. */
 static void contest_announce(struct drill *drill, const struct model_op *op)
 {
     (void)check_write_offered(&drill->etcd->checks, &(struct check_call){.op = op});

@@ -76,7 +76,7 @@ static int journal_read(struct disk_journal *journal, struct reading *reading)
                       : disk_journal_recover(journal, reading_add_record, reading, &failure);
 }
 
-/* Reads the whole folder. After damage in the journal, it sets that aside, and reads again. */
+/* Reads the whole folder. If the journal is damaged, it sets the journal aside, and reads again. */
 static struct reading folder_repair(const struct drill *drill, struct fs *fs)
 {
     struct decree_value *members;

@@ -19,7 +19,8 @@ static const char *lists_key(struct drill *drill, uint64_t number)
     return drill_text(drill, "b%04u", (unsigned)number);
 }
 
-/* Puts `count` keys in one txn. Their numbers begin at `first`, and have the distance TXNS. */
+/* Puts `count` keys in one txn. Their numbers are first, first + TXNS, first + 2 * TXNS, and so
+ * on. */
 static void lists_write(struct drill *drill, unsigned first, unsigned count, int64_t lease)
 {
     struct model_op *txn = drill_op(drill, COMMAND_TXN, "", "");

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* drill_members.c -- the operator exchanges a member through gRPC (the checker "members"); see
+/* drill_members.c -- the operator replaces a member through gRPC (the checker "members"); see
  * drill.h.
  *
- * The roster in the log is the witness. An accepted change must show in it, a senseless one must be
- * refused with its reason, and lists and reports must agree with it. At last the members get ranks,
- * as with --lead, and the first one must come to lead.
+ * All answers are checked against the roster in the log. An accepted change must show in the
+ * roster, an invalid change must be refused with its reason, and lists and reports must agree with
+ * the roster. Finally the members get ranks, as with --lead, and the member with the first rank
+ * must become the leader.
  */
 #include "drill.h"
 
@@ -16,10 +17,10 @@
 struct exchange {
     struct drill *drill;
     unsigned node;   /* the node whose member is exchanged */
-    uint64_t former; /* the public id of the member that leaves it */
+    uint64_t former; /* the public id of the member that is replaced */
 };
 
-/* Returns the member that the roster places on the node and that stays there, or NULL. */
+/* Returns the roster's member at this node that is not removed, replaced or leaving, or NULL. */
 static const struct roster_member *exchange_member(const struct exchange *exchange)
 {
     const struct roster *roster = &exchange->drill->cluster->roster;

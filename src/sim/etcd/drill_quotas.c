@@ -38,7 +38,8 @@ static void quotas_set_alarm(struct drill *drill, struct kv_alarm alarm, bool is
     quotas_check_list(drill);
 }
 
-/* The puts go to the member with the quota, or to another, which knows nothing of it. */
+/* Gives this node a small quota, and puts keys until the alarm is raised. The puts go to a random
+ * member, which may be one that has no such quota. */
 static void quotas_exceed(struct drill *drill, unsigned node)
 {
     uint64_t fitting = random_between(&drill->prng, 2, PUTS_MAX - 2), since_ns = drill_now(drill);

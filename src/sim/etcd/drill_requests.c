@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* drill_requests.c -- a client that does not know the API explores it (the checker "requests"); see
- * drill.h.
+/* drill_requests.c -- a client explores the API, and sends invalid requests (the checker
+ * "requests"); see drill.h.
  *
  * It finds the methods by reflection, and sends malformed and senseless requests. Each must get its
  * error. None may reach the log, where the checker "txns" would find it.
@@ -23,7 +23,8 @@ enum { ASK_FILE = 3, ASK_SYMBOL = 4, ASK_EXTENSIONS = 6, ASK_SERVICES = 7 };
 static const char *const paths[] = {PATHS_OF(ETCD_METHODS) PATHS_OF(MEMBERS_METHODS)
                                         PATHS_OF(REGISTER_METHODS) PATHS_OF(ABOUT_METHODS)};
 
-/* A request has a text, a number, or both. A field number of 0 leaves that part out. */
+/* Each row describes an invalid request and the error that it must get. The request has a text, a
+ * number, or both. A field number of 0 leaves that part out. */
 static const struct mistake {
     const char *path, *error, *text;
     unsigned text_field, number_field;
@@ -56,7 +57,8 @@ static const struct mistake {
                 {"/v3electionpb.Election/Proclaim", "must be provided", "v", 2, 0, 0},
                 {"/grpc.health.v1.Health/Check", "unknown service", "other", 1, 0, 0}};
 
-/* A request may also have fields of a later release, which a member must skip. */
+/* Sends an invalid request, and expects its error. Half of the requests also have unknown fields,
+ * as from a later release, which the member must skip. */
 static void requests_make_mistake(struct drill *drill, const struct mistake *mistake)
 {
     static const uint8_t unknown[] = {0xf5, 7, 1, 2, 3, 4, 0xf9, 7, 1, 2, 3, 4, 5, 6, 7, 8};

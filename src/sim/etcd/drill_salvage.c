@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* drill_salvage.c -- saves what is whole of a damaged store without peers (the checker "salvage");
- * see drill.h.
+/* drill_salvage.c -- salvages a damaged store that has no peers (the checker "salvage"); see
+ * drill.h.
  *
  * A lone store applies a part of the run's commands, and makes checkpoints. Then its checkpoint or
  * its slab files rot. It is loaded as --accept-damaged-values does, in a start or in a restore, and
@@ -8,7 +8,7 @@
  *
  * No loss may be silent: a key that differs from the model must be named, or its last write must be
  * among the revisions that are reported as lost. The report of a damaged record may have a wrong key
- * and revision, as its text says. Such a report accounts for one key, whichever that is.
+ * and revision, as its text says. So each such report excuses one wrong key, which may be any key.
  */
 #include "drill.h"
 
@@ -28,8 +28,12 @@ struct salvage {
     struct slab_folder folder;
     struct kv_options options;
     size_t saved_step;
-    bool *is_named;   /* for each key of the model: the operator was told that it may be wrong */
-    unsigned garbled; /* reports of writes that never were, which account for no key yet */
+    /* For each key of the model, this is true if the operator was told that the key may be
+     * wrong. */
+    bool *is_named;
+    /* The number of reports with a wrong key or revision that have not yet been used to excuse a
+     * wrong key. */
+    unsigned garbled;
     struct logger logger;
     struct kv_stores stores;
     struct kv_losses losses;
@@ -195,7 +199,8 @@ static void note_value(void *context, const struct kv_pair *pair)
     *(struct kv_bytes *)context = pair->value;
 }
 
-/* A value that is known to be damaged passes, because no client gets it. */
+/* Returns true if the store has the expected value for this key. A value that the store knows to be
+ * damaged passes too, because no client gets it. */
 static bool store_has(const struct kv *kv, const char *key, const struct model_pair *expected)
 {
     const struct kv_range_request request = {.key = {(const uint8_t *)key, strlen(key)}};
@@ -245,7 +250,8 @@ static void salvage_start(struct salvage *salvage, struct kv_bytes saved)
     image_loader_free(loader);
 }
 
-/* Returns false if the operator is told that users or leases are lost. */
+/* Builds a store from a damaged saved state, as a restore does. Returns false if that fails, or if
+ * it reports that users or leases are lost. */
 static bool salvage_restore(struct salvage *salvage, struct kv_bytes saved, bool is_snapshot)
 {
     struct kv_salvage work = {.saved = saved,
@@ -295,7 +301,8 @@ static void salvage_round(struct salvage *salvage, size_t last_step)
                   (unsigned)drill->model->steps[salvage->saved_step].slot);
     if (spoils_saved)
         saved = drill_spoil(drill, saved);
-    /* Without the list nothing shows that a file is missing, so the files then only rot. */
+    /* If the saved state is intact, the slab files are damaged instead. If it is damaged, no slab
+     * file is deleted, because only its list of files could reveal that one is missing. */
     if (!spoils_saved)
         (void)folder_damage_slabs(salvage->disk, &drill->prng);
     else if (drill_one_in(drill, 2))

@@ -106,7 +106,7 @@ void drill_check_snapshots(struct drill *drill)
 
 struct known_register {
     const char *key, *value; /* The value is NULL while the key is absent. */
-    uint64_t version;        /* as the service counts, from 0 */
+    uint64_t version;        /* the version in the service's numbering, which begins at 0 */
 };
 
 /* Sets, compacts or deletes the register. Returns false if the outcome is unknown. */

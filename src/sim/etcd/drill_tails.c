@@ -4,8 +4,8 @@
  *
  * The run's commands are written as etcd's Raft log, with changes of leader and a torn end. The
  * database is the store after some of them. The model knows the first later command that has changed
- * anything. That one must not be overlooked, and no plain request without an effect may be taken
- * for it.
+ * anything. The search must find that command, and must not report a plain request that had no
+ * effect.
  */
 #include "drill.h"
 
@@ -38,7 +38,7 @@ static bool step_has_effect(const struct model *model, size_t at)
                model_lease_at(model, step->op->lease, at - 1);
 }
 
-/* Returns true if the database alone does not show that the request has had no effect. */
+/* Returns true if the database alone cannot show whether this request was refused. */
 static bool step_is_unclear(const struct model_step *step)
 {
     return step->rights->is_enabled || step->op->kind == COMMAND_AUTH ||
@@ -166,8 +166,9 @@ static int log_read_payload(void *context, const struct etcd_wal_entry *entry,
     return 0;
 }
 
-/* etcd 3.4 does not record its position with leases. So a grant or a revocation is rightly passed
- * over if a later one undoes it, and only the other writes are judged. */
+/* Checks which write the search reports as the first missing one. etcd 3.4 does not update its
+ * recorded position when it changes leases. So the search may skip a grant or a revocation that a
+ * later one undoes, and only the other writes are checked. */
 static void tails_judge(struct drill *drill, const struct etcd_tail_options *options, size_t last)
 {
     struct etcd_tail tail = {0};

@@ -45,7 +45,7 @@ struct check_call {
 };
 
 struct check_lessor {
-    /* This is the node's clock, and the same clock without the node's pauses. */
+    /* clock_ms is the node's clock. awake_ms is the same clock without the node's pauses. */
     uint64_t clock_ms, awake_ms;
     /* when the lessor's last read began, by the node's clock and by the world's */
     uint64_t asked_ms, asked_ns;
@@ -125,11 +125,12 @@ void check_txns_step(struct etcd_checks *checks);
 struct check_watch {
     const char *key, *end;
     bool no_put, no_delete, prev_kv, progress_notify, fragment;
-    /* The watch has all revisions before this one. 0 means that it begins when it is created. */
+    /* The watch has received all revisions before this one. 0 means that it starts at the revision
+     * at which it is created. */
     int64_t next;
     /* This counts the events of the next revision that have already arrived in fragments. */
     size_t part;
-    /* The watch's member has been idle at this revision, so the watch must lack no event up to
+    /* The watch's member has been idle at this revision, so the watch must have all events up to
      * it. */
     int64_t offered;
     /* This is the call that has created the watch. Its `floor` is the step of the model that its

@@ -9,7 +9,7 @@
 
 #define ANSWER_NS SIM_SECOND
 #define SLOW_ELECTIONS 40u
-/* A value takes at most this fraction of the largest command, because a txn has several. */
+/* A value takes at most 1/VALUE_SHARE of the largest command, because a txn has several values. */
 #define VALUE_SHARE 16u
 
 void client_trace(const struct etcd_client *client, unsigned node, const char *format, ...)

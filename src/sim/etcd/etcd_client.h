@@ -94,16 +94,16 @@ struct etcd_client {
     const struct etcd_role *role;
     unsigned id, node;
     struct prng prng;
-    struct channel_peer peer; /* Every third client has the same host. */
+    struct channel_peer peer; /* the client's address; every third client has the same host */
     struct model_caller caller;
     char token[ETCD_TOKEN_BYTES];
-    bool needs_login, lies; /* `lies` says that its login has a wrong password. */
+    bool needs_login, lies; /* `lies` is set if the client's login has a wrong password. */
     bool has_said_all;      /* The client has closed its side of the stream. */
     /* The client acts now because of etcd_clients_stir(). */
     bool is_stirred;
     /* This numbers the client's scheduled actions. Events with an earlier number are ignored. */
     uint64_t turn;
-    /* This counts the client's answers, including refusals for lack of a right. */
+    /* The number of answers that the client has got, including refusals for lack of a right. */
     uint64_t answers;
     struct grpc_local *local, *stream; /* the open call and the open stream; each may be NULL */
     struct check_call call, stream_call;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_fakes.c -- see etcd_fakes.h. A JWT is "jwt.EXPIRES.REVISION.NAME". */
+/* etcd_fakes.c -- implements the stand-ins of etcd_fakes.h. A fake JWT has the form
+ * "jwt.EXPIRES.REVISION.NAME". */
 #include "etcd_fakes.h"
 
 #include <inttypes.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_links.c -- see etcd_links.h. */
+/* etcd_links.c -- kills and replaces the connections between simulated members; see
+ * etcd_links.h. */
 #include "etcd_links.h"
 
 #include "engine_cores.h"

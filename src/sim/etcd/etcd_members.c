@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_members.c -- see etcd_members.h. */
+/* etcd_members.c -- runs the real store and etcd's services on simulated nodes; see
+ * etcd_members.h. */
 #include "etcd_members.h"
 
 #include <inttypes.h>

@@ -36,7 +36,8 @@ struct etcd_member {
     struct etcd_members *members;
     struct sim_node *node;
     struct prng prng;
-    int64_t wall_offset_ms; /* This is the offset of its wall clock, which outlasts a restart. */
+    /* The offset of the member's wall clock. It stays the same across restarts. */
+    int64_t wall_offset_ms;
     struct rotten_files rotten;
     /* The following fields last until the next restart. */
     bool began_rotten;
@@ -81,10 +82,11 @@ struct etcd_members {
     struct etcd_member all[SIM_NODES_MAX + 1]; /* by node */
     uint64_t commands;                         /* the number of commands proposed so far */
     bool has_jwts, are_healed;
-    /* Members that start do not work in tiny slices. With a thousand keys, these would look like a
-     * busy loop. */
+    /* If this is set, members that start do their work in slices of normal size. With a thousand
+     * keys, tiny slices would look like a busy loop. */
     bool has_usual_turns;
-    const char *root_hash; /* A member that starts gives root this password. It is mostly NULL. */
+    /* If this is not NULL, a member that starts gives root this password hash. */
+    const char *root_hash;
     /* This is called when a member has finished its work for all revisions up to this one. */
     void (*on_rest)(void *context, unsigned node, int64_t revision);
     /* This is called when a member has applied commands, and its services have not seen them

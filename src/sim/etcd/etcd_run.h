@@ -17,14 +17,15 @@ struct etcd_run {
     bool is_probing;
     decree_slot probed; /* the slot in which the test command was decided; 0: not yet */
     uint64_t adopted;   /* changes of leader so far */
-    /* This counts each client's answers at the time when the cluster was healed. */
+    /* The number of answers that each client had got when the cluster was healed. */
     uint64_t answers[ETCD_CLIENTS_MAX];
     struct etcd_offer {
         struct etcd_run *run;
         /* This numbers the call of etcd_run_takes_writes() that has offered the command. It is 0
          * if no command is pending. */
         uint64_t trial;
-    } offers[SIM_NODES_MAX + 1]; /* etcd_run_takes_writes() uses these */
+        /* The test command that etcd_run_takes_writes() has offered to each node. */
+    } offers[SIM_NODES_MAX + 1];
     uint64_t trial, passed_trial;
     char expected[80]; /* This describes what the present phase waits for. */
 };

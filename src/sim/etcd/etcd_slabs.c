@@ -136,7 +136,8 @@ uint64_t etcd_slabs_turn(struct etcd_member *member, uint64_t now_ms)
 
     if (member->backend.stores.port.folder == NULL)
         return next_ms;
-    member->slabs.has_failed_to_inherit = false; /* It explains no refusal in a later turn. */
+    /* A failed write excuses a refusal only within the same turn. */
+    member->slabs.has_failed_to_inherit = false;
     if (prng_below(&member->prng, 16) == 0)
         rot = kv_scrub(member->backend.stores.kv, 4096).rot;
     if (rot != NULL)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* model_op.c -- see model_op.h. */
+/* model_op.c -- converts commands to the model's ops, and writes ops as text; see model_op.h. */
 #include "model_op.h"
 
 #include "checksum.h"

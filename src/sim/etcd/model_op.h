@@ -17,7 +17,7 @@
 #include "byte_buffer.h"
 #include "kv.h"
 
-/* As the end of a range, this includes all later keys. */
+/* A range with this end includes all keys from its start on. */
 #define MODEL_NO_END "~"
 /* Clients choose lease ids below this. A higher one is the server's choice. */
 #define MODEL_LEASE_IDS 100000

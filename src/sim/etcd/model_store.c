@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* model_store.c -- see model_store.h. */
+/* model_store.c -- implements the model of etcd's store; see model_store.h. */
 #include "model_store.h"
 
 #define NESTED_TXNS_MAX 64u

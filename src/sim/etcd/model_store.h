@@ -80,7 +80,7 @@ struct model {
 void model_init(struct model *model);
 void model_release(struct model *model);
 
-/* Applies a command to the model, which is its next step. Returns false if the bytes are no
+/* Applies a command to the model, as its next step. Returns false if the bytes are not a valid
  * command. */
 bool model_apply(struct model *model, uint64_t slot, uint64_t now_ns, const uint8_t *data,
                  size_t size);

@@ -6,7 +6,8 @@
  *     quiet       nothing new begins: all leases end, all waits for locks end, all watches get everything
  *     judgement   all stores are equal to the model, also after a failure of all power
  *
- * It is a library of its own, because libdecree and the lab have neither the store nor the services.
+ * This folder is built as a separate library, because libdecree and the lab have neither the store
+ * nor the services.
  */
 #ifndef DECREE_SIM_ETCD_H
 #define DECREE_SIM_ETCD_H

@@ -10,7 +10,8 @@
 #define SIM_FEATURES_MAX 4u
 
 struct sim_feature {
-    const char *option; /* This option of `decree sim` selects the runs. It has no dashes here. */
+    /* The option of `decree sim` that selects this kind of run, without its leading dashes. */
+    const char *option;
     const char *help;
     /* Makes one run, and prints its events to `trace`, unless `detail` is SIM_TRACE_NOTHING. */
     void (*run)(uint64_t seed, FILE *trace, enum sim_trace_detail detail,

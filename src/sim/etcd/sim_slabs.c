@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_slabs.c -- see sim_slabs.h. */
+/* sim_slabs.c -- keeps slab files on a simulated disk; see sim_slabs.h. */
 #include "sim_slabs.h"
 
 #include <errno.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* admin.c -- see admin.h. */
+/* admin.c -- simulates the operator of a cluster with a roster; see admin.h. */
 #include "admin.h"
 
 #include <assert.h>

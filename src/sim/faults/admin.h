@@ -16,8 +16,8 @@
 struct admin_request {
     struct admin *admin;
     bool is_open;
-    /* A request that has ended with the error LOST may still take effect. It no longer can once
-     * the roster has reached this epoch. */
+    /* A request that has ended with the error LOST may still take effect, until the roster reaches
+     * this epoch. */
     uint64_t void_epoch;
     bool removes; /* The request removes a member. */
     bool stops;   /* The request stops a healthy member, whose successor gets its address. */
@@ -29,7 +29,8 @@ struct admin_request {
 struct admin {
     struct sim_cluster *cluster;
     struct prng prng;
-    /* The operator restarts, wipes and replaces nodes as needed, once in a heartbeat. */
+    /* While this is set, the operator restarts, wipes and replaces nodes as needed, once per
+     * heartbeat. */
     bool tends;
     bool hurries;                /* The operator takes each step at once. */
     enum roster_refusal refusal; /* why the last request was refused, if it was */

@@ -400,7 +400,8 @@ static void fault_pause(struct faults *faults)
              NULL);
 }
 
-/* Returns a node that leads as far as it knows, though another leads in a higher ballot; 0: none. */
+/* Returns a node that believes that it leads, although another node leads in a higher ballot.
+ * Returns 0 if there is none. */
 static unsigned deposed_leader(const struct sim_cluster *cluster)
 {
     unsigned top = sim_cluster_top_leader(cluster);
@@ -879,7 +880,7 @@ void faults_end(struct faults *faults, unsigned set)
 {
     struct sim_cluster *cluster = faults->cluster;
     uint64_t spread_ns = cluster->options->delay_spread, well_ns = cluster->options->heartbeat / 4;
-    /* On a healed network, round trips are short beside a heartbeat. */
+    /* On a healed network, a round trip is much shorter than the heartbeat interval. */
     struct network_weather calm = {.delay_ns = cluster->options->delay,
                                    .delay_spread_ns = spread_ns < well_ns ? spread_ns : well_ns};
 

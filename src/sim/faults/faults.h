@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* faults.h -- the nemesis: what goes wrong in the safety phase, now and then, as the options say.
+/* faults.h -- injects random faults during the first phase of a run, as the options allow.
  *
- * Each kind of fault comes by itself, at random times with the given mean between them, and heals
- * by itself. faults_end() heals everything at once, for the liveness phase.
+ * Each kind of fault occurs independently, at random intervals with the given mean, and heals by
+ * itself. faults_end() heals everything at once, for the liveness phase.
  */
 #ifndef DECREE_SIM_FAULTS_H
 #define DECREE_SIM_FAULTS_H
@@ -15,18 +15,18 @@ struct faults {
     struct prng prng;
     bool ended;
     uint64_t partitions;
-    struct admin admin; /* with a roster */
+    struct admin admin; /* the operator; used only in runs with a roster */
 };
 
-/* cluster is borrowed. Sets the weather of the network and the moods of the disks. */
+/* Sets the network's delays and losses, and the disks' chances of failure. `cluster` is
+ * borrowed. */
 void faults_init(struct faults *faults, struct sim_cluster *cluster);
 
-/* The faults begin to come. */
+/* Starts to inject faults. */
 void faults_start(struct faults *faults);
 
-/* Everything that is broken heals, on wires and disks; nodes in the set start and thaw. Those
- * outside are crashed, frozen or cut off, as a draw says, and stay so until faults_end() comes with
- * them in the set. */
+/* Heals all faults of links and disks, and starts or thaws the nodes in `set`. Each other node is
+ * crashed, frozen or cut off, at random. It stays so until a later call has it in the set. */
 void faults_end(struct faults *faults, unsigned set);
 
 #endif

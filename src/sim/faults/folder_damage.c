@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* folder_damage.c -- see folder_damage.h. */
+/* folder_damage.c -- damages the data folder of a stopped node; see folder_damage.h. */
 #include "folder_damage.h"
 
 #include <assert.h>

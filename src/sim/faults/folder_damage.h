@@ -7,7 +7,7 @@
 
 enum folder_damage {
     FOLDER_SEGMENT_ROTS = 1,
-    /* Bits of the checkpoint flip, or of a journal file if there is no checkpoint. */
+    /* Some bits flip in the checkpoint, or in a journal file if there is no checkpoint. */
     FOLDER_CHECKPOINT_ROTS,
     /* The newest journal file in use is deleted, and perhaps the one that was made in advance. */
     FOLDER_SEGMENT_DELETED,
@@ -19,7 +19,8 @@ void folder_damage(struct disk *disk, enum folder_damage damage, struct prng *pr
 /* Flips a bit wherever a journal file has these eight bytes. Returns the number of such places. */
 unsigned folder_damage_value(struct disk *disk, const uint8_t bytes[8]);
 
-/* Flips a few bits in one of the slab files, if there is any, or deletes it. Returns its number; 0: there is none. */
+/* Flips a few bits in one slab file, or deletes that file. Returns the file's number, or 0 if there
+ * is no slab file. */
 uint64_t folder_damage_slabs(struct disk *disk, struct prng *prng);
 
 /* Deletes one slab file. Returns its number, or 0 if there is none. */

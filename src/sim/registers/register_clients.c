@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* register_clients.c -- call, wait, note what came. */
+/* register_clients.c -- makes the clients' calls on registers, and records their answers; see
+ * register_clients.h. */
 #include "register_clients.h"
 
 #include <assert.h>
@@ -74,7 +75,8 @@ static uint64_t token_of(const struct decree_value *value)
     return little_endian(token);
 }
 
-/* Returns false if a further version might not have fitted into the history. */
+/* Returns true if the answer to a HISTORY request is certainly complete, because it had room for a
+ * further version. */
 static bool history_is_whole(const struct register_call *call,
                              const struct decree_register_answer *answer)
 {
@@ -86,7 +88,8 @@ static bool history_is_whole(const struct register_call *call,
            bytes <= DECREE_REGISTER_HISTORY_BYTES_MAX;
 }
 
-/* The version that was the latest at some moment of the call, or 0 if the answer does not say. */
+/* Returns the version that the answer shows as the latest at some moment during the call, or 0 if
+ * it shows none. */
 static uint64_t latest_shown(const struct register_call *call,
                              const struct decree_register_answer *answer)
 {
@@ -122,7 +125,7 @@ static void expect(struct register_clients *clients, const struct register_call 
                      (unsigned)call->request.operation, what);
 }
 
-/* What an answer must look like, whatever else happens. */
+/* Checks that the answer has the right form for its request, whatever other clients do. */
 static void judge_answer(struct register_clients *clients, const struct register_call *call,
                          const struct decree_register_answer *answer)
 {
@@ -219,7 +222,8 @@ static void client_think(struct register_client *client)
              client->turn, NULL);
 }
 
-/* A call without an answer is not measured: its client has left the node. */
+/* Updates the longest wait and the longest gap. It is not called for a call without an answer,
+ * because the client of such a call has left the node. */
 static void measure(struct register_clients *clients, const struct register_call *call)
 {
     uint64_t wait_ns = now_of(clients) - call->called_ns;
@@ -234,7 +238,8 @@ static void measure(struct register_clients *clients, const struct register_call
     clients->last_return_ns = now_of(clients);
 }
 
-/* LOST: the node has crashed, or the deadline has passed. */
+/* Handles the answer to a call. The error LOST means that the node has crashed, or that the
+ * deadline has passed. */
 static void on_answer(void *argument, const struct decree_register_answer *answer)
 {
     struct register_call *call = argument;
@@ -416,7 +421,8 @@ static unsigned pick_node(struct register_client *client)
     return sim_cluster_draw_used(clients->cluster, clients->nodes, &clients->prng);
 }
 
-/* The deadlines differ, so that some sets of a run are given up while others wait. */
+/* Sometimes adds a burst of sets to an append. Their deadlines differ, so that some sets of one
+ * batch are given up while others still wait. */
 static void call_burst(struct register_clients *clients, const struct register_call *first)
 {
     const struct sim_options *options = clients->cluster->options;
@@ -553,8 +559,9 @@ static bool sweep_one(struct register_clients *clients, uint64_t key)
     return false;
 }
 
-/* A get may complete a run, and so reveal versions that were not asked for, or that were rightly missing
- * a moment before. So each version is asked for after it is known to exist. Returns false if any is left. */
+/* Reads the versions that have become known during the final reading. A get may complete an
+ * unfinished batch of versions, and so reveal versions that were not read yet, or were rightly
+ * missing when they were read. Returns false if the node has no room for all these reads now. */
 static bool sweep_revealed(struct register_clients *clients, uint64_t key)
 {
     struct register_sweep *sweep = &clients->sweep;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* user_folder.c -- see user_folder.h. */
+/* user_folder.c -- keeps a real folder, and models what a crash leaves of it; see user_folder.h. */
 #include "user_folder.h"
 
 #include <dirent.h>
@@ -277,7 +277,8 @@ int decree_sim_fsync(int descriptor)
 
 /* ---- writing the folder ---- */
 
-/* Deletes all within the folder, and follows no link. Returns false if it had a subfolder. */
+/* Deletes everything in the folder, and follows no link. Returns false if the folder had a
+ * subfolder. */
 /* NOLINTNEXTLINE(misc-no-recursion): as deep as a path is long */
 static bool remove_contents(const char *folder)
 {

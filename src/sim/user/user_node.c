@@ -18,8 +18,8 @@
 #define HEADER_BYTES 16u
 /* A save lets at most this many turns pass while it waits for a command. */
 #define IDLE_TURNS_MAX 200u
-/* After every SINGLE_CALLS calls of save_next, a turn makes one call more than before, so that a
- * long save ends. */
+/* The number of calls of save_next in one turn grows by one after every SINGLE_CALLS calls, so that
+ * a long save comes to an end. */
 #define SINGLE_CALLS 16u
 
 struct guest_save {

@@ -11,7 +11,7 @@
 struct on_disk {
     struct decree_disk_machine machine;
     decree_sim_make *make;
-    char mistake[SENTENCE_BYTES]; /* empty: none */
+    char mistake[SENTENCE_BYTES]; /* what is wrong with the user's machine; may be empty */
 };
 
 uint64_t decree_sim_random(struct decree_sim *sim, uint64_t bound)

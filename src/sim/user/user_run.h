@@ -29,7 +29,7 @@
 #include "user_folder.h"
 #include "wipe.h"
 
-/* This is the least room that node.h promises to save_next. */
+/* node.h promises save_next a buffer of at least this size. */
 #define USER_PORTION_BYTES (128u << 10)
 #define USER_TEXT_BYTES 600u
 #define USER_COMMAND_TEXT_BYTES 120u

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* disk.c -- files are pairs of byte arrays: what processes see, and what the platter holds.
+/* disk.c -- implements the simulated disk; see disk.h.
  *
- * A changed name is kept in a list of pending changes until its directory is synced. Directories
- * are names whose file has no bytes. "/" is always there.
+ * Each file has two copies of its bytes: the cache, which processes see, and the platter, which is
+ * durable. A change of a name stays in a list of pending changes until its directory is synced. A
+ * directory is a name whose file has no bytes. "/" always exists.
  */
 #include "disk.h"
 
@@ -25,7 +26,7 @@ struct disk {
     struct prng prng;
     struct disk_faults faults;
     bool stopped;
-    unsigned operations_left; /* until it stops; 0: no limit */
+    unsigned operations_left; /* counts down until the disk stops; 0: no limit */
     struct disk_file **files;
     unsigned file_count;
     struct disk_names seen, platter;
@@ -34,7 +35,8 @@ struct disk {
     struct disk_file *handles[DISK_HANDLES_MAX];
     bool is_direct[DISK_HANDLES_MAX];
     bool takes_sectors;
-    struct fs_appender *writing; /* has begun a write of so many bytes; NULL: none */
+    /* The appender that has begun a write of writing_bytes bytes, or NULL. */
+    struct fs_appender *writing;
     size_t writing_bytes;
     ssize_t written; /* the result of that write */
 };
@@ -44,7 +46,8 @@ static struct disk *disk_of(struct fs *fs)
     return (struct disk *)fs;
 }
 
-/* Before an operation that changes the disk: returns true if the disk has stopped. */
+/* Counts an operation that would change the disk. Returns true if the disk has stopped, so that the
+ * operation must fail. */
 static bool disk_refuses(struct disk *disk)
 {
     if (disk->operations_left > 0 && --disk->operations_left == 0)
@@ -56,7 +59,8 @@ static void disk_change(struct disk *disk, const char *from, const char *to, str
 {
     struct disk_change *change;
 
-    if (disk->change_count == DISK_CHANGES_MAX) { /* the file system writes the oldest by itself */
+    /* Make the oldest change durable, as a file system would by itself. */
+    if (disk->change_count == DISK_CHANGES_MAX) {
         disk_names_change(&disk->platter, &disk->changes[0]);
         memmove(disk->changes, disk->changes + 1, --disk->change_count * sizeof(disk->changes[0]));
     }
@@ -107,7 +111,8 @@ static int disk_open(struct fs *fs, const char *path, enum fs_open_mode mode, in
         file = disk_new_file(disk, false);
         disk_change(disk, "", path, file);
     } else if (mode == FS_OPEN_CREATE) {
-        /* Emptied: a new file takes the name, as the old bytes may come back in a crash. */
+        /* To truncate a file, give its name to a new file. The old file is kept, because a crash
+         * may bring its bytes back. */
         file = disk_new_file(disk, false);
         disk_change(disk, "", path, file);
     }

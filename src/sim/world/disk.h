@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: MIT */
-/* disk.h -- a disk as the journal knows it (fs.h), in memory: what was not synced may be lost in a
- * crash.
+/* disk.h -- implements fs.h in memory, as a disk that may lose unsynced data in a crash.
  *
  *     write --> cache of the file  --sync-->            what the platter holds
  *     create, rename, unlink --> names --sync_directory--> names on the platter
  *
- * disk_crash() leaves of each unsynced sector of 512 bytes the old bytes, the new ones, or new ones
- * up to some byte; of unsynced sizes the old or the new; and does or drops each unsynced change of
- * a name. disk_stop() ends the process that used it: nothing works any more until the next restart
- * or crash. Operations take no virtual time: who calls sync() decides when (sim_journal.h).
+ * After disk_crash(), each unsynced sector of 512 bytes has its old bytes, its new bytes, or the
+ * new bytes up to some point. Each unsynced file size is the old or the new one. Each unsynced
+ * change of a name is either kept or dropped.
+ *
+ * disk_stop() simulates the end of the process that uses the disk: all operations fail until the
+ * next restart or crash. Operations take no virtual time, so the caller decides when a sync happens
+ * (sim_journal.h).
  */
 #ifndef DECREE_SIM_DISK_H
 #define DECREE_SIM_DISK_H
@@ -16,10 +18,12 @@
 #include "fs.h"
 #include "prng.h"
 
-struct disk_faults {                               /* chances are per million, for each call */
-    uint32_t write_fails, write_short, sync_fails; /* the first two also refuse begun writes */
-    /* A direct write fails: for lack of space, or with an errno of a bad medium. After the latter, syncs of the
-     * file succeed and keep nothing, until the process has ended. */
+struct disk_faults { /* The chances of faults are per million, for each call. */
+    /* write_fails and write_short also apply to the asynchronous writes of an appender. */
+    uint32_t write_fails, write_short, sync_fails;
+    /* The chance that a direct write fails, either for lack of space or because of a bad medium.
+     * After a bad medium, syncs of the file report success but make nothing durable, until the
+     * process ends. */
     uint32_t medium_fails;
     bool full;      /* whatever makes a file larger fails with ENOSPC */
     bool loses_all; /* a crash keeps no unsynced byte of a file */
@@ -31,41 +35,43 @@ struct disk_names;
 int disk_new(struct disk **ret_disk, uint64_t seed);
 void disk_free(struct disk *disk);
 
-/* What a journal is to be given. */
+/* Returns the disk as a file system, for a journal. */
 struct fs *disk_fs(struct disk *disk);
 
-/* May be changed at any time. */
+/* Returns the disk's faults, which the caller may change at any time. */
 struct disk_faults *disk_faults(struct disk *disk);
 
 /* Every operation fails from now on, with EIO. */
 void disk_stop(struct disk *disk);
 
-/* The disk works for so many more writes, syncs and changes of names, and then stops. A direct write counts twice, so
- * it can be torn. A restart or a crash cancels the limit. */
+/* Lets the disk do this many more writes, syncs and changes of names, and then stops it. A direct
+ * write counts twice, so it can be torn. A restart or a crash cancels the limit. */
 void disk_allow(struct disk *disk, unsigned operations);
 
 /* Carries out the direct write that was begun, if there is one. */
 void disk_end_write(struct disk *disk);
 
-/* From now on a direct write may be whole sectors, and need not be whole blocks. */
+/* From now on a direct write needs to be aligned only to sectors, not to blocks. */
 void disk_take_sectors(struct disk *disk);
 
-/* The process that used it has ended; what it wrote is there, as the machine has not failed. Files
- * and locks of before are gone. */
+/* Simulates a restart of the process, without a loss of power. All written data stays. Open files
+ * and locks are released. */
 void disk_restart(struct disk *disk);
 
-/* The power is back: what the platter holds is what there is. Files and locks of before are gone.
- */
+/* Simulates a loss of power. Only the data on the platter remains. Open files and locks are
+ * released. */
 void disk_crash(struct disk *disk);
 
-/* For a disk that no process uses: makes everything durable. Returns the files, which the caller may damage. */
+/* Makes everything durable, and returns the files, which the caller may damage. No process may be
+ * using the disk. */
 const struct disk_names *disk_flush(struct disk *disk);
 
-/* Likewise: deletes all files; or replaces them with a copy of those of another disk. */
+/* disk_wipe() deletes all files. disk_copy() replaces them with copies of another disk's files. No
+ * process may be using the disk. */
 void disk_wipe(struct disk *disk);
 void disk_copy(struct disk *disk, const struct disk *from);
 
-/* Bytes that a crash now could lose. */
+/* Returns how many bytes a crash could lose now. */
 uint64_t disk_unsynced_bytes(const struct disk *disk);
 
 #endif

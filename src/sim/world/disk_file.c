@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* disk_file.c -- two arrays of bytes, and which sectors of them differ. */
+/* disk_file.c -- keeps a file's cached and durable bytes, and tracks in which sectors they
+ * differ. */
 #include "disk_file.h"
 
 #include <assert.h>
@@ -30,7 +31,7 @@ static uint64_t file_sectors(const struct disk_file *file)
     return file->capacity / FS_SECTOR_BYTES;
 }
 
-/* Room for size bytes; new bytes are zero on both sides. */
+/* Makes room for `size` bytes. The new bytes are zero, both in the cache and on the platter. */
 static void file_grow(struct disk_file *file, uint64_t size)
 {
     uint64_t capacity = (size + FS_SECTOR_BYTES - 1) / FS_SECTOR_BYTES * FS_SECTOR_BYTES;
@@ -71,7 +72,7 @@ void disk_file_put(struct disk_file *file, const void *data, size_t size, uint64
         file->filled = offset + size;
 }
 
-/* The first dirty sector from this one on; or the number of sectors. */
+/* Returns the first dirty sector from this one on, or the number of sectors if there is none. */
 static uint64_t file_next_dirty(const struct disk_file *file, uint64_t sector)
 {
     uint64_t count = file_sectors(file);
@@ -111,9 +112,9 @@ void disk_file_crash(struct disk_file *file, struct prng *prng)
         if (!file->dirty[sector])
             continue;
         fate = prng != NULL ? prng_below(prng, 5) : UINT64_MAX;
-        if (fate < 2) /* as written */
+        if (fate < 2) /* the sector gets all its new bytes */
             memcpy(kept, written, FS_SECTOR_BYTES);
-        else if (fate == 2) /* torn */
+        else if (fate == 2) /* the sector is torn: only its beginning is new */
             memcpy(kept, written, (size_t)prng_below(prng, FS_SECTOR_BYTES));
         memcpy(written, kept, FS_SECTOR_BYTES);
         file->dirty[sector] = false;
@@ -121,8 +122,8 @@ void disk_file_crash(struct disk_file *file, struct prng *prng)
     if (prng != NULL && prng_below(prng, 2) == 0)
         file->platter_size = file->size;
     file->size = file->platter_size;
-    if (file->capacity >
-        file->size) /* what lies past the end reads as zeros once the file grows again */
+    /* Zero the bytes past the end, so that they read as zeros when the file grows again. */
+    if (file->capacity > file->size)
         memset(file->cache + file->size, 0, (size_t)(file->capacity - file->size));
     if (file->capacity > file->size)
         memset(file->platter + file->size, 0, (size_t)(file->capacity - file->size));

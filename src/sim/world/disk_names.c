@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* disk_names.c -- a list; there are few names. */
+/* disk_names.c -- keeps the names in a plain list, because a disk has few; see disk_names.h. */
 #include "disk_names.h"
 
 #include <assert.h>

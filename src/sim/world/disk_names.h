@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* disk_names.h -- what names there are on a disk of the simulator, and changes of them that may be
- * lost.
+/* disk_names.h -- the file names on a simulated disk, and the changes of names that a crash may
+ * lose.
  *
- * Paths are absolute; "/" is always there and not in the list.
+ * Paths are absolute. "/" always exists, and is not in the list.
  */
 #ifndef DECREE_SIM_DISK_NAMES_H
 #define DECREE_SIM_DISK_NAMES_H
@@ -23,7 +23,8 @@ struct disk_names {
     unsigned count, capacity;
 };
 
-/* from empty: to is made; to empty: from is removed; else a rename. */
+/* A rename of `from` to `to`. If `from` is empty, it creates `to`. If `to` is empty, it removes
+ * `from`. */
 struct disk_change {
     char from[DISK_PATH_MAX], to[DISK_PATH_MAX];
     struct disk_file *file;
@@ -31,28 +32,28 @@ struct disk_change {
 
 void disk_names_release(struct disk_names *names);
 
-/* NULL: no such name. Valid until the next change. */
+/* Returns the entry for this path, or NULL. The pointer is valid until the next change. */
 struct disk_name *disk_names_find(const struct disk_names *names, const char *path);
 
-/* Carries out a change; one whose from is not there is none. */
+/* Carries out a change. It does nothing if the name `from` does not exist. */
 void disk_names_change(struct disk_names *names, const struct disk_change *change);
 
-/* Makes names the same as from. */
+/* Makes `names` a copy of `from`. */
 void disk_names_copy(struct disk_names *names, const struct disk_names *from);
 
-/* Forgets names whose directory is not there. */
+/* Removes the names whose directory does not exist. */
 void disk_names_drop_orphans(struct disk_names *names);
 
-/* True if the directory that the path lies in is there. */
+/* Returns true if the path's parent directory exists. */
 bool disk_names_has_parent(const struct disk_names *names, const char *path);
 
-/* True if path lies directly in directory. */
+/* Returns true if `directory` is the parent of `path`. */
 bool disk_path_in(const char *path, const char *directory);
 
 void disk_change_make(struct disk_change *ret_change, const char *from, const char *to,
                       struct disk_file *file);
 
-/* True if the change is one of directory. */
+/* Returns true if the change concerns a name in this directory. */
 bool disk_change_in(const struct disk_change *change, const char *directory);
 
 #endif

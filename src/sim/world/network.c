@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* network.c -- each packet is drawn a fate when it is sent, and meets the cuts of its link again on
- * arrival.
- */
+/* network.c -- implements the simulated network; see network.h. A packet's loss and delay are drawn
+ * when it is sent. When it arrives, its link is checked for a cut again. */
 #include "network.h"
 
 #include <assert.h>
@@ -11,7 +10,8 @@
 #include "checksum.h"
 #include "random_range.h"
 
-#define QUEUE_BYTES_MAX (UINT64_C(16) << 20) /* of a link; what comes then is lost */
+/* At most this many bytes wait for a slow link. Further packets are lost. */
+#define QUEUE_BYTES_MAX (UINT64_C(16) << 20)
 
 void network_init(struct network *network, struct world *world, unsigned node_count,
                   network_deliver *deliver, void *context)
@@ -69,7 +69,8 @@ static uint64_t network_takes_ns(const struct network_link *link, uint64_t size)
     return link->weather.bandwidth == 0 ? 0 : size * SIM_SECOND / link->weather.bandwidth;
 }
 
-/* When the packet has left, behind what waits before it. */
+/* Queues a packet on the link, and returns the time at which its last byte will have been sent. An
+ * urgent packet delays the other lane too. */
 static uint64_t network_leaves_ns(const struct network *network, struct network_link *link,
                                   bool urgent, size_t size)
 {

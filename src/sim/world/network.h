@@ -5,9 +5,9 @@
  *
  * A link carries bytes, not structs: nodes share nothing. It has two lanes, as the transports have
  * two connections. Packets of a lane keep their order, as on a TCP connection, except those that
- * the link reorders. On a link of bounded speed a packet waits for those before it in its lane; what
- * the urgent lane takes of the speed the other one has not. A packet under way when its link is cut
- * is lost.
+ * the link reorders. On a link of bounded speed a packet waits for those before it in its lane; the
+ * urgent lane has priority, and the other lane gets the remaining speed. A packet under way when
+ * its link is cut is lost.
  */
 #ifndef DECREE_SIM_NETWORK_H
 #define DECREE_SIM_NETWORK_H
@@ -15,30 +15,31 @@
 #include "prng.h"
 #include "world.h"
 
-#define SIM_NODES_MAX 9u /* ids go from 1 to this */
+#define SIM_NODES_MAX 9u /* Node ids go from 1 to this number. */
 
 /* Why a link is cut: several reasons may hold at a time, and each heals by itself. */
 enum network_cut_reason { NETWORK_CUT_SCRIPT = 1, NETWORK_CUT_PARTITION = 2, NETWORK_CUT_CLOG = 4 };
 
-struct network_weather { /* what a link does to its packets; chances are per million */
+struct network_weather { /* The delays and faults of a link. Chances are per million. */
     uint32_t loss, duplicate, reorder, spike;
-    uint64_t delay_ns, delay_spread_ns; /* delay to delay + spread */
-    uint64_t spike_ns;                  /* up to that much more, when there is a spike */
-    uint32_t size_max;                  /* larger packets are lost; 0: no limit */
-    uint64_t bandwidth;                 /* bytes per second; 0: no limit */
+    /* A packet takes between delay_ns and delay_ns + delay_spread_ns. */
+    uint64_t delay_ns, delay_spread_ns;
+    uint64_t spike_ns;  /* a spike adds up to this much delay */
+    uint32_t size_max;  /* larger packets are lost; 0: no limit */
+    uint64_t bandwidth; /* bytes per second; 0: no limit */
 };
 
 struct network_lane {
     uint64_t last_arrival_ns;
-    uint64_t free_ns; /* when all that waits will have left */
+    uint64_t free_ns; /* when all packets that wait in this lane will have been sent */
     bool is_dead;     /* its connection loses all packets, until the owner replaces it */
 };
 
 struct network_link {
     struct network_weather weather;
-    unsigned cut;                 /* of enum network_cut_reason */
-    struct network_lane lanes[2]; /* the second is for what is urgent */
-    uint64_t delivered;           /* packets */
+    unsigned cut;                 /* the bits of enum network_cut_reason; 0: not cut */
+    struct network_lane lanes[2]; /* lanes[1] carries the urgent packets */
+    uint64_t delivered;           /* the number of packets that have arrived */
 };
 
 typedef void network_deliver(void *context, unsigned from, unsigned to, const uint8_t *bytes,
@@ -61,11 +62,12 @@ struct network {
     network_deliver *deliver;
     void *context;
     uint64_t sent, lost, delivered; /* sent is also the number of the last packet */
-    /* Looks on, if not NULL: packet number has arrived, or is lost; twice for one that is copied. */
+    /* If this is not NULL, it is called when the packet with this number arrives or is lost. It is
+     * called twice for a duplicated packet. */
     void (*watch)(void *context, uint64_t now_ns, uint64_t number, bool arrived);
     void *watch_context;
-    /* If set, it owns each packet from its sending on; see packet_control.h. A packet that is lost
-     * at once has the time NETWORK_NEVER. */
+    /* If this hook is set, it takes ownership of each packet that is sent; see packet_control.h.
+     * arrival_ns is NETWORK_NEVER for a packet that is lost at once. */
     void (*carrier)(void *context, struct network_packet *packet, uint64_t arrival_ns);
     void *carrier_context;
 };
@@ -74,16 +76,17 @@ struct network {
 void network_init(struct network *network, struct world *world, unsigned node_count,
                   network_deliver *deliver, void *context);
 
-/* The same weather on every link. */
+/* Gives all links these delays and faults. */
 void network_set_weather(struct network *network, const struct network_weather *weather);
 
 void network_send(struct network *network, unsigned from, unsigned to, bool urgent,
                   const uint8_t *bytes, size_t size);
 
-/* For a carrier: the packet reaches the end of its link now. It is borrowed. */
+/* Lets a packet reach the end of its link now. The hook `carrier` calls this. The packet is
+ * borrowed. */
 void network_land(struct network *network, const struct network_packet *packet);
 
-/* How much waits for a link that is too slow for it, in bytes. */
+/* Returns how many bytes wait to be sent over this link, because its bandwidth is limited. */
 uint64_t network_waiting(const struct network *network, unsigned from, unsigned to);
 
 /* Cuts or mends one direction, for one reason. */
@@ -92,7 +95,7 @@ void network_cut(struct network *network, unsigned from, unsigned to,
 void network_mend(struct network *network, unsigned from, unsigned to,
                   enum network_cut_reason reason);
 
-/* Both directions. */
+/* These cut or mend both directions of a link. */
 void network_cut_both(struct network *network, unsigned a, unsigned b,
                       enum network_cut_reason reason);
 void network_mend_both(struct network *network, unsigned a, unsigned b,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_wire.c -- the shipped encoders and decoders, one message at a time. */
+/* sim_wire.c -- runs the shipped encoders and decoders on one message at a time; see sim_wire.h. */
 #include "sim_wire.h"
 
 #include <assert.h>
@@ -76,7 +76,7 @@ int sim_wire_read(struct sim_wire *wire, decree_node_id from, decree_node_id to,
                   const uint8_t *bytes, size_t size, struct peer_letter *ret_letter)
 {
     assert(from != to);
-    assert(wire->frame == NULL); /* one letter at a time */
+    assert(wire->frame == NULL); /* the previous letter must have been dropped */
     return wire->kind == WIRE_FRAME ? read_frame(wire, from, to, bytes, size, ret_letter)
                                     : wire->ops->read(wire, from, to, bytes, size, ret_letter);
 }

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_wire.h -- messages as bytes, as each of the real transports has them.
+/* sim_wire.h -- encodes and decodes messages in the format of each real transport. There are three
+ * kinds:
  *
- *     0  frames of io/net/codec.h, as over tcp      1  protobuf, as over grpc      2  JSON, as over http
+ *     0  frames of io/net/codec.h, as over tcp
+ *     1  protobuf, as over grpc
+ *     2  JSON, as over http
  */
 #ifndef DECREE_SIM_SIM_WIRE_H
 #define DECREE_SIM_SIM_WIRE_H
@@ -14,7 +17,8 @@
 
 struct sim_wire;
 
-struct sim_wire_ops { /* the kinds 1 and 2; each is like the function below with its name */
+/* The functions for the kinds 1 and 2. Each works like the sim_wire_ function of the same name. */
+struct sim_wire_ops {
     void (*init)(struct sim_wire *wire);
     void (*release)(struct sim_wire *wire);
     int (*write)(struct sim_wire *wire, const struct peer_message *message);
@@ -27,19 +31,19 @@ struct sim_wire {
     uint64_t kind;
     struct encoder encoder;
     struct decoder decoder;
-    struct chunk *frame; /* the one that was read; a letter's key lies in it */
+    struct chunk *frame; /* the frame that was read last; the letter's key points into it */
     const struct sim_wire_ops *ops;
-    void *state;              /* of ops */
-    struct byte_buffer bytes; /* of the message that was written last */
+    void *state;              /* the private state of `ops` */
+    struct byte_buffer bytes; /* the encoding of the message that was written last */
 };
 
 void sim_wire_init(struct sim_wire *wire, uint64_t kind, const struct sim_wire_ops *ops);
 void sim_wire_release(struct sim_wire *wire);
 
-/* The bytes are wire->bytes. Errors: as encoder_encode(). */
+/* Encodes the message into wire->bytes. Errors: as encoder_encode(). */
 int sim_wire_write(struct sim_wire *wire, const struct peer_message *message);
 
-/* Makes the letter that the bytes stand for; to be dropped before the next. Errors: CORRUPT. */
+/* Decodes the bytes into a letter. Call sim_wire_drop() before the next read. Errors: CORRUPT. */
 int sim_wire_read(struct sim_wire *wire, decree_node_id from, decree_node_id to,
                   const uint8_t *bytes, size_t size, struct peer_letter *ret_letter);
 void sim_wire_drop(struct sim_wire *wire, const struct peer_letter *letter);
