@@ -73,7 +73,7 @@ int annex_load_explain(const struct annex_load *load, int error, const char *pat
 
 struct annex_file {
     char path[PATH_BYTES];
-    FILE *file; /* NULL: it does not exist */
+    FILE *file; /* NULL if the file does not exist */
 };
 
 static int annex_file_fail(const struct annex_file *file, char *sentence)

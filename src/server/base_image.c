@@ -21,7 +21,8 @@
 #define PATH_BYTES 4096u
 #define REMEDY "; restore again, or replace this member"
 
-/* Appends the file to the buffer, but stops once that has `enough` bytes. Returns 0 or an errno. */
+/* Appends the file's contents to `bytes`, but stops once the buffer has at least `enough` bytes.
+ * Returns 0 or an errno. */
 static int read_base(const char *path, size_t enough, struct byte_buffer *bytes)
 {
     FILE *file = fopen(path, "rb");

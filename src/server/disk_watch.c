@@ -12,8 +12,8 @@
 #include "spare_file.h"
 #include "time_units.h"
 
-/* The disks are measured again when the member has received another LOOK_BYTES. If it has
- * received less, but not nothing, they are measured after LOOK_MS. */
+/* The disks are measured again when the member has received LOOK_BYTES since the last measurement.
+ * If it has received only a smaller amount, they are measured after LOOK_MS. */
 #define LOOK_BYTES (UINT64_C(1) << 20)
 #define LOOK_MS 200u
 
@@ -27,8 +27,8 @@
 #define RETRY_NS (1000 * MS_NS)
 
 /* The disk must keep room for the tombstones that deleting all keys would write. Their size is
- * normally estimated from a sample of keys. No sample is taken if the free space exceeds twice
- * the tombstones' largest possible size by this many bytes. */
+ * normally estimated from a sample of keys. The sample is skipped if the disk has ample room: twice
+ * the tombstones' largest possible size, plus AMPLE_BYTES. */
 #define AMPLE_BYTES (UINT64_C(1) << 30)
 
 /* The average size of a tombstone is estimated again when 1/32 of the store may have changed. */
@@ -57,7 +57,8 @@ void disk_watch_release(struct disk_watch *watch)
     *watch = (struct disk_watch){.data_dir = NULL};
 }
 
-/* Returns the bytes that have arrived since the start and take space on the disk. */
+/* Returns how many bytes the member has received since its start, counting only data that takes
+ * space on the disk. */
 static uint64_t intake_bytes(const struct kv_backend *backend)
 {
     return backend->stores.applied_bytes + backend->stores.taken_bytes +

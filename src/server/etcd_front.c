@@ -19,7 +19,8 @@
  * CONNECTIONS_MAX, and costs 8 bytes for each. */
 #define DESCRIPTORS_AHEAD 32768u
 #define CONNECTIONS_MAX 20000u
-/* This many file descriptors are kept from clients, for the node's files and its peers. */
+/* Clients cannot use this many of the process's file descriptors. They are reserved for the node's
+ * files and its connections to peers. */
 #define RESERVED_DESCRIPTORS 256u
 
 struct etcd_front {
@@ -127,9 +128,10 @@ int etcd_front_open(struct etcd_front **ret_front, uv_loop_t *loop,
         http1_close(front->web.http1, 0, on_web_closed, front);
         return sentence_explain(error_text, error);
     }
-    /* The order of these calls matters, because loop parts run in the reverse order of their
-     * start. The gRPC and HTTP servers were started above, so in each turn they write last,
-     * after the services have answered. The owner opens the node later, so the node runs first. */
+    /* The order of these calls matters, because loop parts run in the reverse order of their start.
+     * The owner opens the node last, so the node runs first in each turn. The services run next.
+     * The gRPC and HTTP servers were started above, so they run last, and write the services'
+     * answers. */
     task_loop_start(&front->task_loop, etcd_tasks(front->etcd), turn_services, front->etcd);
     system_ports_start(&front->system, loop, &front->task_loop.part);
     front_features_start(&front->features);

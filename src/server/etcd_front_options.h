@@ -10,8 +10,8 @@ struct page;
 struct process_features;
 
 struct etcd_front_options {
-    /* etcd_front_open() sets the fields ports, root_hash and stream_unsent_bytes_max of these
-     * options. */
+    /* The options of the services. etcd_front_open() itself fills in their fields ports, root_hash
+     * and stream_unsent_bytes_max. */
     struct etcd_options etcd;
     const struct http2_limits *limits; /* copied; NULL: the defaults */
     /* The number of file descriptors that must be left for the clients of this process's other

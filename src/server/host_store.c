@@ -432,8 +432,8 @@ static bool votes_may_need_damage(const struct kv *kv, const struct engine *engi
     return false;
 }
 
-/* A member without peers will decide every command that it has voted for. Whether one of these
- * needs a damaged value can be found out only by applying them in order, because an earlier
+/* A member without peers will decide every command that it has voted for. To learn whether any of
+ * these commands needs a damaged value, this function must apply them in order, because an earlier
  * command may overwrite that value. */
 int host_store_try_votes(struct host_store *store, const struct engine *engine)
 {

@@ -18,7 +18,7 @@
 struct host_store {
     struct kv_backend backend;
     struct host *host;             /* valid while the backend is attached */
-    struct failpoints *failpoints; /* NULL: none */
+    struct failpoints *failpoints; /* NULL if the member has no failpoints */
     const char *data_dir;
     struct burst burst;
     /* The values of applied_bytes and taken_bytes in backend.stores at the last call of
@@ -27,17 +27,17 @@ struct host_store {
     struct disk_watch watch;
     struct slab_files *files; /* NULL: the folder is not open */
     struct slab_folder folder;
-    /* host_store_release() is to delete the slab files, to make room for a peer's state; see
-     * shortage.h. */
+    /* If this is set, host_store_release() deletes the slab files, to make room for a peer's state;
+     * see shortage.h. */
     bool gives_up;
     /* The slab files of earlier starts are kept until this start has succeeded. */
     bool sweeps_later;
     /* The store is unusable, because host_store_try_votes() has applied undecided commands. */
     bool is_used_up;
-    /* The store has refused its checkpoint, because that refers to damaged records. */
+    /* The store has refused its checkpoint, because the checkpoint refers to damaged records. */
     bool has_refused;
-    /* These hold the texts of struct backend_status, which are formatted when the status is
-     * requested. */
+    /* These buffers hold the texts that struct backend_status points to. They are filled when the
+     * status is requested. */
     char leaderless_reason[HOST_STORE_REASON_BYTES];
     char catching_up[HOST_STORE_REASON_BYTES];
 };

@@ -17,11 +17,11 @@
 
 struct opened_annex {
     struct log_backend *backend;
-    /* A snapshot reads the ordered log twice, and has one save for each pass. In both, `save` is
-     * NULL if the log never had an item. */
+    /* A snapshot reads the ordered log twice, so there is one save of the log for each pass. Their
+     * field `save` is NULL if the log never had an item. */
     struct log_reading passes[2];
     size_t pass;
-    /* This is NULL if the member had no node when the snapshot began. */
+    /* The backup of the registers, or NULL if the member had no node when the snapshot began. */
     struct register_backup *registers;
     uint64_t opened_ns;
     bool has_waited, has_copied;

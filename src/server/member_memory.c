@@ -174,8 +174,9 @@ bool member_memory_change_limit(struct member_memory *memory, const struct memor
         return false;
     if (limit->bytes < memory->limit.bytes && spill_heap_memory_bytes(memory->stores) > budget.heap)
         return false;
-    /* If the state would fit only after the buffers were made smaller, the member must be opened
-     * anew. Otherwise it would refuse writes without need. */
+    /* The state may exceed its present share, but fit a budget with smaller buffers. Buffers shrink
+     * only when the member is opened again, so ask for that. Otherwise the member would refuse
+     * writes without need. */
     if (memory->state_bytes > budget.state &&
         memory->state_bytes <= memory_budget_divide(supply).state)
         return false;

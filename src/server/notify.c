@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* notify.c -- see notify.h. */
+/* notify.c -- reports the state of the process to systemd; see notify.h. */
 #include "notify.h"
 
 #include <assert.h>

@@ -481,9 +481,9 @@ static int open_all(struct member *member, char *error_text)
     return sentence_explain(error_text, error);
 }
 
-/* Returns true if the restored state (base.snapshot) must not be loaded, because a checkpoint
- * has replaced it. A repair may have set that checkpoint aside since. If base.snapshot is only a
- * list of slab files, it is useless even then, because these files may be gone. */
+/* Returns true if the restored state (base.snapshot) must not be loaded, because a checkpoint has
+ * replaced it. If a repair has set that checkpoint aside since, base.snapshot is usable again,
+ * unless it is only a list of slab files. Those files may be gone. */
 static bool base_is_obsolete(const struct member *member)
 {
     const char *data_dir = member->options->data_dir;
@@ -601,7 +601,7 @@ static int open_store(struct member *member, char *error_text)
     return error == 0 ? init_machines(member, restored, error_text) : error;
 }
 
-/* Returns why the stopped member must start again, or NULL if it must not. */
+/* Returns why the stopped member must start again, or NULL if it stays stopped. */
 static const char *restart_reason(const struct member *member, int error)
 {
     if (member->has_signal)

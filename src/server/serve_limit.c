@@ -78,7 +78,8 @@ void serve_follow_limit(struct member *member)
     if (member->stopping || member->store.host == NULL || !is_time_to_look(member))
         return;
     limit = memory_limit_find("", member->options->memory_limit.option_bytes);
-    if (limit.is_in_doubt) /* The files of the quota cannot be read now either. */
+    /* If the memory limit cannot be read now, the CPU quota cannot be read either. */
+    if (limit.is_in_doubt)
         return;
     follow_cpu_quota(member);
     follow_memory_limit(member, limit);

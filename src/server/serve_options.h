@@ -20,7 +20,7 @@ struct page;
  * clients know. */
 struct serve_founding {
     uint64_t cluster_id, member_ids[DECREE_MEMBERS_MAX];
-    /* Is called after each turn of the node, but no longer once the member has been opened
+    /* Is called after each turn of the node. The calls end when the member is closed and opened
      * again. */
     void (*after_turn)(void *context, struct host *host);
     void *context;
@@ -30,7 +30,7 @@ struct serve_address {
     char host[CLUSTER_HOST_BYTES]; /* a name or an address; IPv6 without brackets */
     uint16_t port;                 /* 0 picks a free port, which the line 'ready' shows */
     bool has_tls, has_plain;       /* https:// and http://; an address may have both */
-    bool is_bare;                  /* it was given without a scheme */
+    bool is_bare;                  /* the address was given without a scheme */
     bool is_unix;                  /* host is the path of a socket, and port is 0 */
 };
 
@@ -76,7 +76,7 @@ struct serve_options { /* borrowed until serve_run() returns */
     const struct page *console; /* NULL if the console is off */
     struct auto_compaction_options compaction;
     struct serve_tls_options tls;
-    /* The directory as the user has named it. data_dir may be inside it. */
+    /* The directory that the user has named. The actual data_dir may be a subdirectory of it. */
     const char *given_dir;
     struct fs *fs;           /* the journal's file system; NULL: the real one */
     const char *journal_dir; /* NULL: the journal is in data_dir */

@@ -41,8 +41,8 @@ struct member {
     struct store_checks checks;
     struct host *host;
     struct etcd_front *front;
-    struct log_service *log_service; /* NULL: not served here */
-    struct failpoints *failpoints;   /* NULL: none */
+    struct log_service *log_service; /* NULL if this member does not serve the ordered log */
+    struct failpoints *failpoints;   /* NULL if the member has no failpoints */
     struct failpoint_port *failpoint_port;
     struct serve_tls tls;
     struct replica_admitter admitter;
@@ -77,7 +77,7 @@ void serve_close_front(struct member *member);
 void serve_on_signal(uv_signal_t *handle, int number);
 void serve_on_fate(void *context, enum engine_fate fate, const char *text);
 
-/* Sends the state to systemd, if that has started this process and asked for notifications. */
+/* Sends the state to systemd, if systemd has started this process and asked for notifications. */
 void serve_notify_manager(const struct member *member, const char *state);
 
 /* ---- serve_limit.c ---- */

@@ -22,8 +22,8 @@
 /* A stopping member gives open calls this long to end. */
 #define GRACE_MS 2000u
 
-/* This callback has nothing to do, because no other part waits for these. The loop ends, and
- * serve_run() returns, when all parts are closed. */
+/* This callback has nothing to do, because nothing waits for the parts that use it. The loop ends,
+ * and serve_run() returns, when all parts are closed. */
 static void on_member_part_closed(void *context)
 {
     assert(context != NULL);

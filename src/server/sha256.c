@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* sha256.c -- see sha256.h. */
+/* sha256.c -- computes SHA-256 with OpenSSL's libcrypto; see sha256.h. */
 #include "sha256.h"
 
 #include <assert.h>

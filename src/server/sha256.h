@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* sha256.h -- computes SHA-256 with OpenSSL's libcrypto, so that its users need not include
- * that. */
+/* sha256.h -- computes SHA-256 with OpenSSL's libcrypto, so that callers need not include OpenSSL's
+ * headers. */
 #ifndef DECREE_SERVER_SHA256_H
 #define DECREE_SERVER_SHA256_H
 

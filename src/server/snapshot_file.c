@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* snapshot_file.c -- see snapshot_file.h. */
+/* snapshot_file.c -- reads a native snapshot from a file; see snapshot_file.h. */
 #include "snapshot_file.h"
 
 #include <assert.h>
@@ -91,7 +91,7 @@ static int open_file(struct snapshot_file *file)
         return fail_errno(file, "read");
     file->size = (uint64_t)size;
     file->data_size = file->size;
-    /* A transfer may have added bytes behind the sum, such as a line end. */
+    /* Ignore extra bytes after the checksum, such as a line end that a file transfer has added. */
     if (file->size % SNAPSHOT_UNIT == SHA256_BYTES ||
         (file->size % SNAPSHOT_UNIT > SHA256_BYTES && file->size > SNAPSHOT_UNIT))
         file->data_size -= file->size % SNAPSHOT_UNIT;
@@ -162,7 +162,8 @@ static int check_sum(struct snapshot_file *file, uint8_t *ret_sum)
     return 0;
 }
 
-/* Finishes the load, or the check if ret_kv is NULL. */
+/* Ends the reading of the file. It returns the loaded store in *ret_kv. ret_kv is NULL if the file
+ * was only checked. */
 static int finish(struct snapshot_file *file, struct kv **ret_kv)
 {
     enum snapshot_error error = ret_kv != NULL ? snapshot_loader_finish(file->loader, ret_kv)

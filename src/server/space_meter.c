@@ -19,9 +19,10 @@ struct space_meter {
     enum space_meter_pace pace;
     pthread_t thread;
     pthread_cond_t wake;
-    pthread_mutex_t mutex; /* guards the rest */
+    pthread_mutex_t mutex; /* guards the following fields */
     bool is_stopping;
-    uint64_t asked, answered;     /* the requests that were made, and that are answered */
+    /* How many measurements were requested, and how many of these requests are answered. */
+    uint64_t asked, answered;
     void (*chore)(void *context); /* runs before the next measurement; may be NULL */
     void *chore_context;
     struct disk_space space;

@@ -32,8 +32,8 @@ void start_report_begin(struct start_report *report, uint32_t interval_ms);
 /* Reports the progress of the start at once. */
 void start_report_detail(struct start_report *report, const char *text);
 
-/* Ends the reports. Returns true if systemd has got a status text, which the caller should
- * replace. */
+/* Ends the reports. Returns true if a status text was sent to systemd. The caller should then
+ * replace that text. */
 bool start_report_end(struct start_report *report);
 
 #endif

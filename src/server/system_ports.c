@@ -60,8 +60,8 @@ static const char *password_crypt(const char *password, const char *setting,
 #endif
 }
 
-/* Hashes a password. To check a password, it uses the salt of the known hash, and otherwise a
- * new salt. Hashing takes about 60 ms at bcrypt cost 10, and twice as long for each further step
+/* Hashes a password. It uses the salt of work->known when it checks a password, and a new salt when
+ * it sets one. Hashing takes about 60 ms at bcrypt cost 10, and twice as long for each further step
  * of the cost. */
 static void password_work_run(void *argument)
 {

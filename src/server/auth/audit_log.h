@@ -24,7 +24,7 @@
 struct audit_log {
     uv_loop_t *loop;
     const struct logger *logger;
-    const char *path; /* NULL: there is no file */
+    const char *path; /* the audit file, or NULL if lines go to the ordinary log */
     struct byte_buffer waiting;
     bool is_writing, wants_reopening, is_failing;
     uint64_t dropped;
@@ -37,7 +37,7 @@ struct audit_log {
         struct byte_buffer lines;
         size_t written;
         int descriptor;
-        int error; /* an errno */
+        int error; /* the errno of the batch's failure, or 0 */
         bool reopens;
         bool is_torn; /* The file ends in the middle of a line. */
     } batch;

@@ -239,7 +239,7 @@ void auth_workers_start(struct auth_workers *workers, uv_loop_t *loop, struct lo
     *workers = (struct auth_workers){.thread_count = thread_count};
     list_init(&workers->queue);
     error = uv_async_init(loop, &workers->finished, auth_workers_on_finished);
-    assert(error == 0); /* It cannot fail, because it needs no new descriptor. */
+    assert(error == 0); /* uv_async_init() needs no new descriptor, so it cannot fail. */
     workers->finished.data = owner;
     loop_part_hold(owner);
 }

@@ -22,8 +22,8 @@
 struct auth_workers {
     uv_async_t finished;
     struct list_link queue; /* sorted by round */
-    /* The round that the queue is serving, which is that of the last job to start. If a host has no
-     * job waiting, its new job goes into the next round. */
+    /* The round that the queue is serving. It is the round of the job that started last. If a host
+     * has no job waiting, its new job goes into the next round. */
     uint64_t round;
     uint32_t queued, thread_count;
     struct auth_thread *threads[AUTH_WORKERS_MAX];

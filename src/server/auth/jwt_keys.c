@@ -201,9 +201,9 @@ static int jwt_keys_load(struct jwt_keys *keys, const struct jwt_options *option
     return error;
 }
 
-/* Warns if an HMAC secret is shorter than the hash's output, which RFC 7518 forbids. If it is
- * even below JWT_SECRET_BYTES_MIN, this also sets keys->has_short_secret, unless an option
- * allows that. An attacker who has one token can guess a short secret offline. */
+/* Warns if an HMAC secret is shorter than the hash's output, which RFC 7518 forbids. An attacker
+ * who has one token can guess a short secret offline. A secret of less than JWT_SECRET_BYTES_MIN
+ * also sets keys->has_short_secret, unless an option allows short secrets. */
 static void jwt_keys_judge_secret(struct jwt_keys *keys, const struct jwt_options *options)
 {
     size_t size = 0, wanted = strtoul(keys->method->name + strlen("HS"), NULL, 10) / 8;

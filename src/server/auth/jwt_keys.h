@@ -24,7 +24,7 @@ struct jwt_method {
     int curve; /* OpenSSL's number of the curve, for ECDSA */
 };
 
-struct jwt_keys { /* constant once read, so any thread may use them */
+struct jwt_keys { /* The keys never change after they are read, so any thread may use them. */
     const struct jwt_method *method;
     EVP_PKEY *key;
     bool can_sign;
@@ -32,7 +32,8 @@ struct jwt_keys { /* constant once read, so any thread may use them */
     /* The option `aud`, which a token's audience must match. If it is empty, the audiences "etcd"
      * and "decree" are accepted. "*" accepts any. */
     char audience[JWT_AUDIENCE_BYTES];
-    bool has_short_secret; /* the secret is short, and no option allows that */
+    /* The secret is shorter than JWT_SECRET_BYTES_MIN, and no option allows that. */
+    bool has_short_secret;
     const struct logger *logger;
 };
 

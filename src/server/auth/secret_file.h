@@ -13,8 +13,8 @@ struct secret_file { /* the file's contents, which the owner wipes */
     uint8_t bytes[SECRET_FILE_BYTES];
 };
 
-/* Reads the file. `flag` is the option that has named it, and begins the text of an error. Errors:
- * IO; INVALID: the file is empty or too large. */
+/* Reads the file. `flag` is the option that has named the file; an error text begins with it.
+ * Errors: IO; INVALID: the file is empty or too large. */
 int secret_file_read(struct secret_file *file, const char *path, const char *flag,
                      char *error_text);
 

@@ -30,7 +30,8 @@ struct line_server {
     struct list_link silent;
     struct list_link dirty;  /* connections with something to do at the end of the turn */
     unsigned accepted_count; /* the connections accepted in this turn */
-    /* A connection is waiting, and libuv reports no other until it is accepted. */
+    /* A new connection waits at the listener. libuv reports no further connection until the server
+     * accepts this one. */
     bool owes_accept;
     bool is_listening;
     void (*closed)(void *context);
@@ -49,12 +50,13 @@ struct line_connection {
 
     struct byte_buffer in; /* input that the handler could not take at once */
     size_t in_used;        /* bytes of `in` that the handler has got */
-    size_t scanned;        /* The bytes after in_used that were already searched for a newline. */
+    size_t scanned;        /* how many bytes after in_used were already searched for a newline */
     /* While `counting` is set, this is how many raw bytes the handler has asked for. */
     size_t counted_size;
     bool counting; /* The next input is raw bytes, and not a line. */
     bool skipping; /* The input is inside a line that is too long. */
-    /* Set while hand_over_lines() or line_connection_turn() is running, respectively. */
+    /* `handing` is set while hand_over_lines() runs, and `turning` while line_connection_turn()
+     * runs. */
     bool handing, turning;
     uint32_t pauses;
 
@@ -63,11 +65,11 @@ struct line_connection {
     size_t gone;              /* the bytes of `going` that the kernel has taken */
     uv_write_t write;
     uv_shutdown_t shutdown;
-    bool writing;   /* the request `write` is in use */
+    bool writing;   /* libuv is using the field `write` */
     bool congested; /* The client has left more than unread_bytes_max of output unread. */
 
     bool reading; /* libuv is reading from the socket */
-    bool ended;   /* the client's end of file came */
+    bool ended;   /* the client has closed its sending side */
     bool reported_end;
     /* The connection delivers no more input, and closes when all output is written. */
     bool finishing;

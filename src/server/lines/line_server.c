@@ -385,8 +385,8 @@ static void on_bytes_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buf
     line_server_note_dirty(connection->server, connection);
 }
 
-/* Returns true if the connection was reset. This is needed after the client's end of file,
- * because the server reads no more then, and so would not notice a reset. */
+/* Returns true if the client has reset the connection. The server stops reading at the client's end
+ * of file, so without this check it would not notice a later reset. */
 static bool line_connection_is_gone(const struct line_connection *connection)
 {
     uv_os_fd_t descriptor;

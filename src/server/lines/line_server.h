@@ -104,7 +104,8 @@ __attribute__((format(printf, 2, 3))) void line_printf(struct line_connection *c
 size_t line_unread(const struct line_connection *connection);
 
 /* Call this from line() or counted() to get the next `size` bytes in one call of counted(). `size`
- * may be 0. The bytes are kept in memory until they are complete, so the caller has to limit it. */
+ * may be 0. The bytes are kept in memory until they are complete, so the caller has to limit
+ * `size`. */
 void line_read_counted(struct line_connection *connection, size_t size);
 
 /* Stops delivering input until line_resume(). Each pause needs its own resume. */

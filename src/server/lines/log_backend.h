@@ -63,12 +63,12 @@ const char *log_backend_name(const struct log_backend *backend, decree_node_id i
 /* Forgets all items, before the journal is replayed again. Errors: NOMEM. */
 int log_backend_restart(struct log_backend *backend);
 
-/* Proposes this member's limits for the log's size, unless that is done. Call it after each
- * turn, because the first attempts may fail: a node that was just opened has no room for a
- * proposal yet. */
+/* Proposes this member's limits for the log's size, unless they were proposed already. Call it
+ * after each turn, because the first attempts may fail: a node that was just opened has no room for
+ * a proposal yet. */
 void log_backend_limit(struct log_backend *backend);
 
-/* Returns the current store with the users, or NULL. */
+/* Returns the store that holds the users, or NULL if the member has no store. */
 const struct kv *log_backend_users(const struct log_backend *backend);
 
 enum kv_error log_backend_permits(const struct log_backend *backend,

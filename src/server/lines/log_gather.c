@@ -174,7 +174,8 @@ static void begin(struct log_session *session, const struct log_line *line, uint
 {
     struct log_gather *gather = &session->gather;
 
-    /* A client without the right must not fill the memory with values. */
+    /* Check the right before the values arrive, so that a client without it cannot fill the memory
+     * with values. */
     log_rights_complain(&gather->complaint, LOG_PROP, log_rights_judge(session, LOG_PROP));
     gather->request_id = line->request_id;
     gather->wanted = wanted;

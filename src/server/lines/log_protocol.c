@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* log_protocol.c -- see log_protocol.h. */
+/* log_protocol.c -- parses and writes the lines of the log service; see log_protocol.h. */
 #include "log_protocol.h"
 
 #include <assert.h>
@@ -228,7 +228,8 @@ static void parse_change(struct words *line, struct log_line *ret_line,
     expect_end(line, complaint);
 }
 
-/* Parses the token of AUTH. The error quotes no word, since any may be a secret. */
+/* Parses the token of AUTH. The error text quotes no word of the line, because any word may be a
+ * secret. */
 static void parse_token(struct words *line, struct log_line *ret_line,
                         struct log_complaint *complaint)
 {

@@ -36,7 +36,8 @@ struct log_service {
     uint64_t last_seen;
     uint32_t under_way;    /* proposals and reads in the engine */
     size_t gathered_bytes; /* the size of the values of incomplete requests */
-    bool room;             /* The engine has completed an operation since it was full. */
+    /* The engine may have room again: it has completed an operation since it was full. */
+    bool room;
     bool draining;
     void (*drained)(void *context);
     void *drained_context;

@@ -71,8 +71,8 @@ static void remove_first(struct log_session *session)
 
 /* ---- the engine ---- */
 
-/* Marks the session as having answers. They are written after the turn, for all of its completions
- * together. */
+/* Marks the session as having answers to write. All of its answers are written together, after the
+ * turn. */
 static void touch(struct log_session *session)
 {
     if (list_alone(&session->touched_link))
@@ -100,7 +100,7 @@ static void on_done(void *argument, int error, decree_slot slot, void *result)
         free_request(request);
 }
 
-/* Gives the request to the engine. Returns false if that has no room. */
+/* Gives the request to the engine. Returns false if the engine has no room. */
 static bool hand_to_engine(struct log_request *request)
 {
     struct log_backend *backend = request->service->backend;
@@ -274,7 +274,8 @@ static bool answer_get(struct log_session *session, struct log_request *request)
         struct log_command item;
         char name[LOG_NAME_BYTES];
 
-        if (request->index < ordered_log_first(items)) { /* fewer items follow than announced */
+        /* The log has dropped the item, so the answer ends early. */
+        if (request->index < ordered_log_first(items)) {
             request->broken = true;
             write_dropped(session, request->index);
             line_finish(session->connection);
@@ -379,7 +380,8 @@ static bool answer_denied(struct log_session *session, struct log_request *reque
 
     log_rights_complain(&complaint, request->verb, error);
     log_write_complaint(session->connection, &complaint);
-    request->broken = request->begun; /* fewer items follow than announced */
+    /* A GET that has begun gets fewer items than it has announced. */
+    request->broken = request->begun;
     if (request->broken)
         line_finish(session->connection);
     return !request->broken;

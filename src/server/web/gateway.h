@@ -9,7 +9,7 @@
  * A method that answers with a stream gives one object a line, {"result": {...}}, as they come. The body
  * is the request in its JSON form (protobuf_json.h); an empty one is an empty message. The
  * Content-Type is not looked at. An error carries the text twice, as old and new versions of etcd do,
- * because clients look for the one or for the other.
+ * because some clients read "error" and others read "message".
  *
  * The header Authorization carries the caller's token. A client certificate never names the user.
  */

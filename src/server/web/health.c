@@ -254,8 +254,8 @@ static bool is_corrupt(const struct examination *examination)
  * wait. It also fails if the member's commands are not being decided, which a read would not
  * show.
  *
- * A full disk is a reason too, except for /health. That treats a full disk as an alarm, which a
- * probe can exclude.
+ * A full disk is a reason too, except for /health. That path treats a full disk as an alarm, so
+ * that a probe can exclude it.
  */
 static const char *known_failure(const struct examination *examination)
 {
@@ -273,8 +273,8 @@ static const char *known_failure(const struct examination *examination)
     return status.expects_leader ? status.stall : etcd_error_text(ETCD_NO_LEADER);
 }
 
-/* Begins a check that reads, and returns true. If the check fails at once, it notes that and
- * returns false. */
+/* Begins the read of a health check, and returns true. If the check fails at once, it records the
+ * failure and returns false. */
 static bool read_is_begun(struct examination *examination, bool serializable)
 {
     const char *reason = serializable ? NULL : known_failure(examination);

@@ -15,14 +15,14 @@
 
 struct grpc_server;
 
-/* The labels of each method, which are looked up when they are first wanted. */
+/* The Prometheus labels of each gRPC method. They are formatted when they are first needed. */
 struct metrics_grpc {
     char (*labels)[256];
 };
 
 /* Returns false when out of memory. */
 bool metrics_grpc_init(struct metrics_grpc *metrics, const struct grpc_server *grpc);
-void metrics_grpc_release(struct metrics_grpc *metrics); /* all zero is fine */
+void metrics_grpc_release(struct metrics_grpc *metrics); /* accepts a zeroed struct */
 
 /* The HTTP handler for /metrics. Its context is a struct web. */
 void metrics(struct http_call *call);

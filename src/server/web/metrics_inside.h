@@ -17,12 +17,12 @@
 #include "metrics_text.h"
 #include "services.h"
 
-/* Writes the families of gRPC; if is_brief, only the durations. */
+/* Writes the metrics of the gRPC methods. With is_brief, it writes only their durations. */
 void metrics_grpc_put(const struct metrics_grpc *metrics, const struct grpc_server *grpc,
                       bool is_brief, struct byte_buffer *out);
 
-/* Adds up the counters of all methods that have this metric. The durations are only those of the
- * last such method. */
+/* Adds up the counters of all methods that have this metric. Durations are not added up: the result
+ * has the durations of the last such method. */
 void metrics_grpc_sum(const struct grpc_server *grpc, enum method_metric metric,
                       struct grpc_method_counters *ret_sum);
 

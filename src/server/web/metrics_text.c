@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* metrics_text.c -- see metrics_text.h. */
+/* metrics_text.c -- writes metrics in Prometheus' text format; see metrics_text.h. */
 #include "metrics_text.h"
 
 #include <inttypes.h>

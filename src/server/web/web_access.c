@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* web_access.c -- see web_access.h. */
+/* web_access.c -- decides which web pages may use the HTTP routes; see web_access.h. */
 #include "web_access.h"
 
 #include <assert.h>
