@@ -12,7 +12,7 @@
 
 #define WORD_BYTES_MAX 32u
 
-/* This maps the commands of other programs to decree's command that does the same. */
+/* This maps the command words of other programs to the equivalent command of decree. */
 static const struct {
     const char *words, *command;
 } meanings[] = {

@@ -114,7 +114,7 @@ static int run_command(int argc, char **argv)
         return run_help(argc - 1, argv + 1);
     if (command == NULL)
         return reject_word(word);
-    if (command->run != cmd_serve) /* a server is fine if nobody reads its output */
+    if (command->run != cmd_serve) /* a server need not fail if nobody reads its output */
         atexit(finish_output);
     return command->run(argc, argv);
 }

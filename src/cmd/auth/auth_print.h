@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* auth_print.h -- users, roles and permissions as etcdctl prints them.
  *
- * Names and keys are untrusted. Control characters, and bytes that are not UTF-8, appear as \xNN, so that a name
- * can neither steer a terminal nor pass for two lines.
+ * Names and keys are untrusted. Control characters, and bytes that are not UTF-8, appear as \xNN,
+ * so that a name can neither control the terminal nor look like two lines.
  */
 #ifndef DECREE_CMD_AUTH_PRINT_H
 #define DECREE_CMD_AUTH_PRINT_H

@@ -7,9 +7,9 @@
 #include "auth_print.h"
 #include "commands.h"
 
-/* Returns true if the server is decree, and otherwise prints an error. Only decree may get a
- * password hash, because etcd would ignore it for a new user, and set an empty password. The
- * server counts as decree if it has the Members service. */
+/* Returns true if the server is decree, and otherwise prints an error. A password hash must not be
+ * sent to etcd, which would ignore it for a new user, and set an empty password. The server counts
+ * as decree if it has the Members service. */
 static bool user_may_send_hash(struct auth_task *task)
 {
     Decree__V1__MembersReport *report = NULL;
@@ -89,7 +89,7 @@ static void user_print_detail(struct auth_task *task)
 {
     Etcdserverpb__AuthUserGetResponse *user = (void *)task->response;
 
-    task->response = NULL; /* the next call would free it */
+    task->response = NULL; /* take ownership, or the next call would free it */
     auth_print("User: %\n", task->words[0], NULL);
     for (size_t i = 0; i < user->n_roles && task->status == EXIT_OK; i++)
         user_print_role(task, user->roles[i]);

@@ -16,7 +16,7 @@
 enum { OPTION_INTERACTIVE = 0x400, OPTION_TEXT, OPTION_HASH };
 
 static const struct argp_option options[] = {
-    /* The first option is for new users only. */
+    /* --no-password must be first, because only the parser for new users includes it. */
     {"no-password", FIELD_KEY(new_password, is_none), "BOOL", OPTION_ARG_OPTIONAL,
      "The user has no password, and is known by the common name of a client certificate", 1},
     {"interactive", OPTION_INTERACTIVE, "BOOL", OPTION_ARG_OPTIONAL,

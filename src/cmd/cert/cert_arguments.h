@@ -9,8 +9,9 @@
 #include "cert_holder.h"
 #include "cluster_spec.h"
 
-#define CERT_DAYS_DEFAULT \
-    820 /* Apple's systems refuse a server's certificate that is valid for more than 825 days. */
+/* The default stays below 825 days, because Apple's systems refuse a server's certificate that is
+ * valid for longer. */
+#define CERT_DAYS_DEFAULT 820
 #define CERT_CA_DAYS_MIN 3650
 
 enum cert_option_key { CERT_KEY_DIR = 0x100, CERT_KEY_DAYS, CERT_KEY_RENEW, CERT_KEY_NO_USER };

@@ -22,7 +22,7 @@
 #include "tls_issue.h"
 
 #define CERT_FOLDER_DEFAULT "certs"
-/* This leaves room for /NAME/FILE in a path. */
+/* The limit for the folder's path. It leaves room to append /NAME/FILE. */
 #define CERT_FOLDER_BYTES_MAX (TLS_FOLDER_PATH_BYTES - 128u)
 
 /* These are indexes into cert_store.cas. */

@@ -259,7 +259,7 @@ struct check {
 };
 
 static const struct argp_option options[] = {
-    /* `check datascale` leaves out the first option. */
+    /* --duration must be first, because `check datascale` leaves it out. */
     {"duration", KEY_DURATION, "TIME", 0, "Write for this time (default 60s)", 1},
     {"load", KEY_LOAD, "s|m|l|xl", 0,
      "Size of the load, with 50, 200, 500 or 1000 clients (default s)", 1},

@@ -34,8 +34,9 @@ static ssize_t pid_file_read_text(const char *path, char *text, size_t text_byte
     return size;
 }
 
-/* When the process began; 0: there is none. Field 2, the name, may contain anything, so counting
- * begins behind its last bracket. */
+/* Returns the time at which the process started, or 0 if it does not exist. Field 2 of
+ * /proc/PID/stat is the name, which may contain anything. So the fields are counted from its
+ * closing parenthesis. */
 static uint64_t start_of(pid_t pid)
 {
     char path[64], text[STAT_BYTES];
@@ -51,7 +52,7 @@ static uint64_t start_of(pid_t pid)
 
 /* ---- one's own ---- */
 
-/* True if path still names the file that is open. */
+/* Returns true if `path` still names the file that is open. */
 static bool is_current(int descriptor, const char *path)
 {
     struct stat opened, named;
@@ -128,7 +129,8 @@ bool pid_file_read(const char *path, struct pid_claim *ret_claim)
 
 enum hold { HOLD_FREE = 1, HOLD_HELD, HOLD_UNKNOWN };
 
-/* Whether somebody holds the lock; of a file that is not this user's nothing is known. */
+/* Finds out whether some process holds the file's lock. The result is HOLD_UNKNOWN for another
+ * user's file. */
 static enum hold hold_of(const char *path)
 {
     int descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
@@ -147,7 +149,8 @@ static enum hold hold_of(const char *path)
     return hold;
 }
 
-/* Returns the name of the process's program, without its folder; NULL if it is unknown. */
+/* Returns the file name of the process's program, with the slash before it, or NULL if it is
+ * unknown. */
 static const char *program_name(pid_t pid, char program[static PATH_MAX])
 {
     static const char deleted[] = " (deleted)";
@@ -164,7 +167,8 @@ static const char *program_name(pid_t pid, char program[static PATH_MAX])
     return strrchr(program, '/');
 }
 
-/* The file of this program may have any name. */
+/* Returns true if the process runs a program that is named "decree", or has the same name as this
+ * program, which may have been renamed. */
 static bool runs_decree(pid_t pid)
 {
     char theirs[PATH_MAX], ours[PATH_MAX];
@@ -177,7 +181,8 @@ static bool runs_decree(pid_t pid)
 enum pid_verdict pid_file_judge(const char *path, const struct pid_claim *claim,
                                 int *ret_descriptor)
 {
-    /* First the handle, then the questions: what they say is then true of who has the handle. */
+    /* Open the pidfd before the checks. If they pass, they then hold for the process that the pidfd
+     * refers to, even if the pid is reused. */
     int descriptor = (int)syscall(SYS_pidfd_open, claim->pid, 0);
     enum hold hold = hold_of(path);
     enum pid_verdict verdict = PID_DOUBTFUL;
@@ -197,13 +202,13 @@ enum pid_verdict pid_file_judge(const char *path, const struct pid_claim *claim,
 
 /* ---- ending its writer ---- */
 
-/* The signal goes through a handle that was opened before the proof, so it cannot reach a process that got
- * the same number meanwhile. */
+/* Signals are sent through a pidfd that was opened before the process was checked. So they cannot
+ * reach another process that has got the same pid meanwhile. */
 
 #define STOP_MS 5000
 #define KILL_MS 5000
 
-/* Whether the process of the handle ends within that time. */
+/* Returns true if the process of this pidfd ends within the timeout. */
 static bool ends_within(int handle, int timeout_ms)
 {
     struct pollfd watched = {.fd = handle, .events = POLLIN};

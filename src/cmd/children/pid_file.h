@@ -3,9 +3,10 @@
  *
  *     "PID START PORT\n"
  *
- * START is when the process began, in the kernel's ticks since it booted (/proc/PID/stat, field 22):
- * pid and start together never come again. The process holds a lock on the file as long as it
- * lives, so two cannot be the same one, and a file without a lock is nobody's any more.
+ * START is the time at which the process started, in the kernel's ticks since boot (/proc/PID/stat,
+ * field 22). A pid may be reused, but never with the same start time. The process holds a lock on
+ * the file as long as it lives. So only one process can own the file, and a file without a lock is
+ * stale.
  */
 #ifndef DECREE_CMD_PID_FILE_H
 #define DECREE_CMD_PID_FILE_H
@@ -19,14 +20,15 @@ struct pid_file {
     const char *path;
 };
 
-/* Makes the file this process' own; path is borrowed until pid_file_drop(). 0; -EWOULDBLOCK: another
- * process has it, see pid_file_read(); or another negative errno. */
+/* Creates or opens the file, and locks it. `path` is borrowed until pid_file_drop(). Returns 0 or a
+ * negative errno. -EWOULDBLOCK means that another process has the lock; see pid_file_read(). */
 int pid_file_take(struct pid_file *file, const char *path);
 
-/* Writes who this is, and where it listens. 0 or a negative errno. */
+/* Writes this process's pid, its start time, and the port on which it listens. Returns 0 or a
+ * negative errno. */
 int pid_file_write(struct pid_file *file, uint16_t port);
 
-/* Removes it. */
+/* Deletes the file, and releases its lock. */
 void pid_file_drop(struct pid_file *file);
 
 struct pid_claim {
@@ -35,32 +37,35 @@ struct pid_claim {
     uint16_t port;
 };
 
-/* False: there is no such file, or it is none of these. */
+/* Reads a pid file. Returns false if it is missing or malformed. */
 bool pid_file_read(const char *path, struct pid_claim *ret_claim);
 
 enum pid_verdict {
-    PID_OURS = 1, /* it lives, and wrote the file */
-    PID_GONE,    /* nobody holds the lock, so who wrote the file is gone, whoever has the pid now */
-    PID_DOUBTFUL /* the file is another user's, or who holds the lock is not who it names */
+    PID_OURS = 1, /* The process is running, and has written the file. */
+    PID_GONE, /* Nobody holds the lock, so the writer has ended, even if its pid is in use again. */
+    /* The file belongs to another user, or the lock's holder is not the process that it names. */
+    PID_DOUBTFUL
 };
 
-/* Who the claim is about: the process must have begun when it says, run this program or one named decree, and
- * the lock must be held on a file that is this user's. Then ret_descriptor is a pidfd for signals,
- * to be closed, which can reach nobody else. */
+/* Checks whether the process in `claim` has written the file. That process must have the claimed
+ * start time, and must run this program or one named decree. The file must belong to this user, and
+ * be locked. After PID_OURS, *ret_descriptor is a pidfd for signalling exactly that process. The
+ * caller closes it. */
 enum pid_verdict pid_file_judge(const char *path, const struct pid_claim *claim,
                                 int *ret_descriptor);
 
-/* Ends the process that wrote a pid file, and no other. */
+/* The results of pid_end_process(). After STOPPED, KILLED and GONE, the pid file is deleted. */
 enum pid_end {
     PID_END_NO_FILE = 1, /* there is no pid file */
-    PID_END_STOPPED,  /* the process ended on SIGTERM; its file is removed, as for the next two */
-    PID_END_KILLED,   /* it had to be killed */
-    PID_END_GONE,     /* it had ended before */
-    PID_END_DOUBTFUL, /* nothing proves which process wrote the file, so none got a signal */
-    PID_END_STUCK     /* it does not end */
+    PID_END_STOPPED,     /* the process has ended on SIGTERM */
+    PID_END_KILLED,      /* the process needed SIGKILL */
+    PID_END_GONE,        /* the process had already ended */
+    PID_END_DOUBTFUL,    /* the file's writer is uncertain, so no signal was sent */
+    PID_END_STUCK        /* the process has not ended even after SIGKILL */
 };
 
-/* Waits for the end, for some seconds at most. ret_pid is the one in the file, if there is a file. */
+/* Ends the process that wrote a pid file, and no other, and waits a few seconds for its end. If the
+ * file exists, *ret_pid is set to the pid in it. */
 enum pid_end pid_end_process(const char *path, pid_t *ret_pid);
 
 #endif

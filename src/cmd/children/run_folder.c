@@ -22,7 +22,7 @@
 #define HEAD "decree-processes 1 "
 #define LINE_BYTES 128u
 #define TRIES 64
-/* Below the ports that the kernel gives to who asks for none in particular. */
+/* The ports are chosen below the kernel's range of ephemeral ports. */
 #define PORT_FIRST 12000u
 #define PORT_RANGE 18000u
 
@@ -145,7 +145,7 @@ static bool run_folder_parse(struct run_folder *folder, char *line)
     return good && folder->count > 0;
 }
 
-/* NOT_FOUND: there is none yet. */
+/* Reads the cluster file. Returns NOT_FOUND if it does not exist yet. */
 static int run_folder_read_cluster(struct run_folder *folder, const char *path, char *sentence)
 {
     char line[LINE_BYTES];
@@ -183,7 +183,8 @@ static int write_cluster(const struct run_folder *folder, const char *path, char
     return error;
 }
 
-/* Whoever of several processes is first decides; the others read what it wrote. */
+/* Chooses free addresses, and creates the cluster file. If several processes race, the first one's
+ * file counts, and the others read it. */
 static int make_cluster(struct run_folder *folder, const char *path, char *sentence)
 {
     int error;

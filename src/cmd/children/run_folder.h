@@ -2,15 +2,15 @@
 /* run_folder.h -- the folder in which the processes of one group find each other and keep their
  * data.
  *
- *     DIR/cluster     how many they are, and where they talk to each other; made by the first
- *     DIR/ID/pid      who runs as ID; see pid_file.h
+ *     DIR/cluster     the number of processes and their addresses; the first process writes it
+ *     DIR/ID/pid      the pid file of process ID; see pid_file.h
  *     DIR/ID/data/    its journal
- *     DIR/ID/log      what it says, if `decree master` started it
+ *     DIR/ID/log      its output, if `decree master` started it
  *
- * The cluster file is one line: "decree-processes 1 COUNT HOST PORT TOKEN"; process ID talks to its
- * peers on PORT + ID. HOST is an address of the loopback network chosen at random for this folder,
- * so the ports of two groups never meet, and a process that starts again is where it was before.
- * Where there is no such address, HOST is 127.0.0.1.
+ * The cluster file is one line: "decree-processes 1 COUNT HOST PORT TOKEN". Process ID talks to its
+ * peers on PORT + ID. HOST is a loopback address that is chosen at random for this folder. So the
+ * ports of two groups do not collide, and a restarted process gets its old address back. On a
+ * system without further loopback addresses, HOST is 127.0.0.1.
  */
 #ifndef DECREE_CMD_RUN_FOLDER_H
 #define DECREE_CMD_RUN_FOLDER_H
@@ -30,27 +30,31 @@ struct run_folder {
     char token[33];
 };
 
-/* The folder that is meant: given, or what the environment says, or the default. */
+/* Returns the folder's path: `given` if that is not NULL, or else the value of RUN_FOLDER_VARIABLE,
+ * or else the default. */
 const char *run_folder_name(const char *given);
 
-/* Makes the folder, and the ones above it, and chooses the addresses, unless that was done. Errors,
- * with a sentence of SENTENCE_BYTES: INVALID, it was made for another count; IO; CORRUPT. */
+/* Opens the folder. If it is new, this creates it with its parents, and chooses the addresses.
+ * Errors, with a sentence of SENTENCE_BYTES: INVALID, if it was made for another count; IO;
+ * CORRUPT. */
 int run_folder_open(struct run_folder *folder, const char *path, uint32_t count, char *sentence);
 
-/* The members, named 0, 1, ...; process id is member id + 1. */
+/* Lists the processes as the members of a cluster. Process N has the name "N" and the member id N +
+ * 1. */
 void run_folder_cluster(const struct run_folder *folder, struct cluster_spec *ret_cluster);
 
-/* path/id/name, into ret_path[RUN_PATH_BYTES]; without name, path/id. */
+/* Writes "PATH/ID/NAME" to ret_path, which holds RUN_PATH_BYTES. If `name` is NULL, it writes
+ * "PATH/ID". */
 void run_folder_path(const char *path, uint32_t id, const char *name, char *ret_path);
 
-/* Makes a folder for one run of the master, which is the user's alone. Errors: IO, with a
- * sentence. */
+/* Makes a new folder for one run of `decree master`, which only this user can access. Errors: IO,
+ * with a sentence. */
 int run_folder_make_fresh(char *ret_path, char *sentence);
 
-/* The folder in which those are. */
+/* Writes the path of the directory in which run_folder_make_fresh() makes its folders. */
 void run_folder_fresh_root(char *ret_path);
 
-/* Removes it and all in it. */
+/* Deletes the folder and everything in it. */
 void run_folder_remove(const char *path);
 
 #endif

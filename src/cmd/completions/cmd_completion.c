@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* cmd_completion.c -- decree completion bash|zsh|fish. */
+/* cmd_completion.c -- decree completion: prints a completion script for bash, zsh or fish. */
 #include <argp.h>
 #include <assert.h>
 #include <stdbool.h>
@@ -11,7 +11,8 @@
 #include "completion_words.h"
 #include "output_finish.h"
 
-/* One shell: what stands before all commands, what a command adds, and the end. */
+/* The script for one shell consists of `head`, the output of print() for each command, and
+ * `tail`. */
 struct shell {
     const char *name, *head, *tail;
     void (*print)(const struct subcommand *command, const struct completion_words *words);
@@ -34,7 +35,7 @@ static void print_commands(void)
     printf("help");
 }
 
-/* "json|text" with spaces. */
+/* Prints choices such as "json|text" with spaces in place of the bars. */
 static void print_choices(const char *choices)
 {
     for (; *choices != '\0'; choices++)
@@ -80,8 +81,9 @@ static void print_last_cases(void)
     printf("' ;;\n");
 }
 
-/* What follows is the same in both: a command's parts come right behind it, and options are offered to
- * who asks for them, or when there is nothing else. */
+/* This part of the script is the same for bash and zsh. It offers subcommands only right after the
+ * command. It offers options if the word begins with a dash, or if there is nothing else to
+ * offer. */
 #define COMMON_TAIL                                                           \
     "    esac\n"                                                              \
     "    if [[ -z $value ]]; then\n"                                          \
@@ -89,7 +91,7 @@ static void print_last_cases(void)
     "        [[ -n $list$files && $word != -* ]] || list=$options files=''\n" \
     "    fi\n"
 
-/* bash has --order=ASC as three words. */
+/* bash splits --order=ASC into three words, so the script skips the "=". */
 static const char bash_head[] = "# bash completion of decree\n"
                                 "_decree()\n"
                                 "{\n"
@@ -117,7 +119,8 @@ static const char zsh_head[] =
     "    fi\n"
     "    case $first in\n";
 
-/* From a folder of $fpath, the file is the function's first run. */
+/* If zsh loads the file from a folder of $fpath, it runs the file as the function's first call. The
+ * script must then complete at once, instead of only registering the function. */
 static const char zsh_tail[] = COMMON_TAIL "    compadd -- ${=list}\n"
                                            "    [[ -z $files ]] || _files\n"
                                            "}\n"
@@ -129,7 +132,8 @@ static const char zsh_tail[] = COMMON_TAIL "    compadd -- ${=list}\n"
 
 /* ---- fish: a line for each word ---- */
 
-/* __decree_in COMMAND [N]: true within that command, as its word N. */
+/* The fish function `__decree_in COMMAND [N]` is true if the line has that command. With N, the
+ * cursor must also be in word N. */
 static const char fish_head[] = "# fish completion of decree\n"
                                 "function __decree_in\n"
                                 "    set -l words (commandline -opc)\n"
@@ -142,7 +146,7 @@ static const char fish_head[] = "# fish completion of decree\n"
                                 "complete -c decree -f\n"
                                 "complete -c decree -n '__decree_in \"\"' -a help\n";
 
-/* Between single quotes. */
+/* Prints the text in single quotes, escaped for fish. */
 static void completion_print_quoted(const char *text)
 {
     putchar('\'');
@@ -154,7 +158,7 @@ static void completion_print_quoted(const char *text)
     putchar('\'');
 }
 
-/* -x: it has a value, which is no file. */
+/* Prints fish's flags for an option's value. -r -F means a file, and -x any other value. */
 static void print_fish_value(const struct completion_word *word)
 {
     if (completion_word_is_path(word)) {
@@ -225,7 +229,7 @@ static error_t completion_parse_option(int key, char *argument, struct argp_stat
     case ARGP_KEY_NO_ARGS:
         argp_error(state, "the shell is missing: bash, zsh or fish");
         return 0;
-    default: /* argp has keys of its own */
+    default: /* argp also passes special keys, such as ARGP_KEY_INIT */
         return ARGP_ERR_UNKNOWN;
     }
 }

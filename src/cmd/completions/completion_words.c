@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* completion_words.c -- reads helps as argp prints them:
+/* completion_words.c -- extracts words from help texts as argp prints them:
  *
  *     Usage: decree alarm [OPTION...] list|disarm       the words list and disarm
  *       or:  decree lease [OPTION...] revoke ID         the word revoke
  *       -l, --log-format=text|json   One line ...       the options -l and --log-format, what their
  *                              per event                value may be, and what they mean
  *
- * The command itself prints its help, in a process of its own, because it then exits.
+ * Each command prints its own help in a child process, because argp exits after --help.
  */
 #include "completion_words.h"
 
@@ -27,7 +27,9 @@
 #define LETTERS LOWER "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
 #define OPTION_LETTERS LETTERS "0123456789-_"
 #define OPTION_INDENT_MAX 8u
-#define HELP_INDENT_MIN 20u /* argp has it at 29 */
+/* A line with at least this indentation continues an option's help. argp indents such lines by 29
+ * columns. */
+#define HELP_INDENT_MIN 20u
 
 bool completion_word_is_path(const struct completion_word *word)
 {
@@ -53,7 +55,8 @@ static void completion_words_add(struct completion_words *words, const char *tex
     words->count++;
 }
 
-/* Behind "decree WORD" and "[OPTION...]": words in small letters, with | between. */
+/* Adds the subcommands in a usage line. They follow "decree WORD" and "[OPTION...]", are in lower
+ * case, and are separated by bars. */
 static void read_usage(const char *line, struct completion_words *words)
 {
     const char *at = strstr(line, "decree ");
@@ -77,7 +80,8 @@ static void read_usage(const char *line, struct completion_words *words)
     }
 }
 
-/* At the '=' behind an option: what its value may be, which holds for its short form before it, too. */
+/* Stores the description of an option's value, such as FILE. `at` points to the '=' before it. The
+ * description also applies to the option's short form, which comes earlier in the line. */
 static void read_argument(const char *at, size_t size, struct completion_words *words, size_t first)
 {
     bool more = size > 0 && at[size - 1] == ',';
@@ -89,7 +93,7 @@ static void read_argument(const char *at, size_t size, struct completion_words *
             memcpy(words->items[i].argument, at + 1, size - 1 - more);
 }
 
-/* "-w, --write-out=FORMAT     text" */
+/* Adds the options in a line such as "-w, --write-out=FORMAT     text". */
 static void read_option(const char *at, struct completion_words *words)
 {
     size_t first = words->count;
@@ -112,7 +116,7 @@ static void read_option(const char *at, struct completion_words *words)
         snprintf(words->items[i].help, COMPLETION_HELP_BYTES, "%s", at);
 }
 
-/* The help of the last option goes on. */
+/* Appends a continuation line to the help text of the last option. */
 static void read_more_help(const char *text, struct completion_words *words, size_t first)
 {
     for (size_t i = first; i < words->count; i++) {
@@ -123,7 +127,7 @@ static void read_more_help(const char *text, struct completion_words *words, siz
     }
 }
 
-/* A help is one sentence, or what of it has room, in whole words. */
+/* Shortens a help text to its first sentence, or to as many whole words as fit. */
 static void cut_help(char *help)
 {
     int depth = 0;
@@ -197,7 +201,8 @@ static _Noreturn void completion_words_print_help(const struct subcommand *comma
     exit(command->run(count, words));
 }
 
-/* All that the other side writes, with a zero byte behind it; NULL: it failed. */
+/* Reads the descriptor to its end, and closes it. Returns a string that the caller frees, or NULL
+ * after an error. */
 static char *completion_words_read_all(int source)
 {
     FILE *stream = fdopen(source, "r");
@@ -216,7 +221,8 @@ static char *completion_words_read_all(int source)
     return text;
 }
 
-/* A help that refers to `decree help connection` stands for the options there too. */
+/* Adds the words of a help text. If the text refers to `decree help connection`, it adds the
+ * options of that help too. */
 static void completion_words_read_whole(char *help, struct completion_words *words)
 {
     char *text = NULL;
@@ -233,7 +239,7 @@ static void completion_words_read_whole(char *help, struct completion_words *wor
     free(text);
 }
 
-/* Adds what the help of the command, or of a verb of it, tells. */
+/* Adds the words in the help of a command, or of its subcommand `verb` if that is not NULL. */
 static int add_help(const struct subcommand *command, const char *verb,
                     struct completion_words *words)
 {
@@ -268,7 +274,8 @@ static bool has_options(const struct completion_words *words)
     return false;
 }
 
-/* A command whose help names its verbs alone has options that the verbs' helps tell. */
+/* If a command's help lists only subcommands and no options, the options are taken from the helps
+ * of those subcommands. */
 int completion_words_of(const struct subcommand *command, struct completion_words *ret_words)
 {
     int status;

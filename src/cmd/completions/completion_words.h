@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* completion_words.h -- the words and options of every command, as its help has them, so that there is
- * no second list of them. */
+/* completion_words.h -- extracts the subcommands and options of each command from its help text, so
+ * that completion needs no second list of them. */
 #ifndef DECREE_CMD_COMPLETION_WORDS_H
 #define DECREE_CMD_COMPLETION_WORDS_H
 
@@ -12,29 +12,31 @@
 #define COMPLETION_WORDS_MAX 160u
 
 struct completion_word {
-    char text[COMPLETION_WORD_BYTES];     /* "--limit", "-w" or "grant" */
-    char argument[COMPLETION_WORD_BYTES]; /* of an option: "N", "FILE", "json|text"; or empty */
-    char help[COMPLETION_HELP_BYTES];     /* of an option, its first sentence; may be empty */
+    char text[COMPLETION_WORD_BYTES]; /* "--limit", "-w" or "grant" */
+    /* An option's value, as "N", "FILE" or "json|text"; may be empty. */
+    char argument[COMPLETION_WORD_BYTES];
+    char help[COMPLETION_HELP_BYTES]; /* the first sentence of an option's help; may be empty */
 };
 
 struct completion_words {
     struct completion_word items[COMPLETION_WORDS_MAX];
     size_t count;
-    bool files; /* names of files may stand there, too */
+    bool files; /* the command also takes file names as arguments */
 };
 
 struct subcommand;
 
-/* What may stand behind the command's own word. 0, or an exit status after a sentence. */
+/* Collects the subcommands and options of a command. Returns 0, or prints an error and returns an
+ * exit status. */
 int completion_words_of(const struct subcommand *command, struct completion_words *ret_words);
 
-/* True for an option whose value is the name of a file or of a folder. */
+/* Returns true for an option whose value is the name of a file or of a folder. */
 bool completion_word_is_path(const struct completion_word *word);
 
-/* True for an option whose value is one of a few words, as "json|text". */
+/* Returns true for an option whose value is one of a few words, such as "json|text". */
 bool completion_word_is_choice(const struct completion_word *word);
 
-/* Adds those that the text of a help tells, which is changed on the way. */
+/* Adds the subcommands and options that a help text lists. It modifies the text. */
 void completion_words_read(char *help, struct completion_words *words);
 
 #endif

@@ -477,9 +477,8 @@ static bool has_written(struct demo *demo)
     return demo->progress.writes > 0;
 }
 
-/*
- * Returns true if a write was acknowledged after the leader was killed, and there is a new leader.
- */
+/* Returns true if there is a new leader, and a write has been acknowledged since the old leader was
+ * killed. */
 static bool goes_on(struct demo *demo)
 {
     return demo->progress.gap_ns > 0 && is_led(demo);
@@ -493,8 +492,8 @@ static bool is_caught_up(struct demo *demo)
     for (size_t i = 0; i < DEMO_NODES; i++)
         if (demo->views[i].revision > highest)
             highest = demo->views[i].revision;
-    for (size_t i = 0; i < DEMO_NODES;
-         i++) /* writes continue during the poll, so a small lag is fine */
+    /* Writes continue during the poll, so a small lag is fine. */
+    for (size_t i = 0; i < DEMO_NODES; i++)
         if (!demo->views[i].answers || demo->views[i].revision + 100 < highest)
             return false;
     return is_led(demo);
@@ -741,7 +740,7 @@ int cmd_demo(int argc, char **argv)
         return EXIT_OK;
     demo_cluster_release(&demo.cluster, status != EXIT_FAILED);
     if (status == EXIT_INTERRUPTED && !is_interrupted)
-        return EXIT_OK; /* the reader of stdout has left */
+        return EXIT_OK; /* the reader of stdout has closed the pipe */
     if (status == EXIT_INTERRUPTED)
         demo_screen_say(&demo.screen, "interrupted; the nodes are stopped and their data deleted");
     if (status == EXIT_FAILED && demo.cluster.directory[0] != '\0')

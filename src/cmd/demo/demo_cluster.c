@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* demo_cluster.c -- folder, ports and processes of the demonstration. */
+/* demo_cluster.c -- manages the demo's folder, ports and processes; see demo_cluster.h. */
 #include "demo_cluster.h"
 
 #include <arpa/inet.h>
@@ -26,8 +26,8 @@
 
 /* ---- folder and ports ---- */
 
-/* A port that was free a moment ago: the kernel chose it. The socket stays open in ret_socket so
- * that the next call gets another one. */
+/* Lets the kernel choose a free port. The socket stays open in *ret_socket, so that the next call
+ * gets a different port. */
 static int free_port(int *ret_socket, uint16_t *ret_port)
 {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
@@ -111,7 +111,8 @@ void demo_cluster_release(struct demo_cluster *cluster, bool remove_directory)
 
 /* ---- processes ---- */
 
-/* The lock on the file outlives exec(), and so proves for `decree demo --stop` which process this is. */
+/* Writes the node's pid file. Its lock is kept across exec(), so that `decree demo --stop` can
+ * identify the process. */
 static bool write_pid_file(const char *path)
 {
     struct pid_file file;
@@ -120,8 +121,8 @@ static bool write_pid_file(const char *path)
            fcntl(file.descriptor, F_SETFD, 0) == 0;
 }
 
-/* In the child, between fork and exec: only calls that are safe there. pid_path: NULL unless the node is to outlive its
- * parent. */
+/* Runs in the child between fork() and exec(), so it may make only calls that are safe there.
+ * pid_path is NULL unless the node is to outlive its parent. */
 static void become_node(int log, const char *pid_path, pid_t parent, char **arguments)
 {
     sigset_t none;

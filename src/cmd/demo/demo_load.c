@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* demo_load.c -- the demonstration's writer and its book of acknowledged writes.
+/* demo_load.c -- runs the demo's writer, and records its acknowledged writes in a list, the "book".
  *
  * Write number i puts the value "value i" under a key of its own, so a write whose outcome is
- * unknown may be sent again. The book keeps the revision that was answered. A write that was sent
- * once must be found at exactly this revision; one that was sent again may be found at a later one,
- * that of its repetition.
+ * unknown may be sent again. The book keeps the revision of each answer. A write that was sent once
+ * must be found at exactly that revision. A repeated write may be found at a later revision,
+ * because it may have been applied twice.
  */
 #include "demo_load.h"
 
@@ -22,7 +22,8 @@
 #define TEXT_BYTES 32u
 #define PAGE_KEYS 1000
 #define ATTEMPT_MS 1500u
-#define PATIENCE_NS UINT64_C(15000000000) /* without any success for so long, the load gives up */
+/* The writer gives up if a write has not succeeded within this time. */
+#define PATIENCE_NS UINT64_C(15000000000)
 #define RETRY_PAUSE_MS 2u
 
 struct entry {
@@ -34,10 +35,10 @@ struct demo_load {
     char *endpoints;
     uv_thread_t thread;
     bool is_joined;
-    uv_mutex_t mutex; /* over all below */
+    uv_mutex_t mutex; /* guards the following fields */
     bool must_stop;
     struct demo_progress progress;
-    struct entry *book; /* book[i] is write number i; written by the thread alone */
+    struct entry *book; /* book[i] is write number i. Only the writer's thread changes it. */
     size_t count, room;
 };
 
@@ -85,7 +86,8 @@ static void note_write(struct demo_load *load, int64_t revision, bool was_repeat
     uv_mutex_unlock(&load->mutex);
 }
 
-/* Puts the next key, again and again until it is acknowledged. */
+/* Puts the next key, and repeats the put until it is acknowledged. Returns false if the writer must
+ * stop. */
 static bool write_next(struct demo_load *load, struct client *client)
 {
     char key[TEXT_BYTES], value[TEXT_BYTES];
@@ -114,8 +116,8 @@ static bool write_next(struct demo_load *load, struct client *client)
     }
 }
 
-/* Reads the last written key, linearizably; a failed read is tried again, a wrong one ends the
- * demonstration. */
+/* Reads the last written key with a linearizable read. A read that fails is repeated. A wrong value
+ * fails the demo. */
 static bool read_back(struct demo_load *load, struct client *client)
 {
     char key[TEXT_BYTES], value[TEXT_BYTES];
@@ -254,12 +256,12 @@ static bool is_as_written(const struct demo_load *load, size_t number, const Mvc
     return true;
 }
 
-/* Compares one page, from write number first on; returns how many keys it had, or -1 with a
- * reason. */
+/* Reads one page of keys, from write number `first` on, and compares it with the book. Returns the
+ * number of keys, or -1 with a text in ret_reason. */
 static int64_t verify_page(const struct demo_load *load, struct client *client, size_t first,
                            char *ret_reason)
 {
-    char key[TEXT_BYTES], end[] = "demo0"; /* the first key after all "demo/" */
+    char key[TEXT_BYTES], end[] = "demo0"; /* `end` sorts after all keys that begin with "demo/" */
     Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
     Etcdserverpb__RangeResponse *response;
     enum grpc_status code;

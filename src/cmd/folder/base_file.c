@@ -44,7 +44,7 @@ struct base_file {
     /* The store's original callback for events of its slab files. note_event() takes its place,
      * and passes the events on to it. */
     void (*report)(void *context, const struct slab_event *event);
-    /* This is the errno if writing the last slab file has failed. */
+    /* The errno if writing the last slab file has failed, and otherwise 0. */
     int disk_error;
     struct progress progress;
     bool has_thread, is_whole;

@@ -301,7 +301,8 @@ static int make_file(const char *top, const char *folder, const char *name, cons
     return error == 0 ? 0 : sentence_fail(sentence, error, "%s", failure.text);
 }
 
-/* It does nothing while the folder still has etcd's own files, which have the same names. */
+/* This does nothing while the folder still has etcd's own files, because the placeholders would
+ * have the same names. */
 int folder_layout_mark(struct folder_layout *layout, char *sentence)
 {
     int error;

@@ -28,8 +28,8 @@ static const struct argp_option options[] = {
      "l: linearizable (default), which includes every write acknowledged before; s: serializable, from one server "
      "alone, which is faster, but may be out of date",
      2},
-    {"stream", OPTION_STREAM, 0, OPTION_HIDDEN, NULL,
-     2}, /* accepted for scripts for etcdctl 3.7; it does not change the output */
+    /* --stream has no effect on the output. It is accepted for scripts written for etcdctl 3.7. */
+    {"stream", OPTION_STREAM, 0, OPTION_HIDDEN, NULL, 2},
     {0, 0, 0, 0, "Parts to print:", 3},
     {"keys-only", FIELD_KEY(key_request, get.keys_only), 0, 0, "Only the keys", 3},
     {"count-only", FIELD_KEY(key_request, get.count_only), 0, 0, "Only the number of keys", 3},

@@ -147,8 +147,9 @@ static const char *txn_compare_read(Etcdserverpb__Compare *compare, char *line)
 
 /* ---- a txn from lines: compares, and requests (key_request.h) ---- */
 
-#define TXN_LINES_MAX \
-    65536u /* A server accepts only 128 lines in each part, unless --max-txn-ops allows more. */
+/* The limit for a transaction's lines. It is far above the 128 lines in each part that a server
+ * accepts by default, because --max-txn-ops can allow more. */
+#define TXN_LINES_MAX 65536u
 #define TXN_BYTES_MAX ((size_t)64 * 1024 * 1024)
 
 enum txn_part { TXN_COMPARES = 1, TXN_SUCCESS, TXN_FAILURE };

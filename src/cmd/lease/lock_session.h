@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* lock_session.h -- a lease that lives as long as the process needs it: what lock and elect share.
+/* lock_session.h -- keeps a lease alive for `decree lock` and `decree elect`.
  *
- * A thread of its own renews the lease, and takes the signals, so that the command may wait for a server
- * meanwhile. When Ctrl-C or SIGTERM comes it revokes the lease, with which goes all that hangs on it, and
- * ends the process; if a program runs under the lock it is told instead, and its end is waited for. When
- * the lease is lost the process ends with a sentence.
+ * A separate thread renews the lease and handles signals, so the command can block in a call
+ * meanwhile. On Ctrl-C or SIGTERM, that thread revokes the lease, which deletes its keys, and ends
+ * the process. If a program runs under the lock, the signal is passed to it instead, and the
+ * command waits for its end.
+ *
+ * If the lease is lost, the thread prints an error. It then sends SIGTERM to the program, or ends
+ * the process if no program runs.
  */
 #ifndef DECREE_CMD_LOCK_SESSION_H
 #define DECREE_CMD_LOCK_SESSION_H
@@ -20,24 +23,27 @@
 
 struct lock_session {
     const struct client_settings *settings;
-    struct client *client; /* the thread's own */
-    const char *command;   /* such as "decree lock", for sentences */
+    struct client *client; /* used only by the renewing thread */
+    const char *command;   /* such as "decree lock", for error texts */
     int64_t lease, seconds;
-    struct client_claim claim; /* once it has won */
+    struct client_claim claim; /* valid once the session has won the lock or the election */
     uv_thread_t thread;
-    _Atomic int program; /* its process id; 0: none runs */
-    atomic_bool held;    /* a signal is then no failure */
+    _Atomic int program; /* the pid of the user's program; 0 if none runs */
+    atomic_bool held;    /* The session has won, so an end by a signal counts as success. */
     sigset_t signals;
     sigset_t old_signals;
 };
 
-#define LOCK_WAIT_MS 86400000u /* of a call that waits: as long as there is, then it asks again */
+/* A wait without a limit is made of waits of this length, which is a day. */
+#define LOCK_WAIT_MS 86400000u
 
-/* Grants the lease and starts the thread; settings and command are borrowed for good. EXIT_OK, or an exit status after a sentence. */
+/* Gets a lease, and starts the renewing thread. `settings` and `command` are borrowed until the
+ * process ends. Returns EXIT_OK, or prints an error and returns an exit status. */
 int lock_session_begin(struct lock_session *session, const struct client_settings *settings,
                        const char *command, int64_t seconds);
 
-/* Waits until the session holds the lock or leads. EXIT_OK, or an exit status after a sentence. */
+/* Waits until the session has won the lock or the election. Returns EXIT_OK, or prints an error and
+ * returns an exit status. */
 int lock_session_contend(struct lock_session *session, const char *name, const char *value);
 
 /* Waits for a signal. Does not return. */
@@ -46,8 +52,8 @@ _Noreturn void lock_session_rest(struct lock_session *session);
 /* Revokes the lease and ends the process. */
 _Noreturn void lock_session_end(struct lock_session *session, int status);
 
-/* Prints the pair that is under the claim's key, which is held from now on; EXIT_OK, or an exit status after a
- * sentence. */
+/* Marks the session as having won, and prints its key and value. Returns EXIT_OK, or prints an
+ * error and returns an exit status. */
 int lock_session_print(struct lock_session *session);
 
 #endif

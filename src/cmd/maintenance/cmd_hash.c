@@ -65,7 +65,7 @@ static enum grpc_status hash_ask(void *context, struct client *client,
             "note: %s gives the hash of --native instead of etcd's, because a member may run a release before 0.3.0\n",
             client_endpoint(client));
     response->native = false;                                     /* etcdctl prints no such field */
-    if (response->hash_revision == 0 && response->header != NULL) /* etcd sets it from 3.6 on */
+    if (response->hash_revision == 0 && response->header != NULL) /* etcd before 3.6 leaves it 0 */
         response->hash_revision = request.revision > 0 ? request.revision
                                                        : response->header->revision;
     *ret_message = &response->base;

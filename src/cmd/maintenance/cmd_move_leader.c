@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* cmd_move_leader.c -- decree move-leader ID: another member is to lead.
+/* cmd_move_leader.c -- decree move-leader ID: makes another member the leader.
  *
- * Only the leader takes the request. It is looked for among the endpoints, and if it is none of
- * them, where it told the others that clients reach it.
+ * Only the leader accepts the request. The command looks for the leader among the given endpoints.
+ * If it is not among them, the command uses the client URLs that the leader has published.
  */
 #include <argp.h>
 #include <errno.h>
@@ -21,15 +21,15 @@
 #define ENDPOINTS_BYTES 4096u
 
 struct move_arguments {
-    struct client_settings settings; /* first: see command_line_default() */
-    const char *target;              /* as it was given */
+    struct client_settings settings; /* This field must be first; see command_line_default(). */
+    const char *target;              /* the new leader's name or id, as the user gave it */
 };
 
 struct move {
     const struct client_settings *settings;
     Etcdserverpb__MemberListResponse *members;
     const Etcdserverpb__Member *target, *leader;
-    char endpoints[ENDPOINTS_BYTES]; /* of the leader */
+    char endpoints[ENDPOINTS_BYTES]; /* the leader's client URLs, separated by commas */
 };
 
 static const char doc[] =
@@ -80,7 +80,7 @@ static bool parse_id(const char *text, uint64_t *ret_id)
     return text[0] != '\0' && text[0] != '-' && *end == '\0' && errno == 0;
 }
 
-/* By its name, or else by its id. */
+/* Finds a member by its name, or else by its id. Returns NULL if none matches. */
 static const Etcdserverpb__Member *find_member(const Etcdserverpb__MemberListResponse *members,
                                                const char *text)
 {
@@ -92,7 +92,8 @@ static const Etcdserverpb__Member *find_member(const Etcdserverpb__MemberListRes
     return parse_id(text, &id) ? find_id(members, id) : NULL;
 }
 
-/* For etcdctl, a word that is no id is a wrong argument. */
+/* Reports an unknown member, and returns the exit status. Under the name etcdctl, a word that is
+ * not a valid id gets the status for wrong arguments. */
 static int complain_of_target(const struct move *move, const char *target)
 {
     uint64_t id;
@@ -107,7 +108,7 @@ static int complain_of_target(const struct move *move, const char *target)
                                  : etcdctl_status(EXIT_FAILED, ETCDCTL_EXIT_ARGUMENTS);
 }
 
-/* Who the members are, and which of them leads. */
+/* Fetches the list of members, and finds the leader in it. */
 static int move_leader_look(struct move *move, const struct move_arguments *arguments)
 {
     Etcdserverpb__MemberListRequest request = ETCDSERVERPB__MEMBER_LIST_REQUEST__INIT;
@@ -131,7 +132,7 @@ static int move_leader_look(struct move *move, const struct move_arguments *argu
     return error;
 }
 
-/* Is this endpoint the leader's? One that does not answer is not. */
+/* Returns true if the server at this endpoint answers, and is the leader. */
 static bool is_leaders(const struct move *move, const struct client_settings *settings)
 {
     Etcdserverpb__StatusResponse *status;
@@ -163,7 +164,9 @@ static int move_leader_find_endpoint(struct move *move, const struct client_sett
         snprintf(move->endpoints, sizeof(move->endpoints), "%s", endpoints.items[i].url);
         return EXIT_OK;
     }
-    if (etcdctl_is_name()) { /* a script may run this on every member, and count on the followers' failure */
+    /* Fail as etcdctl does. A script may run this command on every member, and rely on it to fail
+     * on the followers. */
+    if (etcdctl_is_name()) {
         return command_fail(
             EXIT_USAGE,
             "decree move-leader: no leader endpoint given; add the address of %s to --endpoints\n",

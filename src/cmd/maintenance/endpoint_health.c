@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* endpoint_health.c -- decree endpoint health: a read through each endpoint that needs a quorum and a
- * leader, and a look at the alarms; the answers in etcdctl's words. */
+/* endpoint_health.c -- decree endpoint health: makes a linearizable read through each endpoint, and
+ * checks the alarms. It prints the results in etcdctl's words. */
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -18,20 +18,20 @@
 
 #define ERROR_BYTES 600u
 #define TOOK_BYTES 24u
-#define KEY "health" /* what etcdctl reads; it need not be there */
+#define KEY "health" /* The check reads the same key as etcdctl. The key need not exist. */
 
 struct health {
     const char *endpoint;
     bool native;
     char took[TOOK_BYTES];
-    char error[ERROR_BYTES]; /* empty: it is healthy */
+    char error[ERROR_BYTES]; /* empty if the endpoint is healthy */
 };
 
 struct healths {
     struct health items[ENDPOINTS_MAX];
     size_t count;
     bool native;
-    const char *hint; /* for the first failure that has one */
+    const char *hint; /* the advice for the first failure that has any */
     char hint_buffer[CLIENT_HINT_BYTES];
 };
 
@@ -63,7 +63,8 @@ static void list_alarms(struct health *health, const Etcdserverpb__AlarmResponse
     }
 }
 
-/* As in etcdctl, the user needs no right to the key. But a denial does not prove a quorum; this call does. */
+/* Tests the quorum without reading a key. As in etcdctl, the user needs no right to KEY. But a
+ * denied read does not prove that there is a quorum, so this call is made instead. */
 static enum grpc_status probe_without_key(struct client *client)
 {
     Etcdserverpb__MemberListRequest request = ETCDSERVERPB__MEMBER_LIST_REQUEST__INIT;
@@ -131,7 +132,8 @@ static void endpoint_health_print_fields(const struct health *health)
            health->error);
 }
 
-/* As etcdctl has it: [{"endpoint": ..., "health": ..., "took": ..., "error": ...}, ...] */
+/* Prints the results as etcdctl does: [{"endpoint": ..., "health": ..., "took": ..., "error": ...},
+ * ...] */
 static void endpoint_health_print_json(const struct health *all, size_t count)
 {
     for (size_t i = 0; i < count; i++) {

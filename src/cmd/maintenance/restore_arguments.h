@@ -8,7 +8,7 @@
 #include "serve_arguments.h"
 
 struct restore_arguments {
-    struct serve_flags serve; /* This also has the snapshot's path. */
+    struct serve_flags serve; /* the options of `decree serve`, and the snapshot's path */
     struct client_settings client;
     /* This is the value of --to, a moment in a backup. It may be NULL. */
     const char *to;

@@ -78,7 +78,8 @@ static int series_add(struct series *series, const struct series_file *file)
     return EXIT_OK;
 }
 
-/* A file also stays if it cannot be told whether NAME.keep exists. */
+/* Returns true if a file NAME.keep protects this snapshot. It also returns true if that cannot be
+ * determined. */
 static bool series_keeps(const struct series *series, const char *name)
 {
     char keeper[NAME_MAX + sizeof(BACKUP_KEEP_ENDING)];

@@ -190,8 +190,8 @@ void member_print_done(const Decree__V1__MembersReport *report)
     print_voters("Done: the voters are ", report, false);
 }
 
-/* It also prints how to cancel the change, if that is still possible. It is not once a member
- * has given its address to its replacement. */
+/* The change cannot be cancelled once a member has given its address to its replacement. No command
+ * for cancelling is printed then. */
 void member_print_pending(FILE *stream, const Decree__V1__MembersReport *report)
 {
     bool can_call_off = report_is(report, "preparing");

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* each_endpoint.c -- see each_endpoint.h. */
+/* each_endpoint.c -- asks each endpoint in turn, and prints the answers; see each_endpoint.h. */
 #include "each_endpoint.h"
 
 #include <assert.h>
@@ -40,7 +40,9 @@ static const struct argp each_endpoint_argp = {
     options, each_endpoint_parse_option, NULL, NULL, client_options_alone, NULL, NULL};
 const struct argp_child each_endpoint_options[] = {{&each_endpoint_argp, 0, NULL, 0}, {0}};
 
-/* etcdctl asks each URL of a member. Those of another scheme are left out: a command with TLS never does without. */
+/* Appends a member's client URLs to the list: one URL in native mode, and otherwise all of them, as
+ * etcdctl does. URLs with another scheme are left out, so that a command with TLS never connects
+ * without it. */
 static void collect_member(const struct client_settings *settings,
                            const Etcdserverpb__Member *member, char *list)
 {
@@ -55,7 +57,8 @@ static void collect_member(const struct client_settings *settings,
     }
 }
 
-/* Where clients reach the members, with commas between. A member that has not told it is named. */
+/* Writes the client URLs of all members to `list`, separated by commas. It warns of each member
+ * that has published none. */
 static void collect(const struct client_settings *settings,
                     const Etcdserverpb__MemberListResponse *response, char *list)
 {
@@ -71,8 +74,9 @@ static void collect(const struct client_settings *settings,
     }
 }
 
-/* etcd serves no client before its cluster has formed, and start scripts take an answer for the sign of a cluster that they
- * should join. A member that knows no client address of any other member may be the first of its founders. */
+/* Returns true if the cluster may not have formed yet, because at most one member has published its
+ * client URLs. etcd serves no client before its cluster has formed. So start scripts take any
+ * answer as the sign of an existing cluster that they should join. */
 static bool may_be_unformed(const Etcdserverpb__MemberListResponse *response)
 {
     size_t published = 0;
@@ -108,7 +112,7 @@ static int list_members(const struct client_settings *settings, char *list)
     return status;
 }
 
-/* 0, or an exit status after a sentence. */
+/* Finds the endpoints to ask. Returns 0, or prints an error and returns an exit status. */
 static int list_endpoints(const struct each_endpoint_settings *settings,
                           struct endpoints *ret_endpoints)
 {
@@ -122,7 +126,7 @@ static int list_endpoints(const struct each_endpoint_settings *settings,
     if (status != EXIT_OK)
         return status;
     if (list[0] == '\0')
-        return EXIT_UNAVAILABLE; /* collect() has said of each why */
+        return EXIT_UNAVAILABLE; /* collect() has printed a warning for each member */
     of_members.chosen = list;
     return client_endpoints(&of_members, ret_endpoints);
 }
@@ -163,10 +167,10 @@ struct showing {
     enum output_format format;
     bool native;
     struct table table;
-    const char *before; /* the next object of JSON */
+    const char *before; /* the text to print before the next JSON object */
 };
 
-/* As etcdctl has it: [{"Endpoint": ..., NAME: {...}}, ...] */
+/* Prints one element of etcdctl's JSON: [{"Endpoint": ..., NAME: {...}}, ...] */
 static void each_endpoint_print_json(struct showing *showing, const char *endpoint,
                                      const ProtobufCMessage *message)
 {

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* each_endpoint.h -- commands that ask each server for itself: those of --endpoints, or with --cluster
- * all members.
+/* each_endpoint.h -- runs commands that ask each server about itself. The servers are those of
+ * --endpoints, or with --cluster all members.
  *
- * Such a command names each_endpoint_options as children, in place of client_options_alone, whose options it
- * has, too; it takes no arguments.
+ * Such a command takes no arguments. It uses each_endpoint_options as its argp children, which
+ * include the options of client_options_alone.
  */
 #ifndef DECREE_CMD_EACH_ENDPOINT_H
 #define DECREE_CMD_EACH_ENDPOINT_H
@@ -13,35 +13,38 @@
 #include "table.h"
 
 struct each_endpoint_settings {
-    struct client_settings client; /* first: see command_line_default() */
+    struct client_settings client; /* This field must be first; see command_line_default(). */
     bool cluster;
 };
 
 extern const struct argp_child each_endpoint_options[];
 
-/* Asks one server, by a client of it alone. The exit status that it alone would give; what is not
- * EXIT_OK was told. */
+/* Asks one server, through a client that is connected only to it. Returns the exit status for this
+ * server, and prints any error itself. */
 typedef int each_endpoint_ask(void *context, struct client *client, const char *endpoint);
 
-/* Asks them one after the other; the worst exit status. One whom there is no client for is told of. */
+/* Calls `ask` for each endpoint in turn, and returns the worst exit status. If no client can be
+ * made for an endpoint, it prints an error and continues. */
 int each_endpoint_run(const struct each_endpoint_settings *settings, each_endpoint_ask *ask,
                       void *context);
 
-/* What a command shows of each: one message, as a row of a table or of simple lines, as JSON or as
- * fields. */
+/* Describes how a command gets one message from each endpoint, and how it prints that message as a
+ * row, as JSON or as fields. */
 struct each_endpoint_view {
-    enum output_format without_format; /* simple or table */
+    enum output_format without_format; /* the default format: simple or table */
     const char *const *heads;
     size_t columns;
-    const char *name;    /* of the message, in JSON */
-    const char *subject; /* for etcdctl's error text; a native view needs none */
+    const char *name; /* the key of the message in the JSON output */
+    /* Names the answer in etcdctl's error text, "Failed to get the SUBJECT of endpoint". A native
+     * view needs none. */
+    const char *subject;
     enum grpc_status (*ask)(void *context, struct client *client, ProtobufCMessage **ret_message);
     void (*add_row)(struct table *table, const char *endpoint, const ProtobufCMessage *message);
     void (*print_fields)(const char *endpoint, const ProtobufCMessage *message);
     void (*print_json)(FILE *stream, const ProtobufCMessage *message);
 };
 
-/* The exit status. */
+/* Asks each endpoint, and prints the answers as `view` describes. Returns the exit status. */
 int each_endpoint_show(const struct each_endpoint_settings *settings,
                        const struct each_endpoint_view *view, void *context);
 

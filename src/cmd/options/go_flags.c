@@ -12,12 +12,12 @@
 struct go_flag {
     const struct argp_option *option; /* NULL: the word is an argument */
     char *word;                       /* NULL: a later =false has cancelled the flag */
-    char *value;                      /* NULL: there is none, or it is in the word */
+    char *value; /* NULL if the flag has no value, or the value is part of `word` */
     char letter[3];
 };
 
 struct flag_search {
-    const char *name; /* NULL: search for the letter */
+    const char *name; /* the flag's long name, or NULL to search for `letter` */
     char letter;
     const struct argp_option *exact, *abbreviated;
     unsigned abbreviations;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* input.c -- see input.h. */
+/* input.c -- reads a value from the command line or from standard input; see input.h. */
 #include "input.h"
 
 #include <assert.h>
@@ -12,10 +12,10 @@
 
 #include "commands.h"
 
-#define VALUE_BYTES_MAX \
-    ((size_t)64 * 1024 * 1024) /* far above what any server takes; bounds our memory */
+/* This bounds the memory for a value. It is far above the size that any server accepts. */
+#define VALUE_BYTES_MAX ((size_t)64 * 1024 * 1024)
 
-/* All of standard input. 0 or a negative errno; the memory is the caller's. */
+/* Reads all of standard input. The caller frees the data. Returns 0 or a negative errno. */
 static int read_input(uint8_t **ret_data, size_t *ret_size)
 {
     size_t room = 4096, size = 0;
@@ -26,7 +26,7 @@ static int read_input(uint8_t **ret_data, size_t *ret_size)
         uint8_t *larger;
 
         size += got;
-        if (got == 0 || feof(stdin)) /* a terminal would be read again */
+        if (got == 0 || feof(stdin)) /* a further read from a terminal would block */
             break;
         if (size > VALUE_BYTES_MAX) {
             free(data);
@@ -68,8 +68,8 @@ int input_value(const char *argument, const char *command, uint8_t **ret_data, s
     int error;
 
     assert(command != NULL);
-    if (!is_given &&
-        isatty(STDIN_FILENO)) /* who waits for an answer should know what it waits for */
+    /* Without this notice, a user at a terminal would think that the command hangs. */
+    if (!is_given && isatty(STDIN_FILENO))
         fprintf(stderr, "%s: reads from the terminal; Ctrl-D at the start of a line ends it\n",
                 command);
     error = is_given ? copy_argument(argument, ret_data, ret_size) : read_input(ret_data, ret_size);

@@ -6,8 +6,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The bytes of argument, or, if it is NULL or "-", all of standard input. The memory is the
- * caller's. 0, or an exit status after a sentence that begins with the command. */
+/* Gets the bytes of `argument`, or all of standard input if `argument` is NULL or "-". The caller
+ * frees the data. Returns 0, or an exit status after printing an error that begins with
+ * `command`. */
 int input_value(const char *argument, const char *command, uint8_t **ret_data, size_t *ret_size);
 
 #endif

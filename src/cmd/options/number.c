@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* number.c -- decimal numbers. Depends on nothing, so that the tests' simulator can have it. */
+/* number.c -- parses decimal numbers. It has no dependencies, so that the tests' simulator can link
+ * it. */
 #include "number.h"
 
 #include <assert.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* message_fields.c -- a walk over a message's descriptor. */
+/* message_fields.c -- lists a message's values by walking its protobuf descriptor; see
+ * message_fields.h. */
 #include "message_fields.h"
 
 #include <assert.h>
@@ -22,7 +23,7 @@ struct walk {
     const char *prefix;
 };
 
-/* Names that are not the field's own with the first letters made large. */
+/* A printed name is normally the field's name with capital initials. These are the exceptions. */
 static const struct {
     const char *field, *name;
 } NAMES[] = {{"id", "ID"},
@@ -132,7 +133,7 @@ static void tell_element(const struct walk *walk, const ProtobufCFieldDescriptor
         tell_message(walk, *(const ProtobufCMessage *const *)element);
         break;
     case PROTOBUF_C_TYPE_FLOAT:
-    case PROTOBUF_C_TYPE_DOUBLE: /* etcd's API has none */
+    case PROTOBUF_C_TYPE_DOUBLE: /* etcd's API has no floating-point fields */
         break;
     }
 }
@@ -163,7 +164,8 @@ static void tell_field(const struct walk *outer, const ProtobufCMessage *message
     tell_element(&walk, field, at);
 }
 
-/* As etcdctl: what was before comes before what is. */
+/* Reports the fields of an event in etcdctl's order, which has the previous pair before the new
+ * one. */
 static void tell_event(const struct walk *walk, const ProtobufCMessage *message)
 {
     static const char *const order[] = {"type", "prev_kv", "kv"};

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* message_fields.h -- a message as etcdctl's -w fields has it: one line a value, names as in Go.
+/* message_fields.h -- prints a message in etcdctl's format `-w fields`: one value on each line,
+ * with Go's names.
  *
  *     "Revision" : 7
  *     "Key" : "city"
  *
- * Bytes and strings are quoted as Go's %q. Values that are zero are told, too; a message that is not
- * there is not, nor is an error that there was not. What was before an event has Prev before its names.
+ * Bytes and strings are quoted as with Go's %q. Zero values are printed too, but an absent message
+ * and an empty error are left out. The names in a previous key-value pair begin with "Prev".
  */
 #ifndef DECREE_CMD_MESSAGE_FIELDS_H
 #define DECREE_CMD_MESSAGE_FIELDS_H
@@ -14,7 +15,7 @@
 
 #include <protobuf-c/protobuf-c.h>
 
-/* Hears of each value; both are borrowed for the call. */
+/* Is called for each value of a message. `name` and `value` are borrowed for the call. */
 typedef void message_field(void *context, const char *name, const char *value);
 
 void message_fields_each(const ProtobufCMessage *message, message_field *tell, void *context);

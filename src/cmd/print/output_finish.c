@@ -50,7 +50,7 @@ int output_finish(void)
     if (fflush(stdout) == 0 && !ferror(stdout))
         return EXIT_OK;
     error = errno;
-    if (output_reader_has_left()) /* errno may be stale: the failed write can be long past */
+    if (output_reader_has_left()) /* errno may be stale, if the failed write was long ago */
         return end_quietly();
     if (!is_reported)
         fprintf(stderr, "decree: cannot write the answer: %s\n",

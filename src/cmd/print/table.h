@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* table.h -- rows of texts: with lines around them, or a row a line with commas between. */
+/* table.h -- prints rows of texts as a table with borders, as aligned columns, or as lines with
+ * commas. */
 #ifndef DECREE_CMD_TABLE_H
 #define DECREE_CMD_TABLE_H
 
@@ -11,34 +12,38 @@
 
 #define TABLE_COLUMNS_MAX 12u
 
-struct table { /* row by row, the first the heads; zeroed before the first cell is added */
+/* The cells are stored row by row, and the first row has the headings. The struct must be zeroed
+ * before the first cell is added. */
+struct table {
     size_t columns;
     char **cells;
     size_t count, room;
     bool failed; /* there was no memory for a cell */
 };
 
-/* Begins with the heads. */
+/* Starts a table with these column headings. */
 void table_init(struct table *table, const char *const *heads, size_t columns);
 
-/* The next cell. */
+/* Appends the next cell, formatted as by printf(). */
 __attribute__((format(printf, 2, 3))) void table_add(struct table *table, const char *format, ...);
 
-/* Each prints the table and releases it; one that has only heads is not printed. 0, or EXIT_FAILED after a
- * sentence: there was no memory. */
+/* Each of the following functions prints the table and frees it. A table that has only headings is
+ * not printed. They return 0, or print an error and return EXIT_FAILED if memory has run out. */
 int table_print(struct table *table);
-int table_print_simple(struct table *table); /* a row a line, without the heads */
+int table_print_simple(struct table *table); /* one line for each row, without the headings */
 
-/* The same without lines. sides has an l or an r for each column, at which its cells are aligned. Control characters
- * become "?". */
+/* Prints aligned columns without borders. `sides` has a letter for each column: l aligns it left,
+ * and r right. Control characters become "?". */
 int table_print_columns(struct table *table, FILE *stream, const char *sides);
 
-/* The same within a width, unless that is 0. While the table is too wide, it loses the columns that have only dashes, and then those
- * whose side is a capital letter, from the right. Columns that still do not fit continue on a further line. */
+/* Works like table_print_columns(), within `width` unless that is 0. While the table is too wide,
+ * columns are dropped from the right: first those that have only dashes, then those whose letter in
+ * `sides` is a capital. Columns that still do not fit continue on a further line. */
 int table_print_within(struct table *table, FILE *stream, const char *sides, size_t width);
 
-/* The same in the format, table or simple. Unless it is native, a table is etcdctl's: heads are centred and always
- * printed, and cells are wrapped and aligned right. */
+/* Prints the table in the format "table" or "simple". Unless `native` is set, the format "table"
+ * looks as in etcdctl: headings are centred and always printed, and cells are wrapped and aligned
+ * right. */
 int table_print_as(struct table *table, enum output_format format, bool native);
 
 #endif

@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: MIT */
-/* cmd_serve.h -- decree in etcd's place: started by its name, or by its flags alone. */
+/* cmd_serve.h -- runs decree in place of etcd, if it was started under that name or with etcd's
+ * flags. */
 #ifndef DECREE_CMD_CMD_SERVE_H
 #define DECREE_CMD_CMD_SERVE_H
 
 #include <stdbool.h>
 
-/* The program's name is etcd, or the first word is a flag of etcd: whoever wrote this line meant to start
- * an etcd. */
+/* Returns true if the command line is meant to start an etcd: the program's name is etcd, or the
+ * line begins with a flag of etcd and has no command. */
 bool serve_is_etcd(int argc, char **argv);
 
-/* As `decree serve`, but with etcd's defaults. Returns the exit status. */
+/* Works like `decree serve`, but with etcd's defaults. Returns the exit status. */
 int serve_as_etcd(int argc, char **argv);
 
 #endif

@@ -36,7 +36,7 @@ enum flag_kind {
     KIND_NUMBER,
     KIND_LONG,
     KIND_TIME,
-    KIND_OBSOLETE /* takes any value, or none */
+    KIND_OBSOLETE /* The flag accepts any value, or none. */
 };
 
 enum flag_group { /* These are the sections of --help. The group 0 means GROUP_ETCD. */

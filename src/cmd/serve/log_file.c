@@ -139,7 +139,7 @@ static int backup_compare(const struct dirent **left, const struct dirent **righ
     return strcmp((*right)->d_name, (*left)->d_name);
 }
 
-/* It visits the rotated files from the newest to the oldest. If an interrupted compression has
+/* This visits the rotated files from the newest to the oldest. If an interrupted compression has
  * left both a file and its .gz, they count as one. */
 void log_file_tidy(struct log_file *file)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* replica_marks.c -- see replica_marks.h. */
+/* replica_marks.c -- reads and writes the files in which --auto-join remembers earlier starts; see
+ * replica_marks.h. */
 #include "replica_marks.h"
 
 #include <errno.h>
@@ -23,7 +24,8 @@
 #define TRACE_ENDING "mark"
 #define PREFIX_BYTES_MAX 200u
 
-/* Returns the number in a file of at most STARTED_BYTES, or 0 unless a line end follows it. */
+/* Returns the number in a file of at most STARTED_BYTES. Returns 0 if no line end follows the
+ * number. */
 static uint64_t mark_read(const char *folder, const char *name, int base)
 {
     struct store_error failure = {0};
@@ -145,7 +147,8 @@ static bool name_ends_with(const char *name, const char *ending)
     return size >= strlen(ending) && strcmp(name + size - strlen(ending), ending) == 0;
 }
 
-/* An unfinished backup does not count, because a backup that finds no store begins one too. */
+/* Returns true if the file's name has the place's prefix. A name that ends with ".part" does not
+ * count, because even a backup that finds no store leaves such a file. */
 static bool place_has(const struct place *place, const char *name)
 {
     return strncmp(name, place->prefix, strlen(place->prefix)) == 0 &&

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* replica_start.c -- see replica_start.h. */
+/* replica_start.c -- starts a member with --auto-join; see replica_start.h. */
 #include "replica_start.h"
 
 #include <stdio.h>

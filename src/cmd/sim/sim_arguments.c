@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_arguments.c -- the options of `decree sim`, and one for each knob of a run. */
+/* sim_arguments.c -- parses the options of `decree sim`, including one for each setting ("knob") of
+ * sim_options.h. */
 #include "sim_arguments.h"
 
 #include <argp.h>
@@ -251,7 +252,7 @@ static error_t sim_parse_option(int key, char *argument, struct argp_state *stat
                        argument);
         argp_error(state, "sim takes no arguments besides options: '%s'", argument);
         return 0;
-    default: /* argp has keys of its own */
+    default: /* argp also passes special keys, such as ARGP_KEY_INIT */
         return ARGP_ERR_UNKNOWN;
     }
 }

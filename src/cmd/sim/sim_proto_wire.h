@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* sim_proto_wire.h -- encodes simulated messages as protobuf or JSON, for --wire.
  *
- * This is no part of sim/, so that libdecree has the simulator also without protobuf.
+ * It is not in sim/, so that the simulator in libdecree does not need protobuf.
  */
 #ifndef DECREE_CMD_SIM_PROTO_WIRE_H
 #define DECREE_CMD_SIM_PROTO_WIRE_H

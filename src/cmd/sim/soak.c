@@ -52,7 +52,7 @@ static int soak_open_signals(void)
         if (sigaction(numbers[i], NULL, &action) == 0 && action.sa_handler != SIG_IGN)
             sigaddset(&signals, numbers[i]);
     }
-    (void)signal(SIGCHLD, SIG_DFL); /* if it is ignored, the status of a worker is lost */
+    (void)signal(SIGCHLD, SIG_DFL); /* if SIGCHLD were ignored, exit statuses would be lost */
     (void)sigprocmask(SIG_BLOCK, &signals, NULL);
     return signalfd(-1, &signals, SFD_CLOEXEC);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* go_values.c -- see go_values.h. */
+/* go_values.c -- parses booleans, numbers and durations in Go's syntax; see go_values.h. */
 #include "go_values.h"
 
 #include <ctype.h>
@@ -75,7 +75,8 @@ bool go_number_parse(const char *text, int64_t *ret_value)
     return *at == '\0' && go_digits_parse(digits, base, ret_value);
 }
 
-/* The nanoseconds of the unit at *at, which is passed over; 0: there is none. */
+/* Reads a unit of time at *at, and moves *at past it. Returns the unit in nanoseconds, or 0 if
+ * there is none. */
 static uint64_t take_unit(const char **at)
 {
     static const struct {
@@ -100,8 +101,8 @@ static uint64_t take_unit(const char **at)
     return 0;
 }
 
-/* The digits at *at, which are passed over; those behind what fits are dropped if they are of a
- * fraction. */
+/* Reads the digits at *at, and moves *at past them. Returns false on an overflow. In a fraction,
+ * digits beyond FRACTION_DIGITS_MAX are ignored. */
 static bool take_digits(const char **at, bool fraction, uint64_t *ret_number, uint64_t *ret_scale)
 {
     uint64_t number = 0, scale = 1;
@@ -119,7 +120,7 @@ static bool take_digits(const char **at, bool fraction, uint64_t *ret_number, ui
     return true;
 }
 
-/* One number and its unit, such as the 1.5h of 1.5h30m. */
+/* Reads one number and its unit, such as the 1.5h of 1.5h30m. */
 static bool take_part(const char **at, uint64_t *ret_ns)
 {
     const char *begin = *at;

@@ -7,10 +7,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Each is false for what is no such value, or does not fit into the result. */
+/* Each returns false if the text is invalid, or its value does not fit into the result. */
 bool go_bool_parse(const char *text, bool *ret_value);
 bool go_number_parse(const char *text, int64_t *ret_value);
-bool go_digits_parse(const char *text, int base, int64_t *ret_value); /* no prefix, no _ */
+/* Parses digits in this base. A prefix such as 0x and underscores are not allowed. */
+bool go_digits_parse(const char *text, int base, int64_t *ret_value);
 bool go_duration_parse(const char *text, int64_t *ret_ns);
 
 #endif
