@@ -86,7 +86,7 @@ static void trial_on_register(void *argument, const struct decree_register_answe
                    decree_error_name(answer->error));
 }
 
-/* Sets the register, or without a value gets it. */
+/* Sets the register to `value`, or reads the register if `value` is NULL. */
 static void trial_ask_register(struct trial *trial, struct sim_node *node,
                                struct decree_value *value)
 {

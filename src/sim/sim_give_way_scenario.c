@@ -10,8 +10,8 @@
 
 enum direction { SENT = 1, RECEIVED };
 
-/* Odd seeds have three nodes, and even ones five. There is no roster, since giving up the lead
- * must also work without one. */
+/* Prepares three nodes for odd seeds, and five for even seeds. There is no roster, since giving up
+ * the lead must also work without one. */
 void scenario_prepare_small_packets(struct sim_options *options)
 {
     options->nodes = options->seed % 2 == 1 ? 3 : 5;

@@ -199,10 +199,8 @@ int sim_node_register(struct sim_node *node, const struct decree_register_reques
  */
 void sim_node_hand_over(struct sim_node *node, unsigned to);
 
-/*
- * The node must be up. The first function makes it begin phase 1, if it can. The second makes it
- * check the timers of its cores.
- */
+/* sim_node_campaign() makes the node begin phase 1, if it can. sim_node_wake() makes it check the
+ * timers of its cores. The node must be up. */
 void sim_node_campaign(struct sim_node *node);
 void sim_node_wake(struct sim_node *node);
 

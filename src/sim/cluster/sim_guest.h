@@ -19,14 +19,12 @@ struct sim_node;
 
 struct sim_guest {
     void *context;
-    /* start() comes before the node's engine opens, and stop() after it has closed. */
+    /* start() is called before the node's engine opens, and stop() after it has closed. */
     void (*start)(void *context, struct sim_node *node);
     void (*stop)(void *context, struct sim_node *node);
-    /*
-     * These two may be NULL. halt() comes when the node crashes, while its engine is still open.
-     * turn() comes after each turn of the engine, and returns the time of the node's clock at which
-     * the guest needs the next one.
-     */
+    /* These two may be NULL. halt() is called when the node crashes, while its engine is still
+     * open. turn() is called after each turn of the engine. It returns when the guest needs its
+     * next turn, by the node's clock. */
     void (*halt)(void *context, struct sim_node *node);
     uint64_t (*turn)(void *context, struct sim_node *node);
     /* Returns the state machine that the engine will use. That machine must pass all calls on to

@@ -50,7 +50,7 @@ void drill_root(struct drill *drill)
     drill_expect_error(root_log_in(drill, drill_node(drill, 0), PB_PASSWORD),
                        "authentication failed");
     op->action = AUTH_DISABLE;
-    /* A token may expire before its use. */
+    /* Log in again for each attempt, because a token may expire before it is used. */
     while (drill_waits(drill, since_ns, "that root switches authentication off") &&
            model_now(drill->model)->rights->is_enabled) {
         unsigned node = drill_node(drill, 0);

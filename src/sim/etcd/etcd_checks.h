@@ -263,9 +263,9 @@ void check_applied(struct etcd_checks *checks, unsigned node, size_t step,
 /* Compares a member's whole store with the model after this step. */
 void check_store(struct etcd_checks *checks, unsigned node, size_t step, const struct kv *kv);
 
-/* The first returns true if the store has the same keys as the model at this revision. The
- * second returns true if the store has the same leases as the model after this step. with_times
- * also compares their remaining times, which the model knows only for its last step. */
+/* check_has_keys() returns true if the store has the same keys as the model at this revision.
+ * check_has_leases() returns true if it has the same leases as the model after this step.
+ * with_times also compares their remaining times, which the model knows only for its last step. */
 bool check_has_keys(struct model *model, const struct kv *kv, int64_t revision);
 bool check_has_leases(const struct model *model, size_t step, const struct kv *kv, bool with_times);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_client.c -- see etcd_client.h. */
+/* etcd_client.c -- implements the calls, streams and logins that all simulated clients share; see
+ * etcd_client.h. */
 #include "etcd_client.h"
 
 #include <stdarg.h>
@@ -501,10 +502,10 @@ void client_close(struct etcd_client *client)
     client_forget_stream(client);
 }
 
-/* The limit is longer in two cases. First, the members may have room for only a few reads. Reads
- * then crowd each other out, and each is repeated only after a timeout. Second, the called
- * member may not have caught up since the faults. It may still be waiting for a checkpoint, or
- * for its last slow sync. */
+/* The time limit for an answer is longer in two cases. First, the members may have room for only a
+ * few reads. Reads then crowd each other out, and each is repeated only after a timeout. Second,
+ * the called member may not have caught up since the faults. It may still be waiting for a
+ * checkpoint, or for its last slow sync. */
 uint64_t client_patience_ns(const struct etcd_client *client)
 {
     const struct etcd_clients *clients = client->clients;
@@ -620,8 +621,8 @@ void etcd_clients_stir(struct etcd_clients *clients, uint64_t within_ns)
     }
 }
 
-/* Makes clients act right after a change of leader, when the old one may not know of it, and the
- * new one has not caught up. */
+/* Makes clients act right after a change of leader. At that time the old leader may not know that
+ * it is deposed, and the new leader has not caught up. */
 static void clients_on_trace(void *context, struct sim_node *node, const struct decree_trace *trace)
 {
     if (trace->type == DECREE_TRACE_ADOPTED)

@@ -30,8 +30,8 @@ static void members_elect(void *context, uint64_t id, void *memory)
         sim_node_campaign(members->all[id].node);
 }
 
-/* The other member campaigns at once. If it waited for an election timeout, the old leader would
- * have time to notice that it is cut off. */
+/* A random other member campaigns at once. If it waited for an election timeout, the old leader
+ * would have time to notice that it is cut off. */
 void etcd_member_depose(struct etcd_member *member)
 {
     struct etcd_members *members = member->members;

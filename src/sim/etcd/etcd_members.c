@@ -695,8 +695,9 @@ static uint64_t guest_turn(void *context, struct sim_node *node)
     return next_ms == TASKS_NEVER ? UINT64_MAX : next_ms * MS;
 }
 
-/* Only a slab file can mark a value as damaged. So the store refuses a state with such values if it
- * cannot write their file. Each failed write explains one refusal. */
+/* Returns true if a failed write of a slab file explains why the store has refused a peer's state.
+ * Only a slab file can mark a value as damaged, so the store must refuse a state with damaged
+ * values if it cannot write their file. Each failed write excuses one refusal. */
 static bool guest_explains_refusal(void *context, struct sim_node *node, int error)
 {
     struct sim_slabs *slabs = &((struct etcd_members *)context)->all[node->id].slabs;

@@ -175,8 +175,8 @@ void etcd_run_rejoin(struct etcd_run *etcd)
     free(rejoining);
 }
 
-/* This simulates the riskiest case: the number of replicas was rolled back to a smaller one, and
- * the recovered replica has already waited for REPLICA_PATIENCE_MS. */
+/* This simulates the riskiest case: the configured number of replicas has been lowered, and the
+ * recovered replica has already waited for REPLICA_PATIENCE_MS. */
 void etcd_run_check_recovered_replica(struct etcd_run *etcd, unsigned survivor)
 {
     struct sim_cluster *cluster = &etcd->run.cluster;

@@ -42,7 +42,7 @@ struct model_lease {
     int64_t remaining;
     uint64_t stamp;
     size_t first_step, end_step; /* end_step is 0 while the lease exists. */
-    /* The steps of its last renewal and checkpoint in the log. */
+    /* The steps of the lease's last renewal and of its last lease checkpoint. */
     size_t renewed_step, checkpoint_step;
     /* This is the step of the first COMMAND_LEASE_QUESTION about the lease after its last renewal
      * and checkpoint. */

@@ -41,8 +41,8 @@ int user_disk_reopen(struct user_machine *machine, size_t durable_step, const ch
     return user_failed(sim) ? DECREE_CLOSED : 0;
 }
 
-/* Opening the files is not enough. The spare machine must then apply a command, close, and open
- * its files a second time. */
+/* It is not enough that the spare machine opens the files. It must then apply a command, close, and
+ * open its files a second time. */
 void user_try_crash(const struct user_machine *machine, struct folder_model *files,
                     size_t durable_step, const char *when)
 {

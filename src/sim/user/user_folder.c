@@ -342,7 +342,8 @@ void user_folder_restore(struct user_folder *folder, struct folder_model *copy)
             folder_write(folder, &folder->model.names[i]);
 }
 
-/* A folder that could not be made has no path, so nothing is listed or deleted. */
+/* If the folder cannot be made, its path stays empty, so that later calls list and delete
+ * nothing. */
 void user_folder_open(struct user_folder *folder)
 {
     const char *place = getenv("TMPDIR");

@@ -19,7 +19,8 @@
 #include "sim_node_inside.h"
 #include "versions.h"
 
-/* The greetings of the node that was upgraded last arrive within this many heartbeats. */
+/* A patient operator waits this many heartbeats before it asks for the switch. That is enough for
+ * the greetings of the last upgraded node to arrive. */
 #define PATIENT_TICKS 3u
 
 static bool upgrade_is_planned(const struct decree_sim *sim)
