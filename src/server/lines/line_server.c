@@ -28,7 +28,7 @@
  * does not fit waits for libuv.
  */
 
-/* An output buffer keeps this much memory between writes. */
+/* An output buffer keeps at most this much memory between writes. */
 #define KEPT_OUT_BYTES 16384u
 #define PRINT_BYTES 256u
 

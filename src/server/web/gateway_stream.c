@@ -123,7 +123,7 @@ static void on_ended(void *context, enum grpc_status status, const char *text)
         http_stream_break(stream->call);
     } else if (status != GRPC_OK) {
         put_error(&line, status, text);
-        /* A client that does not read loses this line. */
+        /* If the client is not reading, this last line with the error is lost. */
         (void)send_line(stream, &line);
     }
     http_stream_end(stream->call);
