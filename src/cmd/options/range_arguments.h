@@ -14,8 +14,8 @@
 struct range_arguments {
     const char *key, *end; /* as given; NULL: not given */
     bool prefix, from_key;
-    /* A missing key is no error here, because the command handles that case. Set this by
-     * ARGP_KEY_INIT. */
+    /* A missing key is no error here, because the command handles that case. Set this before the
+     * arguments are parsed. */
     bool may_lack_key;
     bool drops_surplus;             /* etcdctl ignores a third argument of this command */
     const struct line_words *words; /* the words of a script's line; NULL on the command line */

@@ -34,9 +34,9 @@ static void lines_tell_serving(const struct etcd_lines *lines)
                  "msg=\"serving client traffic insecurely; this is strongly discouraged!\"");
 }
 
-/* Notes a peer that says it belongs to another cluster, and logs "cluster ID mismatch" once so
- * many peers say so that the rest is no majority. A single such peer is not enough, because that
- * peer may be the one with the wrong data. */
+/* Notes a peer that says it belongs to another cluster. It logs "cluster ID mismatch" once the
+ * remaining members are not a majority. A single such peer is not enough, because that peer may be
+ * the one with the wrong data. */
 static void lines_note_refusal(struct etcd_lines *lines, const char *details)
 {
     uint32_t count = lines->options->cluster.count;

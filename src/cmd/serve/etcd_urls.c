@@ -202,7 +202,7 @@ static int compare(const void *left, const void *right)
     return strcmp(left, right);
 }
 
-/* Checks "name=URL", and takes off a slash at its end. */
+/* Checks "name=URL", and removes a final slash. */
 static int strip_member(const char *label, char *entry, char *sentence)
 {
     char *url = strchr(entry, '='), *host_port;

@@ -263,9 +263,10 @@ int replica_serve(const struct serve_options *options, char *error_text)
     return error;
 }
 
-/* The request is sent only after all replicas have answered that they are empty, because replica 0
- * may still have a lower count. The backups are protected only then, so that a needless request
- * leaves their rotation alone. */
+/* Asks the replicas to found a cluster. The request is sent only after all replicas have answered
+ * that they are empty, because replica 0 may still be configured with fewer replicas. The backups
+ * are protected from rotation only at that point too, so that a needless request does not affect
+ * them. */
 static int replica_request(const struct serve_options *options, struct replica_round *round,
                            char *error_text)
 {
