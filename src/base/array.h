@@ -12,8 +12,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Makes room for count items in all; a new array gets room for at least room_min. Returns false if
- * memory runs out or the size is too large for its type; then nothing has changed. */
+/* Makes room for `count` items in all. A new array gets room for at least room_min items. Returns
+ * false, and changes nothing, if memory runs out or the capacity does not fit into the type of
+ * `room`. */
 #define ARRAY_RESERVE(items, room, count, room_min) \
     ((count) <= (room) ||                           \
      _Generic((room), uint32_t                      \

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* bytes.h -- reading and writing little-endian numbers, varints and runs of bytes, with bounds
- * checked once.
+/* bytes.h -- reads and writes little-endian numbers, varints and runs of bytes in a buffer.
  *
- * A writer never goes past its end and a reader never past its input: either becomes failed, every
- * later call is then a no-op (reads give zero), and the caller asks once, at the end, whether all
- * went well.
+ * A writer or reader that would pass the end of its buffer is marked as failed instead. All later
+ * calls then do nothing, and reads return zero. So the caller needs to check for failure only once,
+ * at the end.
  */
 #ifndef DECREE_BASE_BYTES_H
 #define DECREE_BASE_BYTES_H

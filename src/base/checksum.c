@@ -9,7 +9,8 @@
 
 #include "checksum_avx2.h"
 
-/* XXH3 has no vector code for shorter inputs. */
+/* The AVX2 code is used only from this size on, because XXH3 has no vector code for shorter
+ * inputs. */
 #define AVX2_BYTES_MIN 241u
 
 _Static_assert(sizeof(XXH3_state_t) <= CHECKSUM_STATE_BYTES, "the state of XXH3 fits");

@@ -8,7 +8,8 @@
 
 #define CHECKSUM_STATE_BYTES 640u
 
-/* Returns the checksum of the bytes. A seed from the block before chains the blocks. */
+/* Returns the checksum of the bytes. To chain blocks, pass the previous block's checksum as
+ * `seed`. */
 uint64_t checksum(const void *data, size_t size, uint64_t seed);
 
 /* Computes checksum() over bytes that are in several places. The struct must not be moved while in

@@ -3,8 +3,8 @@
  * expire.
  *
  * This is a hashed timing wheel: slot n holds the deadlines whose tick is n modulo DEADLINE_SLOTS.
- * Arming and disarming change only a few pointers. A turn visits the slots of the ticks that have
- * passed. A deadline is reported up to one tick late, but never early.
+ * Arming and disarming change only a few pointers. deadline_wheel_turn() visits the slots of the
+ * ticks that have passed. A deadline is reported up to one tick late, but never early.
  */
 #ifndef DECREE_BASE_DEADLINE_WHEEL_H
 #define DECREE_BASE_DEADLINE_WHEEL_H

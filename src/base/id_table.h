@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* id_table.h -- a hash table that finds structs by a number that a client may choose.
  *
- * The hash has a secret seed, so a client cannot force collisions. Each bucket is a chain. The buckets double when
- * there are as many entries, and an entry then never moves to a lower bucket. So a pass over the buckets that takes many
- * turns misses no entry.
+ * The hash has a secret seed, so a client cannot force collisions. Each bucket is a chain. The
+ * number of buckets doubles when the table has as many entries as buckets. Doubling never moves an
+ * entry to a lower bucket. So a scan in bucket order misses no entry, even if the table grows
+ * during the scan.
  */
 #ifndef DECREE_BASE_ID_TABLE_H
 #define DECREE_BASE_ID_TABLE_H
@@ -13,7 +14,7 @@
 #include <stdint.h>
 
 struct id_link {          /* Each struct that is stored in the table embeds one of these links. */
-    struct id_link *next; /* in the same bucket */
+    struct id_link *next; /* the next entry in the same bucket */
     int64_t id;
 };
 

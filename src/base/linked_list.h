@@ -49,7 +49,7 @@ static inline void list_remove(struct list_link *link)
     list_init(link);
 }
 
-/* Moves all members of from to the end of head. */
+/* Moves all items of the list `from` to the end of the list `head`. */
 static inline void list_move_all(struct list_link *head, struct list_link *from)
 {
     if (list_alone(from))

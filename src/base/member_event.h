@@ -61,7 +61,7 @@ enum member_event_kind {
     MEMBER_EVENT_KINDS
 };
 
-/* The receiver borrows the texts for the call. */
+/* An event. Its strings are valid only during the call that reports it. */
 struct member_event {
     enum member_event_kind kind;
     const char *node, *peer; /* the names of this member and of another one */

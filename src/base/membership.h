@@ -38,7 +38,7 @@ struct membership {
 bool membership_init(struct membership *members, const decree_node_id *ids, uint32_t count,
                      decree_node_id self);
 
-/* Makes a set of members learners; the others vote. */
+/* Makes the members in the bit mask `learners` learners, and all other members voters. */
 static inline void membership_set_learners(struct membership *members, uint32_t learners)
 {
     members->voters = ((1u << members->count) - 1) & ~learners;

@@ -2,8 +2,8 @@
 /* pages.h -- an allocator for large tables, in which a page takes memory only once it is
  * written.
  *
- * A member has tables for 31 members and for thousands of open commands, but mostly uses only
- * their first entries. calloc() may write zeros to a whole table, which makes all of it
+ * A member has tables for 31 members and for thousands of open commands, but mostly uses only the
+ * first entries of each table. calloc() may write zeros to a whole table, which makes all of it
  * resident. Fresh pages from the kernel are already zero, and need no such write.
  */
 #ifndef DECREE_BASE_PAGES_H
@@ -14,8 +14,8 @@
 struct pages {
     void *(*take)(size_t size); /* returns zeroed memory, or NULL */
     void (*give)(void *memory, size_t size);
-    /* Gives those pages of a block that have only zeros back to the system. No other thread may
-     * write to the block meanwhile. */
+    /* Returns the block's all-zero pages to the system. No other thread may write to the block
+     * meanwhile. */
     void (*trim)(void *memory, size_t size);
 };
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* prng.h -- one small generator for everything that is random: the same seed gives the same
- * sequence.
+/* prng.h -- the pseudo-random generator that all code uses. The same seed gives the same sequence.
  *
- * splitmix64: 64 bits of state, every seed is a good one. Not for secrets.
+ * The algorithm is splitmix64, which has 64 bits of state and works well with any seed. Do not use
+ * it for secrets.
  */
 #ifndef DECREE_BASE_PRNG_H
 #define DECREE_BASE_PRNG_H

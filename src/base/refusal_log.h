@@ -14,7 +14,8 @@
 #include "logger.h"
 
 #define REFUSAL_LOG_INTERVAL_MS 10000u
-/* An interval has at most this many lines in all, and this many for one host or one reason. */
+/* REFUSAL_LOG_LINES_MAX limits the log lines in one interval. REFUSAL_LOG_SIMILAR_LINES_MAX limits
+ * how many of those lines one host or one reason may use. */
 #define REFUSAL_LOG_LINES_MAX 64u
 #define REFUSAL_LOG_SIMILAR_LINES_MAX 16u
 

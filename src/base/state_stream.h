@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* state_stream.h -- the saved state of a machine: elements that are written in portions of any size,
- * and read back from portions of any other size.
+/* state_stream.h -- writes and reads the saved state of a machine, which is a sequence of elements.
+ * Writer and reader may each cut the bytes into portions of any size.
  *
  *     element   head    numbers, at most STATE_HEAD_BYTES_MAX bytes
  *               body    bytes, possibly none
@@ -24,7 +24,7 @@
 struct state_writer { /* initialise it with zeros */
     uint8_t head[STATE_HEAD_BYTES_MAX];
     size_t head_at, head_size;
-    const uint8_t *body; /* borrowed until it is written */
+    const uint8_t *body; /* the element's body, which is borrowed until it is written */
     size_t body_size;
     uint64_t sum;
 };
@@ -32,7 +32,8 @@ struct state_writer { /* initialise it with zeros */
 /* Begins an element: the caller writes its head, and then calls state_add(). */
 struct writer state_head(struct state_writer *state);
 
-/* Adds the body, which may be NULL if size is 0. The element before must be written completely. */
+/* Completes the element with its body, which may be NULL if size is 0. The previous element must
+ * have been written completely. */
 void state_add(struct state_writer *state, const struct writer *head, const void *body,
                size_t size);
 
@@ -70,8 +71,8 @@ static inline bool state_is_whole(const struct state_reader *state)
 }
 
 /* A state_take function calls this if it could not read a number of a head. `available` is the
- * number of input bytes from the beginning of the element. Returns STATE_MORE if that is so few
- * that the head may just be incomplete, and otherwise CORRUPT. */
+ * number of input bytes from the beginning of the element. Returns STATE_MORE if the head may only
+ * be incomplete, and CORRUPT if enough bytes for any head were available. */
 int state_incomplete(size_t available);
 
 /* A state_take function calls this to add the bytes of a head or a body to the sum. */

@@ -11,15 +11,16 @@
 /* The loop pauses after this much time of bulk work. Sending the results takes about as long
  * again, so the core is busy for twice this time. */
 #define BULK_NS UINT64_C(300000)
-#define WRITES_MS 200u /* Bulk work gets no pauses when no client has written for this long. */
+#define WRITES_MS 200u /* Bulk work gets pauses only if a client has written within this time. */
 /* While clients write, bulk work that is not urgent gets 1 / TIME_PER_WORK of the time. */
 #define TIME_PER_WORK 3u
 /* The longest rest that tasks_rest_ms() asks for. A rest is proportional to the work before it,
  * so without this limit a slice that has waited for the disk would cause a very long one. */
 #define REST_NS_MAX (10 * MS_NS)
 #define SLICE_NS UINT64_C(100000) /* the unit of tasks_bulk_slices() */
-/* A timed task may be late by this part of its delay, up to LATE_MS_MAX. At 100 calls a second, a
- * call wakes the owner within that time in nine cases of ten. */
+/* A timed task may be late by its delay divided by LATE_PARTS, and at most by LATE_MS_MAX. That
+ * often saves a wake-up: at 100 calls a second, a call wakes the owner within that time in nine
+ * cases of ten. */
 #define LATE_PARTS 4u
 #define LATE_MS_MAX 25u
 
@@ -162,8 +163,8 @@ static void run_first(struct list_link *list)
     task->run(task);
 }
 
-/* Runs due tasks until the turn's budget is used up. The first one always runs, even if the timers
- * have used it up. */
+/* Runs due tasks until the turn's budget is used up. At least one task runs, even if the timed
+ * tasks have already used up the budget. */
 static void tasks_run_rounds(struct tasks *tasks)
 {
     struct list_link *first = tasks->round_is_first ? &tasks->round : &tasks->retries;
@@ -254,7 +255,7 @@ bool tasks_take_pause(struct tasks *tasks)
     return true;
 }
 
-/* Returns the time of the next turn, if the timed tasks need one at at_ms. */
+/* Returns the time of the next turn. at_ms is the time at which the timed tasks need a turn. */
 static uint64_t tasks_turn_ms(const struct tasks *tasks, uint64_t at_ms)
 {
     if (!list_alone(&tasks->round) || !list_alone(&tasks->due) || !list_alone(&tasks->retries))
@@ -278,8 +279,8 @@ uint64_t tasks_latest_ms(const struct tasks *tasks)
     return tasks_turn_ms(tasks, latest_ms);
 }
 
-/* Drops all tasks except those with outlasts_stop. Each of those is made due at once, and may
- * then queue itself again as usual. */
+/* Drops all tasks except those with outlasts_stop. A task with that flag becomes due at once, and
+ * may then queue itself again as usual. */
 void tasks_stop(struct tasks *tasks)
 {
     struct list_link all;

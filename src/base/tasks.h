@@ -31,14 +31,14 @@
 #define TASKS_POLL_MS 10u
 #define TASKS_NEVER UINT64_MAX
 
-/* One clock that never goes back, read in two ways. Its start is arbitrary, but not 0. */
+/* A monotonic clock, with a cheap and an exact way to read it. It may start at any value but 0. */
 struct task_clock {
     void *context;
     /* Reads the clock cheaply. The result may stay the same during a turn. */
     uint64_t (*now_ms)(void *context);
     uint64_t (*now_ns)(void *context); /* Reads the exact time. */
-    /* The queue calls this outside of turns, when the next turn may have become earlier. It may
-     * be NULL if the owner calls tasks_next_ms() after everything that it does. */
+    /* Tells the owner that the next turn may now be due earlier. The queue calls this only outside
+     * of turns. It may be NULL if the owner calls tasks_next_ms() after everything that it does. */
     void (*wake)(void *context);
 };
 
@@ -72,8 +72,8 @@ struct tasks {
      * until writes_end_ms. */
     uint64_t writes, writes_end_ms;
     bool is_turning, is_stopped, has_bulk;
-    /* The tasks in `retries` have used up the last turn, so the other tasks come first in the
-     * next. */
+    /* If set, the next turn runs the tasks in `round` before those in `retries`. It is set when a
+     * turn has used up its budget on `retries`. */
     bool round_is_first;
 };
 
@@ -125,13 +125,13 @@ void tasks_note_bulk(struct tasks *tasks, uint64_t writes);
  */
 uint32_t tasks_bulk_slices(const struct tasks *tasks, uint32_t most);
 
-/* Shortens this turn while clients write, so that many bulk tasks together delay a write no more than
- * one. Call it after tasks_note_bulk(). */
+/* Shortens this turn while clients write, so that many bulk tasks together delay a write no longer
+ * than a single bulk task would. Call it after tasks_note_bulk(). */
 void tasks_shorten_turn(struct tasks *tasks);
 
-/* Returns how long bulk work that is not urgent should wait, after it has worked since began_ns.
- * While clients write, such work gets a third of the time. Time spent on other work counts as
- * rest. */
+/* Returns how long a bulk task that is not urgent should now rest. began_ns is the time at which
+ * the task began to work. While clients write, such work gets a third of the time. Time spent on
+ * other work counts as rest. */
 uint64_t tasks_rest_ms(struct tasks *tasks, uint64_t began_ns);
 
 /* Returns true if the owner should sleep briefly now, because enough bulk work was done since

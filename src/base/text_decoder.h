@@ -32,7 +32,7 @@ struct text_decoder { /* begins as all zero */
 
     uint8_t input[4]; /* an incomplete code unit, or the first bytes of the text */
     size_t input_size;
-    size_t unit_bytes; /* 0: the encoding is not known yet */
+    size_t unit_bytes; /* the size of a code unit, or 0 while the encoding is unknown */
     bool is_big_endian;
     uint32_t surrogate;
     int last_input;

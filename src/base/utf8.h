@@ -7,9 +7,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Returns the length of the UTF-8 character at the beginning of the text, or 0 if there is none.
- * size: the length of the text. A text that ends with a zero byte may give a larger size, since no
- * character continues past that byte. */
+/* Returns the length of the UTF-8 character at the beginning of the text, or 0 if no valid
+ * character is there. `size` is the length of the text. If the text ends with a zero byte, `size`
+ * may be larger, because no character continues past that byte. */
 static inline size_t utf8_character(const uint8_t *text, size_t size)
 {
     size_t bytes;

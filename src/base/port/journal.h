@@ -31,7 +31,7 @@ struct journal_piece {
     struct decree_value *value;
 };
 
-/* The node's knowledge of its cluster, which is stored beside the journal. */
+/* What the node knows about its cluster's members. The journal stores this beside its records. */
 struct journal_members {
     struct decree_value *contents;
     /* If set, the journal also marks the data directory, so that releases which would ignore these
@@ -104,8 +104,8 @@ struct journal_ops {
 
     /* Reads a piece of the latest checkpoint for a peer. The answer is a call of checkpoint_read(),
      * which may come later or never. digest names the checkpoint that the peer has begun to
-     * receive, or is 0. If another checkpoint has replaced that one, the answer is the first piece
-     * of the new one. */
+     * receive, or is 0. If that checkpoint has been replaced, the answer is the first piece of the
+     * new checkpoint. */
     void (*read_checkpoint)(struct journal *journal, decree_node_id to, uint64_t digest,
                             uint64_t offset);
 
@@ -143,8 +143,8 @@ struct journal_sink {
      * size of a finished checkpoint, and otherwise 0. If error is not 0, the checkpoint was
      * abandoned, and `what` says why. May be NULL if the node writes no checkpoints. */
     void (*checkpointed)(void *context, uint64_t bytes, int error, const char *what);
-    /* Answers read_checkpoint(). The piece is borrowed for the call. May be NULL if the node reads
-     * none. */
+    /* Answers read_checkpoint(). The piece is borrowed for the call. May be NULL if the node never
+     * calls read_checkpoint(). */
     void (*checkpoint_read)(void *context, decree_node_id to, const struct journal_piece *piece);
 };
 

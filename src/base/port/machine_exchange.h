@@ -13,10 +13,11 @@
  *
  * The engine checks each piece, and delivers each byte once and in order. Neither side stores the stream.
  *
- * CRASHES. The received state becomes durable in one step, when the receiver's new checkpoint gets its final name. After
- * an earlier crash, the member loads its previous checkpoint. So the machine must keep the files of the previous
- * checkpoint until on_checkpoint(). It must also keep the files of a failed checkpoint until then, because that one may
- * have got its name despite the error. At a start, the machine deletes the remains of an unfinished stream.
+ * CRASHES. The received state becomes durable in one step, when the receiver's new checkpoint gets
+ * its final name. After an earlier crash, the member loads its previous checkpoint. So the machine
+ * must keep the files of the previous checkpoint until on_checkpoint(). It must also keep the files
+ * of a failed checkpoint until then, because that checkpoint may have got its final name despite
+ * the error. At a start, the machine deletes the remains of an unfinished stream.
  *
  * Alternatively, a machine may replace its files in take_switch(), in one durable step that also stores the slot. At its
  * next start, it then ignores the older checkpoint, and reports that slot to the engine (machine_slot in
@@ -60,8 +61,8 @@ struct exchange_hint {
 struct machine_exchange {
     void *context; /* If this is NULL, the context of the struct decree_machine is used. */
 
-    /* These commands will probably be applied next, so the machine may prefetch the memory that they will read. count
-     * is at most EXCHANGE_PREFETCH_MAX. May be NULL. */
+    /* Announces the commands that will probably be applied next, so that the machine can prefetch
+     * the memory that they will read. count is at most EXCHANGE_PREFETCH_MAX. May be NULL. */
     void (*prefetch)(void *context, const struct decree_value *const *commands, uint32_t count);
 
     /* ---- checkpoints ---- */
@@ -76,9 +77,9 @@ struct machine_exchange {
      * then cannot catch up once its peers have deleted the records that it needs.
      */
     void *(*local_begin)(void *context);
-    /* Tells the machine that the latest checkpoint is durable under its final name, so the files
-     * of earlier states can be deleted. That checkpoint is the one that the machine has last
-     * saved, or last loaded from a peer. May be NULL. */
+    /* Tells the machine that the latest checkpoint is durable under its final name, so the files of
+     * earlier states can be deleted. The latest checkpoint holds the state that the machine has
+     * last saved, or last loaded from a peer. May be NULL. */
     void (*on_checkpoint)(void *context);
     /* Returns true if a local checkpoint is due although the journal is short, because it would free files. Called in most
      * turns. May be NULL. */
@@ -86,9 +87,9 @@ struct machine_exchange {
 
     /* ---- the sender; it may have a stream for each peer, and a checkpoint under way ---- */
 
-    /* Begins a stream of the state as it is now; later commands must not show in it. `hint`
-     * comes from the receiver, and may contain any bytes. Returns a handle for the other give
-     * functions, or NULL if it cannot begin now; the receiver then asks again. */
+    /* Begins to send the state as it is now. Commands that are applied later must not change the
+     * stream. `hint` comes from the receiver, and may contain any bytes. Returns a handle for the
+     * other give functions, or NULL if it cannot begin now; the receiver then asks again. */
     void *(*give_begin)(void *context, const struct exchange_hint *hint);
     /* Writes the next bytes, perhaps none. size is at least EXCHANGE_ROOM_BYTES_MIN. Returns an
      * enum exchange_step; DONE comes with or after the last bytes. */
@@ -97,7 +98,7 @@ struct machine_exchange {
      * engine uses it to report progress. The sender also keeps that many bytes of its journal,
      * from which the receiver can catch up afterwards. */
     uint64_t (*give_size)(void *context, void *give);
-    /* Frees what give_begin has made, complete or not. */
+    /* Frees the handle from give_begin, whether or not the stream is complete. */
     void (*give_end)(void *context, void *give);
 
     /* ---- the receiver; it has one stream, and gets no command from take_begin to take_end ---- */
@@ -107,10 +108,10 @@ struct machine_exchange {
      * hint must ask for the whole state. Returns a handle for the other take functions, or NULL
      * if it cannot begin now. */
     void *(*take_begin)(void *context, bool wants_all, struct exchange_hint *hint);
-    /* Shows the machine a command that this member has but has not applied, and will drop for the
-     * new state. The command may have the last good copy of data that are damaged in the stream.
-     * It may be undecided. All these calls come before the first take_next, and the bytes are valid
-     * until take_end. Returns false when out of memory. May be NULL. */
+    /* Passes the machine an unapplied command, which this member will drop when it switches to the
+     * new state. The command may hold the last good copy of data that are damaged in the stream.
+     * The command may be undecided. All these calls come before the first take_next, and the bytes
+     * are valid until take_end. Returns false when out of memory. May be NULL. */
     bool (*take_spare)(void *context, void *take, const uint8_t *command, size_t size);
     /* Consumes some of the next bytes, and sets ret_taken to their number. Returns an enum
      * exchange_step. MORE and DONE mean the same here: the engine calls again with the remaining
@@ -125,7 +126,8 @@ struct machine_exchange {
      * applied, the calls follow each other without pauses. Readers see the old state until DONE.
      * After an error, the old state stays. */
     int (*take_switch)(void *context, void *take, decree_slot slot);
-    /* Frees what take_begin has made. Unless take_switch is done, the new state is dropped. */
+    /* Frees the handle from take_begin. The new state is dropped unless take_switch has returned
+     * DONE. */
     void (*take_end)(void *context, void *take);
 
     /* ---- a machine that has lost something; these are called once in a heartbeat, and may be NULL ---- */

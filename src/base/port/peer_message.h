@@ -28,7 +28,7 @@ static inline const char *peer_protocol_name(enum peer_protocol protocol)
     return "?";
 }
 
-struct peer_message { /* borrows the message that it points to */
+struct peer_message { /* This struct only borrows the message that it points to. */
     enum peer_protocol protocol;
     union {
         const struct decree_message *paxos;
@@ -37,8 +37,8 @@ struct peer_message { /* borrows the message that it points to */
     } u;
 };
 
-/* A message together with its storage, while a peer_message only points to one. It is for code that
- * builds or keeps a message. */
+/* A message together with its storage, for code that builds or keeps a message. In contrast, struct
+ * peer_message only points to a message. */
 struct peer_letter {
     enum peer_protocol protocol;
     union {

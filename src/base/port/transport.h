@@ -2,9 +2,9 @@
 /* transport.h -- the interface through which a node sends messages to the other nodes.
  *
  * An adapter embeds struct transport as its first member. All calls and callbacks happen on the
- * owner's thread. A transport may lose, duplicate, reorder and delay messages; it never blocks,
- * bounds its queues (by bytes, dropping the oldest), and reconnects by itself with back-off and
- * jitter. It hands on only messages whose from is a member and whose to is this node.
+ * owner's thread. A transport may lose, duplicate, reorder and delay messages, but it never blocks.
+ * It limits the bytes in each queue by dropping the oldest messages. It reconnects by itself, with
+ * back-off and jitter. It delivers a message only if `from` is a member and `to` is this node.
  */
 #ifndef DECREE_PORT_TRANSPORT_H
 #define DECREE_PORT_TRANSPORT_H
@@ -24,8 +24,8 @@ struct transport_ops {
      * as possible. */
     void (*flush)(struct transport *transport);
 
-    /* Begins to close the transport. When nothing is left, the transport calls closed(context) from
-     * the loop, and frees itself. */
+    /* Begins to close the transport. When all its resources are closed, the transport calls
+     * closed(context) from the loop, and frees itself. */
     void (*close)(struct transport *transport, void (*closed)(void *context), void *context);
 
     /* If this is set, the node may also flush between the messages of one turn. Failpoints and
@@ -38,7 +38,7 @@ struct peer_traffic {
     uint64_t bytes_sent, bytes_received;
     bool connected;   /* A message that is sent now leaves at once. */
     bool is_plain;    /* A connection to the peer is open, and has no TLS. */
-    uint64_t dropped; /* messages for the peer, or packets of them, that were not sent */
+    uint64_t dropped; /* counts the messages or packets for the peer that were not sent */
 };
 
 struct transport_sink {
