@@ -19,9 +19,8 @@
 
 #include <uv.h>
 
-/*
- * A 32-bit process can rely on only 2 GiB of addresses, because the kernel keeps 1 or 2 GiB of the
- * 4.
+/* A 32-bit process can rely on only 2 GiB of its 4 GiB of addresses, because the kernel keeps 1 or
+ * 2 GiB.
  */
 #define ADDRESSES_OF_32_BITS (UINT64_C(2) << 30)
 

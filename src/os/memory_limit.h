@@ -26,7 +26,7 @@ struct memory_limit {
      * counts memory that is reserved and never used, such as most of a thread's stack. RLIMIT_AS
      * counts mapped files too. */
     uint64_t data_bytes, address_bytes;
-    uint64_t option_bytes; /* the argument of memory_limit_find() */
+    uint64_t option_bytes; /* the user's limit, as passed to memory_limit_find() */
     /* The process lacked a descriptor or memory to read a file, so the true limit may be lower. */
     bool is_in_doubt;
 };

@@ -53,9 +53,8 @@ enum os_file_use { OS_FILE_IN_ORDER = 1, OS_FILE_SOON, OS_FILE_NOT_SOON };
 /* Hints how a part of the file will be read. A size of 0 means up to its end. */
 void os_file_advise(int file, uint64_t offset, uint64_t size, enum os_file_use use);
 
-/*
- * Locks the file against all other descriptors, even those of this process, until it is closed.
- * Returns -EWOULDBLOCK if another one has the lock.
+/* Locks the file against all other descriptors, even those of this process, until it is closed.
+ * Returns -EWOULDBLOCK if another descriptor has the lock.
  */
 int os_lock(int file);
 
@@ -129,7 +128,7 @@ void os_trim_heap(void);
 
 /* ---- sockets ---- */
 
-/* Returns a socket of this type, or like socket() -1 with errno. */
+/* Returns a new socket of this type. On failure it returns -1 and sets errno, as socket() does. */
 int os_socket(int family, int type, bool blocks);
 
 /* Like send(), but a closed connection raises no signal. */
@@ -158,7 +157,8 @@ void os_tcp_probes(int socket, int interval_s, int count);
 /* ---- events: a descriptor that any thread can make readable ---- */
 
 struct os_event {
-    int polled, raised; /* the ends to poll and to write; they may be one descriptor */
+    /* The descriptor to poll, and the descriptor to write to. They may be the same. */
+    int polled, raised;
 };
 
 int os_event_open(struct os_event *ret_event);

@@ -74,9 +74,10 @@ int os_open_unnamed(const char *directory)
 
 /* The file systems that are known by name. Direct writes are used only on those with is_durable.
  *
- * The others have it unset for these reasons. FUSE with direct_io only passes O_DSYNC on to its
- * daemon, and virtiofs and 9p only pass it on to their host. overlayfs hides which file system
- * is below it. tmpfs stores nothing durably. The remaining ones gain little from direct writes.
+ * The other file systems lack is_durable for these reasons. FUSE with direct_io only passes O_DSYNC
+ * on to its daemon, and virtiofs and 9p only pass it on to their host. overlayfs hides which file
+ * system is below it. tmpfs stores nothing durably. The remaining ones gain little from direct
+ * writes.
  */
 static const struct {
     uint32_t magic; /* see statfs(2) */
@@ -119,8 +120,8 @@ int os_direct_open(const char *path)
     return file;
 }
 
-/* This returns false before Linux 6.6. There, ext4 may block the caller of an asynchronous write
- * that does not consist of whole blocks. */
+/* This returns false before Linux 6.6. In those versions, ext4 may block the caller of an
+ * asynchronous write that does not consist of whole blocks. */
 bool os_direct_takes_sectors(int file)
 {
 #ifdef STATX_DIOALIGN

@@ -51,9 +51,9 @@ static int sync_with(int (*sync)(int file), int file)
 #ifdef __APPLE__
 
 /* Syncs a file on macOS with F_FULLFSYNC, because fsync() leaves the data in the disk's cache
- * there. It falls back to fsync() only if the file system does not support F_FULLFSYNC, such as
- * one on a network. After any other error it does not, because a successful fsync() would then
- * hide a loss of data. */
+ * there. It falls back to fsync() only if the file system does not support F_FULLFSYNC, as on a
+ * network file system. After any other error it does not fall back, because a successful fsync()
+ * would then hide a loss of data. */
 static int sync_fully(int file)
 {
     if (fcntl(file, F_FULLFSYNC) != -1)
@@ -227,7 +227,7 @@ int os_socket(int family, int type, bool blocks)
 
     if (descriptor < 0)
         return -1;
-/* macOS sends SIGPIPE to the whole process, so blocking it in one thread is not enough */
+/* macOS sends SIGPIPE to the whole process, so blocking it in one thread is not enough. */
 #ifdef SO_NOSIGPIPE
     (void)setsockopt(descriptor, SOL_SOCKET, SO_NOSIGPIPE, &(int){1}, sizeof(int));
 #endif
