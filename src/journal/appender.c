@@ -13,9 +13,8 @@
 
 #include "fs_util.h"
 
-/* A small write is extended with zeros, to make later writes quicker (fs_direct.h). It counts as
- * small up to FS_AHEAD_BYTES / AHEAD_PART bytes. For a larger write, the zeros would cost more
- * than they save. */
+/* A write of at most FS_AHEAD_BYTES / AHEAD_PART bytes is extended with zeros, to make later writes
+ * quicker (fs_direct.h). For a larger write, the zeros would cost more than they save. */
 #define AHEAD_PART 8u
 
 _Static_assert(FS_BEGIN_BYTES_MAX + 2 * FS_BLOCK_BYTES <= FS_AHEAD_BYTES,
@@ -56,7 +55,7 @@ int appender_attach(struct fs_appender *appender, const char *path, uint64_t off
     return got < 0 ? (int)got : -EIO;
 }
 
-/* Returns the place in the buffer of the byte at this offset. */
+/* Converts an offset in the file to an index into the buffer. */
 static size_t appender_place(const struct fs_appender *appender, uint64_t offset)
 {
     assert(appender->file >= 0);

@@ -24,7 +24,7 @@ struct fs_appender {
     struct fs *fs;
     int file; /* -1 if no file is open */
     uint8_t *buffer;
-    size_t buffer_bytes;    /* whole blocks, and at least FS_AHEAD_BYTES */
+    size_t buffer_bytes;    /* a multiple of the block size, and at least FS_AHEAD_BYTES */
     uint64_t buffer_offset; /* the file offset of the buffer's first byte */
     size_t unit;            /* the smallest unit that the device can write, in bytes */
     /* The last write began at this offset in the buffer. The bytes before it were on the disk
@@ -34,7 +34,7 @@ struct fs_appender {
     /* From this offset on, the file's space is allocated, but was never written. */
     uint64_t filled_end;
     uint64_t write_end; /* the end of the last write, including its zeros */
-    /* While a write is under way, this many bytes of the buffer are used. Otherwise it is 0. */
+    /* The number of buffer bytes that the running write uses, or 0 if no write is under way. */
     size_t begun_bytes;
 };
 

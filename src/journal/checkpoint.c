@@ -202,7 +202,8 @@ void checkpoint_reader_close(struct checkpoint_reader *reader)
  * would queue behind much data. */
 
 #define CACHED_BYTES_MAX (UINT64_C(1) << 20)
-/* One step frees at most this much of the previous checkpoint. */
+/* One step frees at most this much of the previous checkpoint's disk space, because freeing much at
+ * once can delay the journal's syncs. */
 #define FREED_BYTES_MAX (UINT64_C(16) << 20)
 
 static int writer_fail(const struct checkpoint_writer *writer, int result, const char *what,

@@ -115,7 +115,8 @@ enum checkpoint_stage {
 struct checkpoint_writer {
     struct checkpoint_place place;
     enum checkpoint_stage stage;
-    int file;       /* the new file; from CHECKPOINT_FREE on, the previous one */
+    /* The new file. In the stage CHECKPOINT_FREE, it is the previous checkpoint's file. */
+    int file;
     uint8_t *piece; /* the next piece, and room for its checksum */
     size_t filled;
     uint64_t at;     /* where the next piece is written */
@@ -137,8 +138,8 @@ int checkpoint_writer_add(struct checkpoint_writer *writer, const uint8_t *data,
 /* Does the next step of finishing the file. After the last step the stage is CHECKPOINT_NONE,
  * and the caller may delete the records before first_lsn.
  *
- * read_number is the number of an older checkpoint that a reader has open, so that the writer
- * does not shrink that file. UINT64_MAX means that a reader may have any older checkpoint open.
+ * read_number is the number of an older checkpoint that a reader has open. The writer does not
+ * shrink that checkpoint's file. UINT64_MAX means that a reader may have any older checkpoint open.
  */
 int checkpoint_writer_step(struct checkpoint_writer *writer, decree_lsn first_lsn,
                            uint64_t read_number, struct store_error *ret_error);

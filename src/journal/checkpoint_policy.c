@@ -8,7 +8,7 @@
  * That threshold is at least CHECKPOINT_DUE_BYTES, and at most DUE_BYTES_MAX. */
 #define DUE_BYTES_MAX (3 * CHECKPOINT_DUE_BYTES)
 #define DUE_PART 8u
-/* After a failed checkpoint, the next one waits until the journal has grown by this much. */
+/* After a failed checkpoint, the next checkpoint waits until the journal has grown by this much. */
 #define AFTER_FAILURE_BYTES (CHECKPOINT_DUE_BYTES / 4)
 /* The warning that checkpoints are not permitted is logged only after this time, because the
  * members take a while to start. */
@@ -54,7 +54,7 @@ bool checkpoint_policy_is_ripe(const struct checkpoint_policy *policy, bool is_s
 }
 
 /* If the operator has chosen the size at which a checkpoint is due, a burst of writes does not
- * delay it. */
+ * delay the checkpoint. */
 bool checkpoint_policy_is_due(struct checkpoint_policy *policy, bool is_smaller, uint64_t now_ns)
 {
     struct burst_sizes sizes = policy_sizes(policy);

@@ -6,9 +6,9 @@
  * too much of the journal. The larger the state, the more the journal may grow first, because a
  * large checkpoint costs more to write, and its restart takes longer anyway.
  *
- * Some records are not replaced by a checkpoint, such as those of registers. They are appended
- * again before the old segments are deleted. They count as part of the state, and not as growth
- * of the journal. Otherwise many registers would make the next checkpoint due at once.
+ * A checkpoint does not replace all records, for example not the records of registers. Such records
+ * are appended again before the old segments are deleted. They count as part of the state, and not
+ * as growth of the journal. Otherwise many registers would make the next checkpoint due at once.
  *
  * During a bulk load, the state grows as fast as the journal. A checkpoint would then free
  * nothing, and be out of date as soon as it is complete. So it is postponed until the writes
@@ -29,8 +29,8 @@
 struct journal_sizes {
     uint64_t bytes;        /* the size of all segments in use */
     uint64_t replay_bytes; /* the size of the records that a restart would read */
-    /* How much the journal has grown since the last checkpoint. This is replay_bytes without the
-     * records that were appended again because that checkpoint could not replace them. */
+    /* How much the journal has grown since the last checkpoint. This is replay_bytes, minus the
+     * records that the checkpoint could not replace and that were therefore appended again. */
     uint64_t grown_bytes;
     bool replays_damage; /* a restart would read a segment that is known to be damaged */
 };
@@ -54,8 +54,8 @@ struct checkpoint_policy {
     uint64_t checkpoint_bytes;  /* the size of the last checkpoint */
     uint64_t rewritten_bytes;   /* the size of the records appended again for that checkpoint */
     uint64_t state_bytes;       /* the size of a checkpoint that began now; 0 if unknown */
-    /* After a checkpoint has failed, the next one waits until a restart would read more than this
-     * many bytes of the journal. */
+    /* After a checkpoint has failed, the next checkpoint waits until a restart would read more than
+     * this many bytes of the journal. */
     uint64_t after_bytes;
     uint64_t after_ns; /* After a failure, an urgent checkpoint waits at most until this time. */
     struct burst burst;
@@ -75,8 +75,9 @@ bool checkpoint_policy_is_due(struct checkpoint_policy *policy, bool is_smaller,
  * are not permitted. Call it while a checkpoint is due but not permitted. */
 bool checkpoint_policy_warns(struct checkpoint_policy *policy, uint64_t now_ns);
 
-/* The first function notes that a checkpoint of this size is complete. The second notes that one
- * has failed, and that an urgent one may follow at again_ns. */
+/* checkpoint_policy_on_complete() notes that a checkpoint of this size is complete.
+ * checkpoint_policy_on_failure() notes that a checkpoint has failed, and that an urgent checkpoint
+ * may be tried at again_ns. */
 void checkpoint_policy_on_complete(struct checkpoint_policy *policy, uint64_t bytes);
 void checkpoint_policy_on_failure(struct checkpoint_policy *policy, uint64_t again_ns);
 

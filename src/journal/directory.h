@@ -34,7 +34,7 @@ int directory_list(const struct directory *directory, int (*entry)(void *context
 int directory_first_segment(const struct directory *directory, uint64_t *ret_number);
 
 /* Returns true for the name of a checkpoint, of the file "synced" (end_mark.h), or of a file of a
- * salvage or a recovery. Only a member with data makes these. */
+ * salvage or a recovery. Such a file shows that the directory has held a member's data. */
 bool directory_name_is_remains(const char *name);
 
 /* Both read at most bytes_max bytes of a file into memory that the caller frees, and return

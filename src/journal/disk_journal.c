@@ -25,7 +25,7 @@
 
 /* A frame has at most this size, unless a single record is larger. */
 #define FRAME_BYTES_MAX (UINT64_C(4) << 20)
-#define GROWTH 4u /* A segment has up to this many times the size of the one before. */
+#define GROWTH 4u /* Each segment is at most this many times as large as the previous segment. */
 /* Work on the next segment begins when 1 / ORDER_PART of the current one is used. */
 #define ORDER_PART 16u
 
@@ -384,7 +384,8 @@ int disk_journal_write(struct disk_journal *journal, const struct decree_record 
     return 0;
 }
 
-/* Returns true if the next frame needs nothing but its own write. */
+/* Returns true if the next frame can be written directly, with no other work to do first, such as a
+ * sync or ordering a segment. */
 static bool journal_is_ready(const struct disk_journal *journal)
 {
     return !journal->dead && journal->dirty_end == 0 &&

@@ -10,8 +10,9 @@
  *     cut()                             deletes segments that a new checkpoint replaces
  *     close()
  *
- * Synchronous and for one thread at a time; journal_schedule.h decides when each function is called. format.h
- * defines the bytes; only fs.h is used to reach them.
+ * The functions are synchronous, and one thread at a time may call them. journal_schedule.h decides
+ * when each function is called. format.h defines the bytes on disk. All file operations go through
+ * fs.h.
  */
 #ifndef DECREE_STORE_DISK_JOURNAL_H
 #define DECREE_STORE_DISK_JOURNAL_H
@@ -27,8 +28,9 @@ struct segment_order;
 
 /* Strings are copied. Fields that are 0 or NULL take their defaults. */
 struct disk_journal_options {
-    struct fs *fs;             /* default: fs_system() */
-    const char *directory;     /* required; made if missing, its parent must exist */
+    struct fs *fs; /* default: fs_system() */
+    /* This is required. It is created if it is missing, but its parent must exist. */
+    const char *directory;
     const char *cluster_token; /* default "decree" */
     const char *member_name;   /* required; no control characters */
     decree_node_id member_id;  /* required */
@@ -41,9 +43,9 @@ struct disk_journal_options {
     /* The size of the largest value in a usual record, 2 MiB by default. segment_bytes must
      * leave room for such a record. A larger record is allowed too, and gets a larger segment. */
     uint32_t value_bytes_max;
-    /* Set this to save syncs if the process has many journals. Opening and closing then still
-     * write the marks that say how far the journal is durable (format.h, end_mark.h), but leave
-     * them in the page cache. A journal treats the marks that way while it runs, too. */
+    /* Set this to save syncs if the process has many journals. Opening and closing then do not sync
+     * the marks that say how far the journal is durable (format.h, end_mark.h). The marks are still
+     * written, but stay in the page cache, as they do while the journal runs. */
     bool spares_syncs;
     /* If set, disk_journal_recover() calls this after it has read the last record, and before it
      * changes any file. If it returns an error, the recovery fails with that error. */
@@ -60,7 +62,7 @@ int disk_journal_open(struct disk_journal **ret_journal, const struct disk_journ
 /* Returns the random number that the directory got with its identity; never 0. */
 uint64_t disk_journal_folder_id(const struct disk_journal *journal);
 
-/* Returns true if this open has made the directory's identity. */
+/* Returns true if the directory was new, so that disk_journal_open() has created its identity. */
 bool disk_journal_is_new(const struct disk_journal *journal);
 
 /* Erases the closed directory of a member that has never voted, so that it counts as new again.
@@ -151,13 +153,13 @@ uint64_t disk_journal_frame_bytes(const struct disk_journal *journal);
  * ended cleanly. */
 uint64_t disk_journal_dropped_bytes(const struct disk_journal *journal);
 
-/* Reads back the last accepted pvalue of each slot from first to last. It stops at the first
- * slot without one, after pvalues_max of them (at least 1), or when their values exceed about 1
- * MiB. If the slot `first` is stored, the result has at least that one. Each pvalue has its own
- * value with one reference, which the caller drops.
+/* Reads back the last accepted pvalue of each slot from first to last. It stops at the first slot
+ * without a pvalue, after pvalues_max pvalues, or when their values exceed about 1 MiB. pvalues_max
+ * is at least 1. If the slot `first` is stored, the result has at least that slot. Each pvalue has
+ * its own value with one reference, which the caller drops.
  *
  * The function sees only the records that disk_journal_write() has written. If a slot's latest
- * accept is not written yet, an older one may be returned.
+ * accept is not written yet, an older accept may be returned.
  *
  * Returns 0, even if it finds no slot. After an error it returns no pvalues. Errors: IO,
  * CORRUPT, NOMEM.
@@ -204,9 +206,9 @@ struct checkpoint_place;
 void disk_journal_checkpoint_place(const struct disk_journal *journal,
                                    struct checkpoint_place *ret_place);
 
-/* Deletes the segments that a checkpoint has replaced, oldest first. Those are the segments that
- * have only records before needed_lsn. The newest of them stay, up to tail_bytes, for members
- * that are a little behind. Returns the number of bytes that were deleted.
+/* Deletes the segments that a checkpoint has replaced, oldest first. A segment is replaced if all
+ * its records come before needed_lsn. Up to tail_bytes of the newest replaced segments stay, for
+ * members that are a little behind. Returns the number of bytes that were deleted.
  *
  * One call deletes only a few segments, so repeat it until it returns 0. In the repeated calls,
  * pass 0 as needed_lsn, which keeps the previous value.

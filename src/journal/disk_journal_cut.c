@@ -5,9 +5,9 @@
  * A segment may be deleted once the checkpoint has its final name. Any of its records that the
  * checkpoint does not replace must also have been appended again, and be durable.
  *
- * Segments are deleted oldest first, but the directory is not synced after each. After a crash,
- * an old segment may therefore still exist while a newer one is gone. So recovery.c begins at
- * the first segment that it needs, and deletes all before it.
+ * Segments are deleted oldest first, but the directory is not synced after each. After a crash, an
+ * old segment may therefore still exist while a newer one is gone. So recovery.c begins at the
+ * first segment that it needs, and deletes all earlier segments.
  *
  * A replaced segment can also stay as a spare. It remains an ordinary segment, from which peers
  * can fetch, until its file is reused. To recovery, reusing a file looks the same as deleting
@@ -19,8 +19,8 @@
 #include "checkpoint_policy.h"
 #include "disk_journal_inside.h"
 
-/* While a checkpoint is loaded, read_once() drops the bytes that were read from the page cache,
- * each time after this many pieces. */
+/* While a checkpoint is loaded, read_once() is called once per this many pieces. It drops the bytes
+ * that were already read from the page cache. */
 #define PIECES_PER_HINT 32u
 /* One call deletes at most this many segments, because deleting much at once delays the next
  * sync. */
@@ -127,8 +127,8 @@ void disk_journal_keep_spares(struct disk_journal *journal, uint64_t bytes)
     journal->spare_bytes = bytes;
 }
 
-/* If the oldest segment's file cannot be renamed for reuse, it is deleted. Only the oldest
- * segment is ever reused, so that file would otherwise block the reuse of all later ones. */
+/* If the oldest segment's file cannot be renamed for reuse, it is deleted. Only the oldest segment
+ * is ever reused, so keeping that file would block the reuse of all later segments. */
 void disk_journal_reuse_segment(struct disk_journal *journal, uint64_t tail_bytes,
                                 struct segment_order *order)
 {

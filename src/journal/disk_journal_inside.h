@@ -19,11 +19,11 @@
 
 #define FILE_NONE (-1)
 
-/* A buffer with the bytes of a segment that disk_journal_fetch() has read last, from `offset`
- * on. */
+/* A buffer with the bytes that disk_journal_fetch() has read last. They begin at `offset` in the
+ * segment. */
 struct fetch_window {
     int file;
-    uint64_t segment; /* 0: no file is open */
+    uint64_t segment; /* the number of the open segment, or 0 if no file is open */
     uint64_t offset;
     uint8_t *data;
     size_t size, capacity;
@@ -46,23 +46,23 @@ struct disk_journal {
 
     int file;         /* the segment that is written to */
     uint64_t segment; /* the number of that segment */
-    /* The length of that segment, without the table that ends a reused file (format.h). */
+    /* The length of the current segment, without the table that ends a reused file (format.h). */
     uint64_t segment_size;
-    uint64_t offset; /* where its next frame begins */
-    /* After a failed write, the bytes from `offset` up to here may not be zero. Otherwise this is
-     * 0. */
+    uint64_t offset; /* where the next frame begins in the current segment */
+    /* After a failed write, the bytes from `offset` to this point may hold remains of that write
+     * instead of zeros. It is 0 if there are no such remains. */
     uint64_t dirty_end;
     uint64_t chain;  /* the checksum that ends the last frame */
     uint64_t synced; /* the position up to which the journal is durable */
     /* The value of `synced` that was last recorded on disk, in the seal (format.h). */
     uint64_t sealed;
     decree_lsn written_lsn, synced_lsn;
-    uint64_t segment_last;         /* highest number of a segment that is made */
+    uint64_t segment_last;         /* the highest number of any segment that has been made */
     struct segment_table segments; /* all segments up to the one that is written to */
     uint64_t checkpoint;           /* number of the latest checkpoint; 0: none */
     uint64_t checkpoint_bytes;     /* the size of the checkpoint that was loaded */
     bool checkpoint_loaded, checkpoint_is_damaged;
-    /* The checkpoint replaces the records before this one. It is 1 without a checkpoint. */
+    /* The checkpoint replaces all records before this lsn. It is 1 without a checkpoint. */
     decree_lsn needed_lsn;
     /* About this many bytes of records were appended again, so that they outlive the segments that
      * the next checkpoint replaces. */

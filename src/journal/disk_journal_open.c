@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* disk_journal_open.c -- opens a data directory: locks it, checks its identity, and creates the
- * files of a new one.
+ * files of a new directory.
  *
  * A new directory is made in this order: the directory itself, the lock, the first segment, the
  * identity. Each is durable before the next.
@@ -86,8 +86,7 @@ static int lock_directory(struct disk_journal *journal, struct store_error *erro
     struct fs *fs = journal->fs;
     struct directory directory = disk_journal_directory(journal, error);
     char path[FS_PATH_MAX];
-    /* If the directory has an identity, it is already durable, and need not be made or synced
-     * again. */
+    /* A directory that has an identity is already durable, and need not be made or synced again. */
     bool is_made = false;
     int result;
 

@@ -7,7 +7,8 @@
 #include "disk_journal.h"
 
 /* Gives the next segment four times the size of the present one, up to bytes_max. Without this
- * call, the second segment has the full size. Call it between any two other calls. */
+ * call, the second segment already has the full size. It may be called at any time between other
+ * calls on the journal. */
 void disk_journal_grow_slowly(struct disk_journal *journal, uint64_t bytes_max);
 
 /* Frees the buffers of writes and fetches. Do not call it for a journal with direct writes. */

@@ -34,12 +34,12 @@ struct end_mark_file {
     struct fs *fs;
     int file;
     uint64_t incarnation;
-    /* The file has two copies of the mark. This is the segment that the journal had reached when
-     * both were last written. */
+    /* The segment that the journal had reached when both copies of the mark were last written. */
     uint64_t durable_segment;
 };
 
-/* Reads the file's two marks, and returns the later intact one, or zeros. Errors: IO, NOMEM. */
+/* Reads the file's two marks, and returns the later of the intact marks. If neither is intact, it
+ * returns zeros. Errors: IO, NOMEM. */
 int end_mark_read(const struct directory *directory, const char *name, uint64_t incarnation,
                   struct end_mark *ret_mark);
 
@@ -47,8 +47,8 @@ int end_mark_read(const struct directory *directory, const char *name, uint64_t 
 void end_mark_open(struct end_mark_file *file, struct fs *fs, const char *directory,
                    uint64_t incarnation);
 
-/* end_mark_write() writes the mark, and syncs it if it is the first one since the open or in its
- * segment. end_mark_write_both() writes both copies of the mark. */
+/* end_mark_write() writes the mark, and syncs it if it is the first mark since the file was opened,
+ * or the first in a new segment. end_mark_write_both() writes both copies of the mark. */
 void end_mark_write(struct end_mark_file *file, struct end_mark mark);
 void end_mark_write_both(struct end_mark_file *file, struct end_mark mark, bool syncs);
 

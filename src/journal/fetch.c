@@ -81,8 +81,8 @@ static int window_open(struct disk_journal *journal, uint64_t segment, struct st
     return 0;
 }
 
-/* Reads `size` bytes from `offset` into the window, unless it has them, and more if that costs no
- * further read. It gets fewer if the file ends earlier. */
+/* Makes sure that the window has the `size` bytes at `offset`. If it has to read them, it reads
+ * ahead up to WINDOW_BYTES. The window gets fewer bytes if the file ends earlier. */
 static int window_ensure(struct disk_journal *journal, uint64_t offset, size_t size,
                          struct store_error *error)
 {
@@ -112,7 +112,7 @@ static int window_ensure(struct disk_journal *journal, uint64_t offset, size_t s
     return 0;
 }
 
-/* A reader over the window from offset on. */
+/* Returns a reader for the window's bytes from this file offset on. */
 static struct reader window_reader(const struct fetch_window *window, uint64_t offset)
 {
     struct reader reader;
@@ -124,7 +124,7 @@ static struct reader window_reader(const struct fetch_window *window, uint64_t o
     return reader;
 }
 
-/* Reads the record at the position and checks it; the value's bytes are in the window. */
+/* Reads and checks the record at this position. The bytes of its value stay in the window. */
 static int fetch_record(struct disk_journal *journal, uint64_t position,
                         struct record_image *ret_image, struct store_error *error)
 {

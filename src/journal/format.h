@@ -67,10 +67,10 @@
  * The checksums make a chain through the whole journal, and each record can be checked alone from 8
  * bytes earlier. The journal ends where the chain does.
  *
- * TORN OR ROTTEN. When the chain ends at a position P and not all is zero behind it, the question
- * is what has happened. If the last write was cut off, it is dropped, because it was never reported as
- * durable. If durable bytes have changed, the node may have voted there, and must refuse to run. Three
- * rules tell these cases apart:
+ * TORN OR ROTTEN. If the chain ends at a position P and the bytes after P are not all zero,
+ * recovery must find out why. If the last write was cut off, it is dropped, because it was never
+ * reported as durable. If durable bytes have changed, the node may have voted there, and must
+ * refuse to run. Three rules tell these cases apart:
  *
  *  1. The marks. If a seal, or the header of a frame anywhere, says that a position after P was
  *     synced, then what stood at P was synced: rot. Every frame thereby vouches for all frames
@@ -91,18 +91,19 @@
  * wrote it. In the last case it still vouches for the first sync in the newest segment.
  *
  * Dropping a torn tail writes zeros over everything behind P and syncs that before anything else is
- * written, so bytes of a dropped frame are never there to follow a new one. Whole frames that no mark
- * vouches for are written once more, unchanged, and synced: the process before may have died of a sync
- * that failed, with pages that look clean but are not on the disk.
+ * written, so bytes of a dropped frame are never there to follow a new one. Whole frames that no
+ * mark vouches for are written once more, unchanged, and synced: the previous process may have
+ * ended after a failed sync, which leaves pages that look clean but are not on the disk.
  *
  * CUT. A checkpoint replaces all records before a certain lsn. Segments with only such records are
  * deleted. The first frame of any segment has the number of its first record and the checksum before
  * it, so the chain can begin there.
  *
- * REUSED SEGMENT. Zeros would double the journal's writes. So the file of a segment that a checkpoint
- * has replaced becomes the next segment: it is renamed to "segment.new", gets a header of version 2,
- * is synced, and is renamed again. Commit 1ff48e33 is the first that writes this. The old bytes stay
- * where a new segment has zeros, with these differences:
+ * REUSED SEGMENT. Filling each new segment with zeros would double the journal's writes. So the
+ * file of a segment that a checkpoint has replaced becomes the next segment: it is renamed to
+ * "segment.new", gets a header of version 2, is synced, and is renamed again. Commit 1ff48e33 is
+ * the first that writes this. The old bytes stay where a new segment has zeros, with these
+ * differences:
  *
  *  - Old seals and frame headers do not check, because their seeds have the old segment's number. The
  *    seed of each record is also XORed with the position of the segment's byte 0. So an old record does
@@ -198,8 +199,8 @@ static inline bool segment_is_reused(uint64_t file_bytes)
     return file_bytes % FRAME_ALIGNMENT == SEGMENT_EDGE_COUNT_BYTES;
 }
 
-/* Returns the length that the header names in a segment file of this size. It leaves out the table
- * at the end of a reused one. */
+/* Returns the length that a segment's header must state if its file has this size. That length
+ * excludes the table at the end of a reused segment. */
 static inline uint64_t segment_bytes_of(uint64_t file_bytes)
 {
     return segment_is_reused(file_bytes) ? (file_bytes - SEGMENT_EDGE_COUNT_BYTES) /
@@ -214,7 +215,7 @@ static inline uint64_t segment_salt(uint64_t number, bool is_reused)
     return is_reused ? position_make(number, 0) : 0;
 }
 
-/* The next place where a frame may begin. */
+/* Rounds an offset up to the next place where a frame may begin. */
 static inline uint64_t frame_align(uint64_t offset)
 {
     return (offset + FRAME_ALIGNMENT - 1) & ~(uint64_t)(FRAME_ALIGNMENT - 1);

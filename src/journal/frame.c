@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* frame.c -- putting a batch of records together for one write.
  *
- * A small value is copied, because a piece of its own costs the kernel more than the copy costs
- * here.
+ * A small value is copied into the frame's buffer, because an extra iovec costs the kernel more
+ * than the copy costs here.
  */
 #include "frame.h"
 
@@ -12,9 +12,10 @@
 
 #include "record.h"
 
-/* Values up to this size are copied. */
+/* Values up to this size are copied into the frame's buffer. Larger values get an iovec of their
+ * own. */
 #define COPIED_VALUE_MAX 1024u
-/* frame_plan() prefetches the value of the record that is this far ahead. */
+/* frame_plan() prefetches each value this many records before it gets there. */
 #define AHEAD_RECORDS 16u
 
 void frame_release(struct frame *frame)
@@ -107,7 +108,8 @@ static void frame_add_piece(struct frame *frame, const uint8_t *data, size_t siz
                                                          .iov_len = size};
 }
 
-/* Adds one record. *piece is where the bytes begin that are not in a piece yet. */
+/* Adds one record to the frame, and returns its checksum. *piece points to the first byte of the
+ * buffer that no piece (iovec) covers yet. */
 static uint64_t frame_add_record(struct frame *frame, struct writer *writer, const uint8_t **piece,
                                  const struct decree_record *record, uint64_t chain)
 {

@@ -42,7 +42,8 @@ int frame_build(struct frame *frame, const struct decree_record *records,
                 struct frame_header header, uint64_t incarnation, uint64_t position,
                 uint64_t *ret_chain);
 
-/* Adds a piece of zeros to a frame that is built for this offset, up to the end of its last page. */
+/* Appends zeros to a built frame, so that it ends at a page boundary when it is written at this
+ * offset. */
 void frame_pad(struct frame *frame, uint64_t offset);
 
 #endif

@@ -204,7 +204,7 @@ static int system_lock(struct fs *fs, const char *path, int *ret_file)
     return 0;
 }
 
-/* The number need not be secret, only unlike that of other directories. */
+/* The number need not be secret. It only has to differ from the numbers of other directories. */
 static uint64_t system_random(struct fs *fs)
 {
     struct timespec now = {0};

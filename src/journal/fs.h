@@ -30,9 +30,9 @@ struct fs {
 };
 
 enum fs_open_mode {
-    FS_OPEN_READ = 1, /* must exist */
-    FS_OPEN_WRITE,    /* must exist; read and write */
-    FS_OPEN_CREATE    /* made if missing, emptied if not; read and write */
+    FS_OPEN_READ = 1, /* opens an existing file for reading */
+    FS_OPEN_WRITE,    /* opens an existing file for reading and writing */
+    FS_OPEN_CREATE    /* creates or empties a file, and opens it for reading and writing */
 };
 
 struct fs_ops {
@@ -40,8 +40,8 @@ struct fs_ops {
     void (*close)(struct fs *fs, int file);
     int (*size)(struct fs *fs, int file, uint64_t *ret_bytes);
 
-    /* Both may do less than asked for; read gives 0 at the end of the file only. count is at most
-     * IOV_MAX. */
+    /* read() and write() may transfer fewer bytes than asked for. read() returns 0 only at the end
+     * of the file. write()'s `count` is at most IOV_MAX. */
     ssize_t (*read)(struct fs *fs, int file, void *data, size_t size, uint64_t offset);
     ssize_t (*write)(struct fs *fs, int file, const struct iovec *pieces, int count,
                      uint64_t offset);
@@ -50,12 +50,12 @@ struct fs_ops {
      * bytes are zeros. A file system that cannot do it returns -EOPNOTSUPP, which is no failure. */
     int (*reserve)(struct fs *fs, int file, uint64_t bytes);
 
-    /* Contents and size are on stable storage when this returns 0. After a failure nothing that was
-     * written since the last success can be relied on, not even by trying again. */
+    /* Makes the file's contents and size durable. After a failure, everything written since the
+     * last successful sync may be lost, and a second sync does not repair that. */
     int (*sync)(struct fs *fs, int file);
 
-    /* Waits until the disk has what was written, but does not make it durable, which would delay the
-     * syncs of others. May be NULL. */
+    /* Waits until the written data have reached the disk. It does not make them durable, because
+     * that would delay the syncs of other files. May be NULL. */
     int (*write_back)(struct fs *fs, int file);
 
     /* Hints that the cached pages of the file will not be needed soon. May be NULL. */
@@ -65,7 +65,7 @@ struct fs_ops {
      * can drop the pages before it, and read further ahead. May be NULL. */
     void (*read_once)(struct fs *fs, int file, uint64_t offset);
 
-    /* Cuts the file off after so many bytes, to free its space in steps. May be NULL. */
+    /* Truncates the file to this size, so that its space can be freed in steps. May be NULL. */
     int (*shrink)(struct fs *fs, int file, uint64_t bytes);
 
     int (*sync_directory)(struct fs *fs, const char *path);
@@ -73,13 +73,13 @@ struct fs_ops {
     int (*rename)(struct fs *fs, const char *from, const char *to); /* replaces the file `to` */
     int (*unlink)(struct fs *fs, const char *path);
 
-    /* Calls entry for every name in the directory, in any order; stops when entry returns not 0 and
-     * returns that. */
+    /* Calls entry() for every name in the directory, in any order. If entry() returns a value other
+     * than 0, the listing stops and returns that value. */
     int (*list)(struct fs *fs, const char *path, int (*entry)(void *context, const char *name),
                 void *context);
 
-    /* Makes the file if missing and locks it for this open file until close() or the end of the
-     * process. Returns -EWOULDBLOCK if another holds the lock. */
+    /* Opens and locks the file, and creates it if it is missing. The lock lasts until close() or
+     * the end of the process. Returns -EWOULDBLOCK if the file is locked already. */
     int (*lock)(struct fs *fs, const char *path, int *ret_file);
 
     uint64_t (*random)(struct fs *fs); /* returns a random number for a new data directory */

@@ -52,9 +52,9 @@ struct fs_direct_ops {
      * be written through the page cache. */
     int (*attach)(struct fs_appender *appender, const char *path, uint64_t offset, uint64_t end);
 
-    /* Writes the pieces at offset, which is at the end of the last write, or a few zeros later.
-     * After a failure, the appender has to be attached again. -EINVAL means that the file system
-     * takes no direct writes. */
+    /* Writes the pieces at `offset`, which is the end of the last write, or a few bytes of zero
+     * padding after it. After a failure, the appender has to be attached again. -EINVAL means that
+     * the file system takes no direct writes. */
     int (*write)(struct fs_appender *appender, const struct iovec *pieces, size_t count,
                  uint64_t offset);
 
@@ -68,7 +68,7 @@ struct fs_direct_ops {
      * written, and the caller may repeat the write. */
     int (*end)(struct fs_appender *appender, bool wait);
 
-    /* Writes zeros into whole blocks of a file that fs_ops has opened; not durably. */
+    /* Writes zeros into whole blocks of a file that fs_ops has opened. It does not sync them. */
     int (*fill)(struct fs *fs, int file, uint64_t size, uint64_t offset);
 };
 

@@ -19,8 +19,8 @@ static bool is_segment_name(const char *name)
     return strstr(name, SEGMENT_ENDING) != NULL || strcmp(name, SEGMENT_NEW_NAME) == 0;
 }
 
-/* For a segment in the data directory, writes its path in the segments' directory to `room`, and
- * returns that. Any other path is returned unchanged. */
+/* If `path` names a segment in the data directory, this returns the matching path in the segments'
+ * directory, which it writes to `room`. Any other path is returned unchanged. */
 static const char *moved(const struct fs_split *split, const char *path, char room[FS_PATH_MAX])
 {
     size_t size = strlen(split->directory);

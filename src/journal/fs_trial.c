@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* fs_trial.c -- a file system that keeps all changes in memory; see fs_trial.h. A file is the bytes
- * of a real one, if it has any, with a list of writes on top. */
+/* fs_trial.c -- a file system that keeps all changes in memory; see fs_trial.h. A file consists of
+ * the bytes of the real file, if that exists, and a list of writes that override them. */
 #include "fs_trial.h"
 
 #include <errno.h>
@@ -15,7 +15,7 @@
 #define NO_FILE (-1)
 
 struct trial_write {
-    struct trial_write *next; /* the next later write */
+    struct trial_write *next; /* the write that was made after this write */
     uint64_t offset;
     size_t size;
     /* The write has only zeros, and `data` is empty. A new segment consists of such writes. */
@@ -25,7 +25,7 @@ struct trial_write {
 
 struct trial_file {
     struct trial_file *next;
-    char *path;   /* NULL: it was deleted or replaced */
+    char *path;   /* NULL if the file was deleted or replaced */
     char *origin; /* the path of the real file; NULL if it exists only in memory */
     uint64_t size;
     struct trial_write *writes, **writes_end;
@@ -62,8 +62,8 @@ static int trial_leave(struct fs_trial *trial, int result)
 
 /* ---- names ---- */
 
-/* Returns true if this file system has its own entry for the path, so that the real one must not be
- * asked. */
+/* Returns true if this file system has its own entry for the path, so that the real file system
+ * must not be asked. */
 static bool trial_knows(const struct fs_trial *trial, const char *path,
                         struct trial_file **ret_file)
 {

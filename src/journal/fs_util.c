@@ -74,7 +74,8 @@ ssize_t fs_read_around(struct fs *fs, int file, void *data, size_t size, uint64_
     return (ssize_t)done;
 }
 
-/* Takes `put` bytes off the front of the pieces. Returns the number of pieces that are used up. */
+/* Removes the first `put` bytes from the pieces, after a write has taken them. Returns the number
+ * of pieces that are used up. */
 static size_t pieces_consume(struct iovec *pieces, size_t count, size_t put)
 {
     size_t i = 0;
@@ -223,7 +224,8 @@ void fs_remove_numbered(struct fs *fs, const char *directory, const char *ending
     }
 }
 
-/* Syncs the directory that holds path, unless this process may not do that. */
+/* Syncs the directory that contains `path`. The sync is skipped if this process lacks the
+ * permission for it. */
 static int fs_sync_parent(struct fs *fs, const char *path)
 {
     char parent[FS_PATH_MAX] = ".";

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* fs_util.h -- helpers for the file operations of fs.h. Those may read or write fewer bytes than
- * asked for, so the helpers repeat them until all is done. */
+/* fs_util.h -- helpers for the file operations of fs.h. An operation may read or write fewer bytes
+ * than asked for, so the helpers repeat it until all bytes are done. */
 #ifndef DECREE_STORE_FS_UTIL_H
 #define DECREE_STORE_FS_UTIL_H
 

@@ -13,9 +13,9 @@
  * all lines before its own. Numbers other than version and id are 16 hexadecimal digits. Each line ends
  * in a newline.
  *
- * The file is written when the directory is new, after the first segment, and again when its version
- * changes. A directory with segments that were written to, or with an identity but no segments, has lost
- * something: CORRUPT.
+ * The file is written when the directory is new, after the first segment, and again when its
+ * version changes. A directory is CORRUPT if it has used segments but no identity, or an identity
+ * but no segments.
  */
 #include "identity.h"
 
@@ -96,7 +96,7 @@ static bool line_take(const char **at, const char *key, char *value, size_t valu
 }
 
 /* Parses the file's text, which ends in a zero byte. Returns false if it is damaged. *version is
- * set even then, if it can be read. */
+ * set even for a damaged file, if the version can be read. */
 static bool identity_parse(const char *text, struct identity *identity, unsigned long *version)
 {
     const char *at = text;

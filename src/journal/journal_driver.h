@@ -26,7 +26,7 @@ struct journal_executor {
     void (*wake)(struct journal_driver *driver, enum worker worker);
 };
 
-/* A value that the driver releases when its lsn is durable. */
+/* A value that the driver references until the record with this lsn is durable. */
 struct held_value {
     decree_lsn lsn;
     struct decree_value *value;
@@ -44,7 +44,7 @@ struct journal_driver {
     /* The lock protects these fields. */
     struct journal_schedule schedule;
     struct journal_answer *answers, **answers_end;
-    struct journal_metrics metrics; /* its fields for sizes are not kept up to date */
+    struct journal_metrics metrics; /* The sizes in these metrics are not kept up to date. */
 
     /* Only the thread that appends to the journal (the owner) uses these fields. */
     struct held_value *held;

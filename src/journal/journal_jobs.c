@@ -195,8 +195,8 @@ static struct journal_answer *answer_new(decree_node_id to, uint32_t slots)
     return answer;
 }
 
-/* Reads the slots that a peer has asked for. Damaged slots count as gone: the peer gets them from
- * another member or with a checkpoint. Returns false if the peer gets no answer. */
+/* Reads the slots that a peer has asked for. Damaged slots are reported as deleted, so the peer
+ * gets them from another member or with a checkpoint. Returns false if the peer gets no answer. */
 static bool read_slots(struct journal_jobs *jobs, struct job *job, struct journal_answer *answer,
                        uint32_t slots)
 {

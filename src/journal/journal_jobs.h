@@ -25,13 +25,14 @@ struct journal_jobs {
     struct segment_maker segment;
     struct checkpoint_writer checkpoint;
 
-    /* These fields belong to the writer's thread. Only during a JOB_DIRECT does the owner's
-     * thread use `disk`, and the writer does not. */
+    /* These fields belong to the writer's thread. The exception is a JOB_DIRECT, during which the
+     * owner's thread uses `disk` instead of the writer. */
     struct disk_journal *disk;
     struct checkpoint_reader sending;
     struct journal_answer *answer; /* the answer of the last job, which the caller takes, or NULL */
     uint64_t cut_bytes;            /* the size of the segments that JOB_CUT has deleted so far */
-    /* the states that were logged last, so that only changes are logged */
+    /* Whether writes are direct, and whether writing the file "members" fails, as last logged. Only
+     * changes are logged. */
     bool is_direct, members_fail;
 };
 

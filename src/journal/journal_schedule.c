@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* journal_schedule.c -- gives each worker its next job, and schedules those that write: records,
+/* journal_schedule.c -- gives each worker its next job, and schedules the jobs that write records,
  * segments and the file "members". journal_schedule_cuts.c has the rest. Comments name the numbered
  * rules of journal_schedule.h. */
 #include "journal_schedule_inside.h"
@@ -16,8 +16,8 @@
 
 /* After this many refused direct writes in a row, the file system is assumed to refuse them all. */
 #define REFUSALS_MAX 16u
-/* If a direct write blocks the owner for this long, the writer takes over for
- * DIRECT_AGAIN_SECONDS. */
+/* If a direct write blocks the owner's thread for this long, the writer's thread does all writes
+ * for the next DIRECT_AGAIN_SECONDS. */
 #define HELD_UP_NS (100 * MS_NS)
 #define DIRECT_AGAIN_SECONDS 10u
 
@@ -26,8 +26,8 @@
 /* segment_hurries() compares a new segment's progress with the journal's writes only after this
  * many steps of filling it. Any earlier, a single large batch could make the journal look busy. */
 #define COMPARED_STEPS_MIN 2u
-/* The journal counts as busy if, while a new segment is being filled, it writes more than
- * 1/BUSY_PART as many bytes as that filling does. */
+/* While a new segment is being filled, the journal counts as busy if its own writes exceed
+ * 1/BUSY_PART of the bytes filled so far. */
 #define BUSY_PART 4u
 
 static bool is_lent(const struct journal_schedule *schedule)
@@ -243,8 +243,8 @@ static void give_records(struct journal_schedule *schedule, struct job *job)
     job->u.write.has_order = schedule->segment.state >= SEGMENT_FILLING;
 }
 
-/* Notes a successful write, and asks for the next segment if one is wanted. This is also the
- * only retry after making a segment has failed, so an idle journal does not keep trying. */
+/* Notes a successful write, and asks for the next segment if the journal wants it. If making a
+ * segment has failed, it is tried again only here, so an idle journal does not keep trying. */
 static void note_written(struct journal_schedule *schedule, const struct job_outcome *outcome,
                          uint64_t now_ns)
 {
@@ -330,9 +330,9 @@ static void done_write(struct journal_schedule *schedule, const struct job *job,
  * A file system may still make the owner wait, for example to update the times of a file. So the disk must have
  * finished a write in the last idle_ns, and after one long wait the writer takes over for a while. */
 
-/* Returns true if the owner's thread may write directly now. One condition is that the last sync
- * is not sealed yet (format.h). The writer is then due to wake soon to write that seal, and the
- * seal will cover the owner's writes too. */
+/* Returns true if the owner's thread may write directly now. One condition is that the seal
+ * (format.h) for the last sync has not been written yet. The writer is then due to wake soon to
+ * write that seal, and the seal will cover the owner's writes too. */
 static bool may_borrow(const struct journal_schedule *schedule, uint64_t now_ns)
 {
     return schedule->is_direct && schedule->workers[WORKER_WRITER].asleep_until_ns != 0 &&
@@ -407,8 +407,8 @@ static bool segment_hurries(const struct journal_schedule *schedule)
             schedule->segment.journal_bytes > schedule->segment.filled / BUSY_PART);
 }
 
-/* Takes in the outcome of JOB_ORDER_SEGMENT. The worker that makes segments may have ended
- * meanwhile. */
+/* Handles the outcome of JOB_ORDER_SEGMENT. If the journal has begun to end meanwhile, the worker
+ * that makes segments may be gone, so the order counts as failed. */
 static void done_order(struct journal_schedule *schedule, const struct job *job)
 {
     schedule->segment.state = SEGMENT_NONE;
@@ -437,8 +437,8 @@ static void done_fill(struct journal_schedule *schedule, const struct job *job, 
 
 /* ---- the file "members" ---- */
 
-/* Drops `earlier`, which are contents for the file "members" that were not written yet, in
- * favour of `later`. The flags of `earlier` are added to `later`. */
+/* Replaces `earlier` with `later`. Both are contents for the file "members", and `earlier` was not
+ * written yet. The flags of `earlier` are added to `later`. */
 static void members_supersede(struct journal_members *later, const struct journal_members *earlier)
 {
     decree_value_unref(earlier->contents);

@@ -5,9 +5,10 @@
  *     owner    -- append, fetch, ... -->  schedule  -- next: a job -->  writer, maker of segments,
  *              <-- news ----------------            <-- done --------   maker of checkpoints
  *
- * Each worker has one job at a time. It serves the kinds of jobs round-robin, so no kind starves another.
- * While one batch is synced new records pile up, and the next batch takes all of them. Records that nobody waits
- * for are part of the next batch, or are written alone after idle_ns.
+ * Each worker has one job at a time. It serves the kinds of jobs round-robin, so no kind starves
+ * another. While one batch is synced new records pile up, and the next batch takes all of them.
+ * Records for which nobody has asked for a sync join the next batch, or are written after idle_ns
+ * if no batch comes.
  *
  * Nothing is reported durable before it is. Only `synced` is reported, and synced <= written <= appended.
  *
@@ -50,7 +51,8 @@
 /* The limits of the schedule. A simulation is short and small, so it uses smaller ones. */
 struct schedule_limits {
     uint64_t idle_ns; /* records that nobody waits for are written after this time */
-    /* The length of one second. The pauses before retries are multiples or fractions of it. */
+    /* The length of one second, which a simulation may shorten. The pauses before retries are
+     * multiples or fractions of it. */
     uint64_t second_ns;
     /* A checkpoint that is being sent stays open until the peer has been silent for this long. */
     uint64_t hold_ns;
@@ -68,8 +70,8 @@ struct schedule_limits {
     /* If this many records arrive within idle_ns, new segments are only allocated, and not filled
      * with zeros. 0 turns this rule off. */
     uint32_t hasty_records;
-    /* This many written bytes count as one more record towards hasty_records. With 0, only the
-     * records count. */
+    /* For the rule of hasty_records, every this many written bytes count as one extra record. With
+     * 0, the bytes are ignored. */
     uint32_t record_bytes;
     uint32_t fetch_slots; /* One answer to a fetch has at most this many slots. */
     /* An earlier release must be able to open the directory; see journal_thread.h. */
@@ -107,7 +109,7 @@ enum job_type {
 
 struct fetch_order {
     struct decree_fetch fetch;
-    decree_lsn after; /* records up to this one must be written first */
+    decree_lsn after; /* The fetch waits until the records up to this lsn are written. */
 };
 
 struct send_order {
@@ -119,7 +121,7 @@ struct send_order {
 struct members_order {
     /* members.contents is NULL if nothing is to be written. */
     struct journal_members members;
-    decree_lsn after; /* records up to this one must be durable first */
+    decree_lsn after; /* The file is written only when the records up to this lsn are durable. */
 };
 
 struct cut_order {
@@ -140,10 +142,12 @@ struct checkpoint_order {
 struct job_outcome {
     int result;
     uint32_t count; /* the number of records that were written */
-    /* Depending on the job, this is the size of the frame, the deleted segments, the zeros so far,
-     * or the checkpoint. */
+    /* The size of what the job has handled: the written frame, the deleted segments, the zeros
+     * written so far, or the checkpoint. */
     uint64_t bytes;
-    bool is_direct, wants_segment; /* the state of the journal after a write */
+    /* After a write, these say whether the journal uses direct I/O, and whether it wants a new
+     * segment. */
+    bool is_direct, wants_segment;
     /* The write must wait for the next segment, which is still being prepared. */
     bool lacks_segment;
     /* The segment or the checkpoint is complete, or JOB_ORDER_SEGMENT has ordered a segment. */
@@ -166,7 +170,7 @@ struct job {
         struct {
             const struct decree_record *records;
             uint32_t count;
-            bool has_order; /* a segment is being made */
+            bool has_order; /* The next segment has been ordered, and is being made. */
         } write;
         struct {
             /* The time at which the batch's first write began, and the number of its records. */
@@ -220,18 +224,19 @@ struct journal_schedule {
     decree_lsn appended, written, synced, sync_wanted;
     /* Records up to this lsn must be written, but need no sync; see schedule_write(). */
     decree_lsn write_wanted;
-    uint64_t queued_ns, unsynced_ns; /* the arrival of the oldest queued and unsynced record */
+    /* When the oldest queued record arrived, and when the oldest unsynced record did. */
+    uint64_t queued_ns, unsynced_ns;
     uint64_t batch_ns, synced_ns;
     uint64_t written_bytes; /* the size of all frames since the start */
     bool is_unsealed;
     struct {
-        /* The rate of writes is measured from time to time. This was the last synced record at the
-         * latest measurement. */
+        /* The last synced record when the rate of writes was last measured. The rate is measured
+         * from time to time. */
         decree_lsn lsn;
-        uint64_t bytes; /* written_bytes at that measurement */
-        uint64_t ns;    /* the time of that measurement */
-        /* Before that measurement, records arrived at the rate of limits.hasty_records or
-         * faster. */
+        uint64_t bytes; /* the value of written_bytes at the last measurement */
+        uint64_t ns;    /* the time of the last measurement */
+        /* In the last measured interval, records arrived at least at the rate of
+         * limits.hasty_records. */
         bool is_hasty;
     } pace;
 
@@ -246,8 +251,8 @@ struct journal_schedule {
         bool is_missed; /* No prepared segment existed when the journal was opened. */
         /* When the next step is due. After a failure, this is when a segment is ordered again. */
         uint64_t due_ns;
-        /* Since work on this segment began, `filled` bytes were written into it, and journal_bytes
-         * to the journal. */
+        /* `filled` counts the bytes written into this segment so far. journal_bytes counts the
+         * bytes written to the journal in the same time. */
         uint64_t filled, journal_bytes;
     } segment;
     struct {
@@ -261,9 +266,10 @@ struct journal_schedule {
         struct store_error error;
     } checkpoint;
     struct {
-        /* `number` is 0 while no checkpoint is open for sending. */
+        /* The checkpoint that is open for sending: its number, its size, and when a peer last asked
+         * for it. `number` is 0 while none is open. */
         uint64_t number, bytes, asked_ns;
-        decree_node_id to; /* the last peer that has asked for more of that checkpoint */
+        decree_node_id to; /* the peer that has last asked for a piece of this checkpoint */
     } sending;
     struct fetch_order fetches[SCHEDULE_FETCHES_MAX];
     struct send_order sends[SCHEDULE_SENDS_MAX];
@@ -277,7 +283,7 @@ struct journal_schedule {
     bool may_have_spares;
     /* The last checkpoint that was begun has a format that earlier releases cannot read. */
     bool is_upgraded;
-    /* The earliest times of JOB_MEMBERS, JOB_PERMIT and JOB_CUT. */
+    /* The earliest times at which JOB_MEMBERS, JOB_PERMIT and JOB_CUT may run. */
     uint64_t members_ns, permit_ns, cut_ns;
 
     /* Only the owner's thread changes the following fields and the job of WORKER_OWNER, so it reads
@@ -287,7 +293,7 @@ struct journal_schedule {
      * was not woken for it. */
     bool flush_is_due;
     uint32_t direct_refusals;
-    uint64_t direct_ns; /* the earliest time of a direct write */
+    uint64_t direct_ns; /* no direct write begins before this time */
     struct checkpoint_policy policy;
 };
 
@@ -304,12 +310,12 @@ struct schedule_news {
      * longer in use, so the owner may drop them. */
     decree_lsn synced, released;
     bool has_trouble, has_report;
-    /* Why writes fail, if has_trouble is set. The code 0 means that they succeed again. If `fatal`
-     * is set, the journal has failed for good. */
+    /* If has_trouble is set, this says why writes fail. A code of 0 means that writes succeed
+     * again. If `fatal` is set, the journal has failed for good. */
     struct store_error trouble;
     /* This is the result of the last schedule_checkpoint(). The code 0 means success. */
     struct store_error report;
-    uint64_t checkpoint_bytes; /* the size of the checkpoint, if that call has finished it */
+    uint64_t checkpoint_bytes; /* the size of the checkpoint, if it is now finished */
 };
 
 /* Sets up the schedule. The writer counts as awake at first. */
@@ -345,8 +351,8 @@ bool schedule_has_kept_members(const struct journal_schedule *schedule);
 /* Makes the journal fail, because a request has found no memory. */
 void schedule_lack_memory(struct journal_schedule *schedule);
 
-/* Makes the workers end. They first write what is queued if the disk lets them, and drop what is
- * unfinished. */
+/* Tells the workers to end. They first write the queued records if the disk allows that, and drop
+ * unfinished segments and checkpoints. */
 void schedule_stop(struct journal_schedule *schedule);
 
 /* Starts the sync that the owner has asked for. Call it if flush_is_due is set and the owner has no

@@ -7,14 +7,15 @@
 #include <assert.h>
 #include <string.h>
 
-/* A failed JOB_PERMIT and a failed urgent checkpoint are tried again after these times. */
+/* A failed JOB_PERMIT is tried again after PERMIT_AGAIN_SECONDS, and a failed urgent checkpoint
+ * after CHECKPOINT_AGAIN_SECONDS. */
 #define PERMIT_AGAIN_SECONDS 60u
 #define CHECKPOINT_AGAIN_SECONDS 30u
 /* Spare segments are deleted when the journal has not synced for this long. */
 #define SPARE_SECONDS 10u
 /* The deletion of old segments pauses for this long between its steps. */
 #define CUT_AGAIN_NS (20 * MS_NS)
-/* A checkpoint that is being sent stays open longer, by this time for each of its bytes. That
+/* A checkpoint that is being sent stays open for this much extra time per byte of its size. That
  * gives the peer time to check its copy before it asks for the slots that follow. */
 #define HOLD_NS_PER_BYTE 50u
 /* The worker that writes checkpoints makes no pauses if the journal has not synced for this
@@ -74,7 +75,8 @@ void schedule_done_send(struct journal_schedule *schedule, const struct job *job
         schedule->sending.to = order->to;
     if (order->to == schedule->sending.to)
         schedule->sending.asked_ns = now_ns;
-    if (job->outcome.is_damaged) /* The next start would fail, so another checkpoint is due. */
+    /* A restart would fail on the damaged checkpoint, so a new checkpoint is due. */
+    if (job->outcome.is_damaged)
         schedule->state.is_damaged = true;
     wake_owner(schedule);
 }
@@ -203,8 +205,8 @@ void schedule_keep_tail(struct journal_schedule *schedule, uint64_t bytes)
 /* Sets how many bytes of replaced segments a cut keeps. While a peer receives a checkpoint, the
  * cut keeps at least as many bytes as that checkpoint has.
  *
- * The peer will need the records that are written during the transfer. If its link is faster
- * than the journal grows, those are smaller than the checkpoint. So they are still there, and
+ * The peer will need the records that are written during the transfer. If the peer's link is faster
+ * than the journal grows, those records are smaller than the checkpoint. So the cut keeps them, and
  * the peer needs no second checkpoint.
  */
 void schedule_give_tail(const struct journal_schedule *schedule, struct job *job)

@@ -13,8 +13,8 @@
 /* This many bytes of segments are kept for reuse. A sustained load writes less than that between
  * two checkpoints. */
 #define SPARE_BYTES (4 * CHECKPOINT_DUE_BYTES)
-/* With has_no_threads, one call of journal_thread_work() does at most this many jobs of the
- * writer. It does only one job of each other worker, because those take longer. */
+/* With has_no_threads, one call of journal_thread_work() does at most this many jobs of the writer.
+ * It does only one job of each other worker, because their jobs take longer. */
 #define WRITER_JOBS_MAX 8u
 
 struct worker_thread {
@@ -130,8 +130,9 @@ int journal_thread_start(struct journal_thread **ret_thread, struct disk_journal
                                         [WORKER_CHECKPOINTS] = "decree-checkpt"};
     uint64_t chosen = options->checkpoint_bytes;
     struct schedule_limits limits = {
-        /* At 100 writes a second, the next write nearly always comes within this time. It takes the
-         * waiting records along, so they need no write of their own. */
+        /* Records that need no sync wait this long for the next write, so that they need no write
+         * of their own. At 100 writes a second, the next write nearly always comes within this
+         * time. */
         .idle_ns = SECOND_NS / 20,
         .second_ns = SECOND_NS,
         .hold_ns = 10 * SECOND_NS,
@@ -142,7 +143,7 @@ int journal_thread_start(struct journal_thread **ret_thread, struct disk_journal
         .fill_bytes = SEGMENT_STEP_BYTES,
         /* 3750 records within idle_ns, which is 50 ms, are a rate of 75,000 a second. */
         .hasty_records = 3750,
-        /* With this size, writing about 20 MB a second counts as that rate too. */
+        /* With this size, writes of about 20 MB a second also count as 75,000 records a second. */
         .record_bytes = 256,
         .fetch_slots = 4096,
         .may_go_back = options->may_go_back};

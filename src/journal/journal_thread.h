@@ -44,10 +44,10 @@ struct journal_thread_options {
      * threshold depends on the size of the last checkpoint. */
     uint64_t checkpoint_bytes;
     bool has_no_threads; /* The owner does the work of the threads, with journal_thread_work(). */
-    /* Set this if an earlier release must be able to open the directory, as it must until all
-     * members are upgraded. Earlier releases cannot read reused segments, so no segment is
-     * reused then. That restriction ends when the owner writes a checkpoint that those releases
-     * cannot read anyway. */
+    /* Set this while an earlier release must be able to open the directory, that is, until all
+     * members are upgraded. Earlier releases cannot read reused segments, so no segment is reused
+     * then. That restriction ends when the owner writes a checkpoint that those releases cannot
+     * read anyway. */
     bool may_go_back;
 };
 
@@ -82,7 +82,7 @@ void journal_thread_sizes(const struct journal_thread *thread, uint64_t *ret_jou
                           uint64_t *ret_checkpoint);
 
 struct journal_growth {
-    uint64_t grown_bytes; /* A checkpoint would shorten the journal by so much. */
+    uint64_t grown_bytes; /* the number of bytes by which a checkpoint would shorten the journal */
     /* This is the size of the values that are appended, but may not have their space on the disk
      * yet. */
     uint64_t unsynced_bytes;
@@ -104,8 +104,8 @@ bool journal_thread_poll(struct journal_thread *thread);
  * interface may make work due earlier. */
 uint64_t journal_thread_work(struct journal_thread *thread);
 
-/* Returns why the journal has failed, once a poll has found that; else NULL. Call it on the owner's
- * thread. */
+/* Returns why the journal has failed, or NULL if no poll has found a failure. Call it on the
+ * owner's thread. */
 const struct store_error *journal_thread_failure(const struct journal_thread *thread);
 
 #endif

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* members_file.h -- the file "members" of a data directory: what a node must know of its cluster before
- * it reads its journal. The store does not interpret the contents; see member/roster/standing.h.
+/* members_file.h -- the file "members" of a data directory: what a node must know of its cluster
+ * before it reads its journal. The journal does not interpret the contents; see
+ * member/roster/standing.h.
  *
- * The file is replaced by a rename. It has two equal halves, so that it survives rot in one. Each half:
+ * The file is replaced by a rename. It has two identical halves, so that it survives damage to one
+ * half. Each half:
  *
  *      0      8  "decreeM\n"
  *      8      4  version of this format: 1
@@ -20,9 +22,9 @@
 #include "disk_journal.h"
 #include "journal.h"
 
-/* Returns the contents, with one reference; NULL if the file or the directory does not exist. Needs
- * no lock. Errors: IO, NOMEM, VERSION; CORRUPT, also if the file is missing although the
- * directory's identity requires it. */
+/* Reads the file, and returns its contents with one reference. The contents are NULL if the file or
+ * the directory does not exist. The directory need not be locked. Errors: IO, NOMEM, VERSION;
+ * CORRUPT, also if the file is missing although the directory's identity requires it. */
 int members_file_read(struct fs *fs, const char *directory, struct decree_value **ret_contents,
                       struct store_error *ret_error);
 

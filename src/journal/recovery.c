@@ -23,8 +23,8 @@
 #include "record.h"
 #include "segment_scan.h"
 
-/* In a directory that this open has created, recovery reads only this much of the segment. The rest
- * has the zeros that were just written. */
+/* If disk_journal_open() has just created the directory, recovery reads only this much of the
+ * segment. The rest has the zeros that were just written. */
 #define NEW_READ_BYTES (UINT64_C(128) << 10)
 
 struct recovery {
@@ -41,7 +41,7 @@ struct recovery {
     decree_lsn next_lsn;
     uint64_t mark; /* the highest position that the disk records as synced */
     enum frame_state end_state;
-    /* The position after the last byte beyond `end` that is not zero, or 0 if there is none. */
+    /* The position after the last nonzero byte beyond `end`, or 0 if only zeros follow `end`. */
     uint64_t junk_end;
 };
 
@@ -403,8 +403,8 @@ static int mend_rest(struct recovery *recovery, int file, uint64_t offset)
     return fs_fail(recovery->error, result, "write zeros to", path);
 }
 
-/* Cleans a segment after the last used one. It must have only zeros or old contents when it comes
- * into use. */
+/* Cleans a segment that comes after the last used segment. Such a segment must hold only zeros, or
+ * the old contents of a reused file, when it comes into use. */
 static int mend_unused(struct recovery *recovery, uint64_t number)
 {
     struct fs *fs = recovery->journal->fs;
@@ -474,7 +474,8 @@ static int open_last(struct recovery *recovery)
 static int mend(struct recovery *recovery)
 {
     struct disk_journal *journal = recovery->journal;
-    /* If this open has just created the directory, all of its files are synced already. */
+    /* If disk_journal_open() has just created the directory, all of its files are synced
+     * already. */
     bool is_durable = journal->spares_syncs && journal->is_new;
     int result;
 
@@ -531,8 +532,8 @@ static int read_first_frame(const struct recovery *recovery, uint64_t number,
     return result;
 }
 
-/* After trying this many segment numbers, find_first() asks the directory for the next one that
- * exists. */
+/* find_first() tries segment numbers one by one. After this many tries, it lists the directory to
+ * find the next segment that exists. */
 #define FIND_TRIES 1024u
 
 /* Finds the segment with the first record that is needed, where recovery begins. The initial
@@ -547,7 +548,8 @@ static int find_first(struct recovery *recovery, uint64_t highest)
     if (journal->needed_lsn == 1)
         return 0;
     for (uint64_t number = highest, tries = 1; number > 0; number--, tries++) {
-        /* Do not try every number: a stray file can have one that is billions above the others. */
+        /* Do not try every number: a stray file can have a number that is billions above the
+         * others. */
         int result = tries % FIND_TRIES != 0
                          ? 0
                          : fs_find_numbered(journal->fs, journal->directory, SEGMENT_ENDING,

@@ -65,8 +65,8 @@ static int set_slab_files_aside(const struct directory *directory)
     }
 }
 
-/* Sets damaged checkpoints aside, or all of them. Afterwards journal->needed_lsn is what the
- * remaining checkpoint needs. */
+/* Sets the damaged checkpoints aside, or all checkpoints if `all` is set. Afterwards
+ * journal->needed_lsn is the first lsn that the remaining checkpoint needs. */
 static int set_checkpoints_aside(struct disk_journal *journal, const struct directory *directory,
                                  bool all)
 {

@@ -1,19 +1,19 @@
 /* SPDX-License-Identifier: MIT */
 /* salvage.h -- saves the intact records of a damaged data directory.
  *
- * A journal with a hole cannot be replayed. So its segments are set aside, under other names, and an
- * empty journal begins. The records that are still whole are read from there at each start, until the
- * node is repaired (member/repair/member_repair.h).
+ * A journal with a hole cannot be replayed. So its segments are set aside, under other names, and
+ * an empty journal begins. The intact records are read from the renamed segments at each start,
+ * until the node is repaired (member/repair/member_repair.h).
  */
 #ifndef DECREE_STORE_SALVAGE_H
 #define DECREE_STORE_SALVAGE_H
 
 #include "disk_journal.h"
 
-/* Sets all segments aside, beside those of earlier calls, and begins an empty journal with the
- * same identity. The latest checkpoint stays in force if it is intact. Call this after
- * disk_journal_load_checkpoint() or disk_journal_recover() has returned CORRUPT. Afterwards,
- * close the journal and open it again. Errors: IO, NOMEM.
+/* Sets all segments aside, and begins an empty journal with the same identity. Segments that
+ * earlier calls have set aside are kept. The latest checkpoint stays in force if it is intact. Call
+ * this after disk_journal_load_checkpoint() or disk_journal_recover() has returned CORRUPT.
+ * Afterwards, close the journal and open it again. Errors: IO, NOMEM.
  *
  * Before this call, record in the file "members" that a repair is needed. After a crash or an
  * error, the directory is usually still CORRUPT, and another call completes the work. But a
@@ -45,8 +45,8 @@ int salvage_read(struct disk_journal *journal, disk_journal_restore *restore, vo
                  struct salvage_summary *ret_summary, struct store_error *ret_error);
 
 /* Works like salvage_read(). In addition, it passes to `damaged` the accept records that have a
- * wrong checksum but can still be parsed. Any field of those may be wrong, so they are only to
- * be shown to people. Some of them may in fact be intact. */
+ * wrong checksum but can still be parsed. Any field of such a record may be wrong, so use these
+ * records only for display. Some of them may in fact be intact. */
 int salvage_read_with_damaged(struct disk_journal *journal, disk_journal_restore *restore,
                               disk_journal_restore *damaged, void *context,
                               struct salvage_summary *ret_summary, struct store_error *ret_error);

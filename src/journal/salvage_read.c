@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* salvage_read.c -- finds the intact records in the files that were set aside, in linear time.
  *
- * A right checksum alone does not prove a record, because a client's value may contain a copy of a journal. A frame
- * header cannot be imitated that way, because its checksum is right only at its own position. So a record counts if
- * its checksum is right, and one of these rules ties it to a frame:
+ * A right checksum alone does not prove that a record belongs to this journal, because a client's
+ * value may contain a copy of a journal. A frame header cannot be imitated that way, because its
+ * checksum is right only at its own position. So a record counts if its checksum is right, and one
+ * of these rules ties it to a frame:
  *
  *  1. A chain of records leads to it from the beginning of a frame.
  *  2. A chain leads from it to the end of a frame. A chain inside a value always ends before that.
@@ -30,10 +31,11 @@
 #include "salvage.h"
 #include "segment_scan.h"
 
-/* A search along consecutive records stops after this many in a row with a wrong checksum. */
+/* A search along consecutive records stops after this many records in a row with a wrong
+ * checksum. */
 #define UNPROVEN_MAX 16u
-/* A backward search computes checksums over at most this many times the bytes of its range, so that
- * its time stays linear. */
+/* A backward search may compute checksums over at most PASSES_MAX times the size of the range that
+ * it searches. This keeps its time linear. */
 #define PASSES_MAX 64u
 
 struct salvage_scan { /* the caller sets the first three fields, and zeros the others */
@@ -53,7 +55,7 @@ struct run { /* records without gaps, at bytes [start, end) of the segment */
     uint32_t count;
 };
 
-/* Bytes that have the form of a record, whose checksum may be wrong. */
+/* Bytes that can be parsed as a record. The record's checksum may be wrong. */
 struct candidate {
     uint64_t start, end;
     struct record_image image;
@@ -261,10 +263,11 @@ static struct run run_with_rebuilt_header(const struct salvage_scan *scan, uint6
                        frame_header_encode(&header, scan->segment.incarnation, position, data));
 }
 
-/* Returns the intact records after a damaged frame header. The header's checksum is the seed of
- * the first record, so this tries each value that it may have had: recomputed, as stored, and
- * from a rebuilt header. The stored value proves nothing about the position, because a copy
- * inside a value has it too. So it is tried only where a frame is known to begin. */
+/* Returns the intact records after a damaged frame header. The header's checksum is the seed of the
+ * first record, so this function tries three candidates for that checksum: recomputed, as stored,
+ * and from a rebuilt header. The stored checksum proves nothing about the position, because a copy
+ * of the frame inside a client's value has it too. So the stored checksum is tried only where a
+ * frame is known to begin. */
 static struct run run_after_damaged_header(const struct salvage_scan *scan, uint64_t at,
                                            uint64_t limit, bool is_frame)
 {
@@ -333,8 +336,8 @@ static bool is_another_segment(const struct segment_scan *segment)
 }
 
 /* Returns true if the segment's file was reused. The segment's header says so. If the header is
- * damaged, the checksum of any frame's first record shows it, because reused files have other
- * seeds. As a last resort, the file's length decides. */
+ * damaged, the checksum of any frame's first record gives the answer, because reused files have
+ * other seeds. As a last resort, the file's length decides. */
 static bool is_reused(struct salvage_scan *scan)
 {
     struct segment_header segment;

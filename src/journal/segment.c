@@ -2,8 +2,8 @@
 /* segment.c -- makes a segment: writes it under another name, syncs it, renames it, and syncs the
  * directory.
  *
- * On a full disk the file is deleted and made again later, since nothing was promised on it. Any other failure of a
- * sync or a direct write is fatal.
+ * On a full disk the file is deleted and made again later, because it holds no records yet. Any
+ * other failure of a sync or a direct write is fatal.
  */
 #include "segment.h"
 
@@ -56,7 +56,8 @@ static int segment_sync(const struct segment_maker *maker, struct store_error *e
     return store_error_of_sync(error);
 }
 
-/* Makes the file, and claims space for as large a segment as there is room for. */
+/* Creates the file, and reserves its space. If the disk is too full for the wanted size, the
+ * segment gets a smaller size. */
 static int segment_begin(struct segment_maker *maker, struct store_error *error)
 {
     const struct segment_order *order = &maker->order;

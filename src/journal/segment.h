@@ -23,7 +23,7 @@ struct segment_order {
     uint64_t bytes_min;
     /* The zeros are written with direct I/O, which the file system must support. */
     bool is_direct;
-    /* The file SEGMENT_NEW_NAME is an old segment of this size, which is to be reused. Only
+    /* If set, the file SEGMENT_NEW_NAME is an old segment of the wanted size, and is reused. Only
      * segment_step() supports this. */
     bool reuses;
 };

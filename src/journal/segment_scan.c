@@ -19,7 +19,8 @@ static bool header_at(const struct segment_scan *scan, uint64_t offset,
 
 _Static_assert(SEGMENT_EDGE_UNIT == FS_SECTOR_BYTES, "a write tears at the edges");
 
-/* True if the sector with this byte may still be as it was before the segment was reused. */
+/* Returns true if the sector that contains this offset may still have its contents from before the
+ * segment was reused. */
 static bool sector_is_old(const struct segment_scan *scan, uint64_t offset)
 {
     uint64_t sector = offset / FS_SECTOR_BYTES;
@@ -32,8 +33,8 @@ static bool sector_is_old(const struct segment_scan *scan, uint64_t offset)
            scan->data[(sector + 1) * FS_SECTOR_BYTES - 1] == scan->edges[sector];
 }
 
-/* Returns true if these bytes can be the result of a torn write of [offset, end) over zeros or old
- * sectors, or of a torn write of zeros over such a write. */
+/* Returns true if a torn write could explain the bytes in [offset, end). That is either a frame
+ * that was written over zeros or old sectors, or zeros that were written over such a frame. */
 static bool torn_possible(const struct segment_scan *scan, uint64_t offset, uint64_t end)
 {
     assert(offset < end);
@@ -106,8 +107,8 @@ bool segment_scan_continues(const struct segment_scan *scan, uint64_t offset, ui
            header.first_lsn == first_lsn;
 }
 
-/* Returns the offset behind the whole sectors of zeros that begin at this one. Most of the last
- * segment is zeros. */
+/* Skips the whole sectors of zeros that begin at `offset`, and returns the offset after them. This
+ * saves time, because most of the last segment is zeros. */
 static uint64_t skip_zero_sectors(const struct segment_scan *scan, uint64_t offset)
 {
     static const uint8_t zeros[FS_SECTOR_BYTES];
@@ -124,7 +125,7 @@ void segment_scan_rest(const struct segment_scan *scan, uint64_t offset, uint64_
     uint64_t used_end = offset, mark = 0;
     uint8_t magic[4];
     struct writer writer;
-    /* the sector in which the valid frames end was written, so it is not old */
+    /* The sector in which the valid frames end has been written to, so it is not old. */
     bool is_old = false;
 
     writer_init(&writer, magic, sizeof(magic));

@@ -22,11 +22,11 @@ struct segment_scan {
 
 enum frame_state {
     FRAME_GOOD = 1, /* The frame follows the previous one, and all its checksums are right. */
-    /* Nothing is written here, or a write was cut off. Rarely, damage looks like that. */
+    /* No frame is here, or its write was cut off. In rare cases, damage looks the same. */
     FRAME_NONE,
-    FRAME_ROTTEN,  /* written in full, and changed since */
+    FRAME_ROTTEN,  /* The frame was written in full, and has been damaged since. */
     FRAME_FOREIGN, /* The frame is intact, but does not follow the previous one. */
-    FRAME_UNKNOWN  /* holds a type of record that this version does not know */
+    FRAME_UNKNOWN  /* The frame has a type of record that this release does not know. */
 };
 
 struct frame_found {
@@ -42,8 +42,8 @@ enum frame_state segment_scan_frame(const struct segment_scan *scan, uint64_t of
                                     uint64_t chain, decree_lsn first_lsn,
                                     struct frame_found *ret_found);
 
-/* Returns true if a frame header at this offset continues the journal after this checksum and at
- * this lsn. Its records are not checked. */
+/* Returns true if the frame header at this offset continues the journal: it must name `chain` as
+ * the previous checksum, and begin at this lsn. The frame's records are not checked. */
 bool segment_scan_continues(const struct segment_scan *scan, uint64_t offset, uint64_t chain,
                             decree_lsn first_lsn);
 

@@ -6,7 +6,7 @@
 #include <decree/paxos.h>
 
 struct segment_entry {
-    decree_lsn first_lsn; /* the lsn of its first record, even if that is not written yet */
+    decree_lsn first_lsn; /* the lsn of the segment's first record, even if not written yet */
     uint64_t bytes;       /* the file's size, without the table at the end of a reused one */
     bool is_reused;
 };
@@ -22,9 +22,9 @@ void segment_table_release(struct segment_table *table);
 /* Makes room up to the segment with this number. Returns false if memory runs out. */
 bool segment_table_reserve(struct segment_table *table, uint64_t number);
 
-/* Adds a segment at the end of the table. Room must have been reserved. If its number skips some
- * segments, those are added as empty. They were skipped because a large record did not fit into
- * them. */
+/* Adds a segment at the end of the table. Room must have been reserved. If `number` skips some
+ * segments, the skipped segments are added as empty. A segment is skipped when a large record does
+ * not fit into it. */
 void segment_table_add(struct segment_table *table, uint64_t number, decree_lsn first_lsn,
                        uint64_t file_bytes);
 

@@ -21,7 +21,7 @@ void slot_index_release(struct slot_index *index)
     *index = (struct slot_index){.chunks = NULL};
 }
 
-/* Makes room for the chunk with this place in the array. */
+/* Grows the array `chunks` until it has the index `place`. */
 static bool slot_index_grow(struct slot_index *index, uint64_t place)
 {
     uint64_t count = index->chunk_count < 64 ? 64 : index->chunk_count;

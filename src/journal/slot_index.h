@@ -14,8 +14,8 @@
 #define SLOT_INDEX_CHUNK_SLOTS 4096u
 
 struct slot_index {
-    /* The array is indexed by slot / SLOT_INDEX_CHUNK_SLOTS - first_chunk. A chunk without slots is
-     * NULL. */
+    /* An array of chunks. A slot's position is in chunks[slot / SLOT_INDEX_CHUNK_SLOTS -
+     * first_chunk]. An entry is NULL if its chunk has no slots. */
     uint64_t **chunks;
     /* The number of the chunk in chunks[0]. Lookups find no slot of an earlier chunk. */
     uint64_t first_chunk;
@@ -33,7 +33,7 @@ void slot_index_release(struct slot_index *index);
 void slot_index_set(struct slot_index *index, decree_slot slot, uint64_t position);
 uint64_t slot_index_get(const struct slot_index *index, decree_slot slot);
 
-/* Forgets all positions before this one, because that part of the journal was deleted. */
+/* Forgets all positions below `position`, because that part of the journal was deleted. */
 void slot_index_cut(struct slot_index *index, uint64_t position);
 
 #endif

@@ -9,13 +9,14 @@
 struct store_error {
     int code;         /* decree_error: IO, CORRUPT, LOCKED, IDENTITY, VERSION, INVALID, NOMEM */
     int system_errno; /* the positive errno of the file operation that failed, or 0 */
-    /* A sync has failed, so all writes since the last good one may be lost. The caller must
+    /* A sync has failed, so all writes since the last successful sync may be lost. The caller must
      * stop. */
     bool fatal;
     char text[512]; /* a sentence that names the file; no full stop, no newline */
 };
 
-/* Fills in a code and a sentence and returns code, so that it can end a function. */
+/* Fills in the error's code and text. Returns `code`, so that a caller can write `return
+ * store_error_set(...)`. */
 __attribute__((format(printf, 4, 5))) int store_error_set(struct store_error *error, int code,
                                                           int system_errno, const char *format,
                                                           ...);
@@ -24,7 +25,7 @@ __attribute__((format(printf, 4, 5))) int store_error_set(struct store_error *er
 bool store_errno_is_full(int system_errno);
 
 /* Marks the error of a sync or a direct write as fatal, unless it means that the disk is full.
- * All other errnos count, because a bad medium reports many besides EIO, such as ENODATA,
+ * Every other errno is fatal, because a bad medium reports many besides EIO, such as ENODATA,
  * EREMOTEIO, ENOLINK and ETIMEDOUT. `error` must be filled in already. Returns its code. */
 int store_error_of_sync(struct store_error *error);
 
