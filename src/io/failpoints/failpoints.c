@@ -206,7 +206,7 @@ static enum failpoint point_of(enum decree_message_type type)
         return FAILPOINT_P2A;
     case DECREE_P2B:
         return FAILPOINT_P2B;
-    case DECREE_DECISION: /* a decision is also sent to a peer that catches up */
+    case DECREE_DECISION: /* A decision is also sent to a peer that is catching up. */
     case DECREE_CATCH_UP:
     case DECREE_PROPOSE:
     case DECREE_HEARTBEAT:
@@ -225,7 +225,8 @@ static enum failpoint point_of(enum decree_message_type type)
     return FAILPOINT_NONE;
 }
 
-/* Returns a member's bit in a set of receivers, or 0 if it has none. Only founders have one. */
+/* Returns a member's bit in a set of receivers. Only founders have a bit, so it is 0 for all other
+ * members. */
 static uint32_t receiver_bit(decree_node_id id)
 {
     return id >= 1 && id <= DECREE_MEMBERS_MAX ? 1u << (id - 1) : 0;

@@ -7,14 +7,14 @@
  * A point is armed to fire before or after its step. When the node next reaches it, the process
  * kills itself, and nothing is flushed, closed or answered. A point that sends messages may name
  * receivers. Then only those get their messages before the process ends. So a test can produce the
- * hard case of every proof: a message that has reached some members and not others.
+ * hardest case for the protocol: a message that has reached only some members.
  *
  * Failpoints wrap the node's transport and files, so a node without them runs none of this code.
  *
  * A node sends no messages to itself. Its own promise counts as given when its first p1a is about
  * to leave, and its own vote once it is on disk. A leader usually announces decisions late, within
- * other messages. The point "decision" fires as soon as it knows one, before its own client is
- * answered, and sends the decision to the named receivers.
+ * other messages. The point "decision" fires as soon as the leader knows a decision, before its own
+ * client is answered. The point then sends the decision to the named receivers.
  *
  * Everything runs on the loop's thread, except that the journal's thread passes the journal's
  * points.
@@ -68,7 +68,7 @@ int failpoints_new(struct failpoints **ret_failpoints, const struct failpoints_o
 void failpoints_free(struct failpoints *failpoints);
 
 /* Arms a point, and replaces its earlier setting. `receivers` has the bit 1 << (id - 1) for each
- * member. It counts only with AFTER, at a point that sends messages. */
+ * member. It is ignored unless `when` is AFTER and the point sends messages. */
 void failpoints_arm(struct failpoints *failpoints, enum failpoint point, enum failpoint_when when,
                     uint32_t receivers);
 void failpoints_disarm(struct failpoints *failpoints, enum failpoint point);
@@ -77,9 +77,9 @@ void failpoints_disarm(struct failpoints *failpoints, enum failpoint point);
 enum failpoint_when failpoints_armed(const struct failpoints *failpoints, enum failpoint point,
                                      uint32_t *ret_receivers);
 
-/* Returns true if each of these members, except this node, has answered a heartbeat since it was
- * last unreachable. A message to them then leaves this process at once. Otherwise it might still
- * be queued when the process dies. */
+/* Returns true if each member in `receivers`, except this node, has answered a heartbeat since it
+ * was last unreachable. A message to them then leaves this process at once. Otherwise it might
+ * still be queued when the process dies. */
 bool failpoints_reaches(const struct failpoints *failpoints, uint32_t receivers);
 
 /* A fault that a test injects into the store's next command, at this member only. */
@@ -120,7 +120,8 @@ struct transport *failpoints_transport(struct failpoints *failpoints, struct tra
 struct transport_sink failpoints_sink(struct failpoints *failpoints,
                                       const struct transport_sink *sink);
 
-/* Fires the points that a decision reaches. Call this from the engine's hook on_decision. */
+/* Fires the armed points that depend on this slot being decided. Call this from the engine's hook
+ * on_decision. */
 void failpoints_on_decision(struct failpoints *failpoints, decree_slot slot);
 
 #endif

@@ -24,7 +24,8 @@ struct failpoints {
     struct failpoint_arm arms[FAILPOINTS];
     atomic_bool dead;
     enum failpoint_harm harm;
-    /* If this is set, the process dies at that point once the messages of this turn are flushed. */
+    /* The point that has been reached, if any. The process dies there as soon as this turn's
+     * messages are flushed. */
     enum failpoint reached;
     decree_slot delivered; /* the last slot whose decision was reported */
 
@@ -32,8 +33,8 @@ struct failpoints {
      * for. */
     struct decree_ballot ballot;
     decree_slot first, last;
-    /* The node's own vote is on disk once the record with this number is. It is 0 if no failpoint
-     * waits for that. */
+    /* The lsn of the record with the node's own vote, while a failpoint waits for that record to
+     * become durable. Otherwise it is 0. */
     decree_lsn vote_lsn;
 
     struct fs fs;

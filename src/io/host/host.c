@@ -66,8 +66,9 @@ void host_lose_requests(struct host *host)
     }
 }
 
-/* Sets the timer for the engine's next deadline. A timer that has become too early is moved, because
- * a needless wake-up costs as much as moving it a hundred times. */
+/* Sets the timer for the engine's next deadline. If the deadline has moved to a later time, the
+ * timer is moved too, because a needless wake-up costs as much as moving the timer a hundred
+ * times. */
 static void set_timer(struct host *host, uint64_t journal_at_ns)
 {
     uint64_t wake_at_ns = engine_wake_at(host->engine);
@@ -95,7 +96,7 @@ static void publish_status(struct host *host)
 }
 
 /* Tells the spinner (spinner.h) how many calls the engine has begun, and how many are open. From
- * that, it works out whether polling before a sleep pays off. */
+ * these counts, the spinner works out whether polling before a sleep pays off. */
 static void report_calls(struct host *host, uint64_t now_ns)
 {
     struct engine_calls calls;

@@ -43,7 +43,7 @@ struct host_memory {
     uint64_t proposal_bytes, log_bytes; /* as in decree_config */
     uint64_t vote_bytes;                /* as in engine_config */
     uint64_t link_bytes;                /* the limit for the messages that wait for one peer */
-    /* The votes from a damaged journal are kept in this heap, which has files of its own. It is
+    /* The heap in which the votes from a damaged journal are kept. It stores them in files, and is
      * borrowed. */
     struct spill_heap *salvage;
 };
@@ -54,7 +54,7 @@ struct host_options {
     decree_node_id self;
     struct host_member_options members;
     const char *cluster_token; /* default "decree" */
-    const char *data_dir;      /* NULL: nothing is stored on disk */
+    const char *data_dir;      /* the data directory; if NULL, nothing is stored on disk */
     enum peer_network network; /* the protocol between members with addresses; default tcp */
     /* The address on which to listen for peers. NULL means this member's address in `cluster`. */
     const char *listen_host;
@@ -85,7 +85,7 @@ struct host_options {
     bool without_registers;
     uint64_t register_versions; /* how many versions of each register are kept; default: all */
     bool scout_on_demand;       /* as in decree_config */
-    /* size at which a checkpoint replaces the journal; default: 64 to 192 MiB */
+    /* A checkpoint is due when the journal has grown by this much. The default is 64 to 192 MiB. */
     uint64_t journal_bytes;
     /* The limit for a journal segment, unless a record needs more. 0 means no limit. */
     uint64_t segment_bytes_max;
@@ -94,7 +94,8 @@ struct host_options {
     bool writes_on_loop; /* the journal has no threads, so a turn may wait for the disk */
     bool is_offline;     /* for host_recover(): the node uses no network */
     struct host_memory memory;
-    /* If this is set, it runs the host instead of a loop (host_carrier.h). It is borrowed. */
+    /* If set, this carrier runs the host, and no loop is needed (host_carrier.h). It is
+     * borrowed. */
     struct host_carrier *carrier;
     const struct pages *pages;     /* as in engine_config */
     struct failpoints *failpoints; /* borrowed; may be NULL; not allowed with a hub */
@@ -157,8 +158,9 @@ uint32_t host_member_version(const struct host *host, decree_node_id member);
  * iteration of the loop. */
 uint64_t host_kept_register_bytes(const struct host *host);
 
-/* host_engine() keeps the loop awake for another turn. Call this if the engine then had no room
- * for the request. It lets the loop sleep again, unless the engine has other work due. */
+/* Call this after host_engine() if the engine had no room for the request. host_engine() keeps the
+ * loop awake for another turn. This function lets the loop sleep again, unless the engine has other
+ * work due. */
 void host_not_taken(struct host *host);
 
 /* Copies the status as of the last turn. Any thread may call this. */
@@ -167,8 +169,8 @@ void host_status(struct host *host, struct decree_status *ret_status);
 /* Returns the status without a copy, for the loop's thread. It is borrowed until the next turn. */
 const struct decree_status *host_latest_status(const struct host *host);
 
-/* Writes the names of the members that this one has no connection to, "n2, n3"; an empty text if there are
- * none. */
+/* Writes the names of the members to which this node has no connection, such as "n2, n3". The text
+ * is empty if all are connected. */
 void host_unconnected_members(const struct host *host, char *ret_text, size_t size);
 
 /* Returns true if this member is catching up, and writes its progress, such as "receiving a

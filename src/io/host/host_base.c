@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* host_base.c -- loads the registers with which a restored member begins.
  *
- * They are part of the restored state (the base), and are loaded from there at each start,
- * before the journal is read. That ends when the first checkpoint replaces the base. From then
- * on the journal has the registers, because each checkpoint writes all of them to the journal
- * again.
+ * The registers are part of the restored state (the base). Each start loads them from the base
+ * before it reads the journal, until the first checkpoint replaces the base. From then on the
+ * journal has the registers, because each checkpoint writes all of them to the journal again.
  */
 #include <errno.h>
 #include <stdlib.h>

@@ -21,18 +21,19 @@ struct host;
 struct host_carried {
     struct engine *engine;
     decree_node_id self;
-    struct disk_journal *disk; /* the carrier takes it over, unless it returns an error */
+    /* The carrier takes ownership of this journal, unless its start() returns an error. */
+    struct disk_journal *disk;
     const struct journal_thread_options *journal;
 };
 
 struct host_carrier {
-    /* Requests a turn. Any thread may call this. `calls` says that the host's owner has work for
-     * that turn, and `stirs` says that the engine has work. */
+    /* Requests a turn. Any thread may call this. `calls` is true if the host's owner has work for
+     * that turn. `stirs` is true if the engine has work. */
     void (*wake)(struct host_carrier *carrier, bool calls, bool stirs);
     /* Supplies the journal and the transport. The host closes neither of them. Errors: NOMEM. */
     int (*start)(struct host_carrier *carrier, const struct host_carried *carried,
                  struct journal **ret_journal, struct transport **ret_transport);
-    /* Works like peer_links_set(), with the name of each peer. */
+    /* Sets the host's peers, as peer_links_set() does. `names` has the name of each peer. */
     int (*route)(struct host_carrier *carrier, const struct peer_address *peers,
                  const char *const *names, uint32_t count);
     void (*measure)(struct host_carrier *carrier, struct journal_metrics *ret_metrics);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* host_common.h -- what all nodes on a libuv loop have in common: the host of the log (host.h) and the
- * host of a synod both use it to open, run and close.
+/* host_common.h -- opens, runs and closes a node on a libuv loop. The host of the log (host.h) and
+ * the host of a synod share this code.
  *
  *     init             a way for other threads to wake the loop
  *                      (the owner locks its data directory, opens its transport, and reads the journal)
@@ -23,8 +23,8 @@
 
 struct host_common {
     uv_loop_t *loop;
-    /* If this is set, it runs the node instead of a loop (host_carrier.h). The owner sets it before
-     * host_common_init(). */
+    /* If set, this carrier runs the node, and no loop is needed (host_carrier.h). The owner sets it
+     * before host_common_init(). */
     struct host_carrier *carrier;
     struct loop_part part;
     struct waker waker;

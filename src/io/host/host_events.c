@@ -115,8 +115,8 @@ static void note_switched(const struct host *host, decree_slot slot)
              engine_version(host->engine), slot);
 }
 
-/* Describes and logs the node's end if its state machine has caused it. Otherwise it returns
- * false. */
+/* If the state machine has caused the node's end, this describes and logs the cause. Otherwise it
+ * returns false. */
 static bool note_machine_fate(struct host *host)
 {
     const struct machine_trouble *trouble = engine_machine_trouble(host->engine);

@@ -49,7 +49,7 @@ struct host {
     uint64_t timer_at_ns; /* when the timer will fire; UINT64_MAX: not set */
     uv_thread_t thread;   /* the thread that runs the loop */
 
-    bool is_feeding; /* the running turn will still take new requests */
+    bool is_feeding; /* While this is set, a turn is running and will still pick up new requests. */
     bool writes_on_loop;
 
     struct engine *engine;
@@ -67,7 +67,7 @@ struct host {
     struct request_queue requests;
     atomic_bool closing;
     uint32_t value_bytes_max;
-    uint32_t register_value_bytes_max; /* 0: without registers */
+    uint32_t register_value_bytes_max; /* the largest value of a register; 0 without registers */
 
     uv_mutex_t status_lock;
     struct decree_status status;
@@ -76,7 +76,7 @@ struct host {
     struct roster *roster; /* a cache; read it with host_roster() */
     struct value_source roster_source;
     struct decree_value *roster_bytes; /* the encoded roster of the last answer to GET /roster */
-    bool roster_due;                   /* on_roster() must be called */
+    bool roster_due; /* The roster has changed, and on_roster() has not been called yet. */
     bool is_recovering;
     bool has_ended;            /* the owner has been notified that the node has ended */
     char fate[SENTENCE_BYTES]; /* why the node has ended; empty while it runs */
@@ -87,14 +87,14 @@ struct host {
     int failure; /* see host_failure() */
     struct fs *fs;
     const struct pages *pages;
-    char *data_dir;     /* NULL: none */
+    char *data_dir;     /* NULL if nothing is stored on disk */
     bool erases_folder; /* the folder is erased when the host closes */
 
     struct cluster_spec cluster; /* a copy of host_options.cluster */
     decree_node_id self;
     char name[ROSTER_NAME_BYTES];
     const struct logger *logger;
-    struct failpoints *failpoints; /* NULL: none */
+    struct failpoints *failpoints; /* NULL if the node has no failpoints */
     char trouble[HOST_TROUBLE_BYTES];
     int trouble_errno;
     uint64_t segment_bytes; /* the size of a journal segment */
@@ -102,7 +102,7 @@ struct host {
     uint64_t traces[HOST_TRACES], votes, leader_changes;
     void (*after_turn)(void *context);
     void *after_turn_context;
-    struct spinner *spinner; /* NULL: none */
+    struct spinner *spinner; /* NULL if the loop never polls before it sleeps */
 };
 
 /* These hooks log the engine's events and the journal's errors. `context` is the host. */

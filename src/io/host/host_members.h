@@ -12,8 +12,8 @@
 struct fs;
 struct host;
 
-/* The options are copied. If they are all zero, the members are those of host_options.cluster for
- * ever. */
+/* The options are copied. If they are all zero, the members cannot change, and host_options.cluster
+ * lists them. */
 struct host_member_options {
     bool can_change;
     /* If set, a new folder must join a running cluster instead of founding one. The node asks the
@@ -22,20 +22,21 @@ struct host_member_options {
     bool join;
     /* With `join`, host_options.cluster must list all present members, as etcd demands. */
     bool join_exactly;
-    /* If this is not NULL, the owner has asked the peers for the roster already, and this is their
-     * answer. Its count is 0 if none answered. It is borrowed while the host opens. */
+    /* The roster that the peers have sent, if the owner has already asked them, and otherwise NULL.
+     * Its count is 0 if no peer answered. It is borrowed while the host opens. */
     const struct roster *admission;
-    /* These identify a member that is not a founder, on a hub or on the user's own transport.
-     * There the peers cannot be asked for the roster. So host_options.cluster lists only the
-     * founders, and a later member sets `id` and `name` instead of host_options.self. The name
-     * alone is enough if the node's data directory already has a newer roster than that list. */
+    /* `id` and `name` identify a member that was added later, if the cluster runs on a hub or on
+     * the user's own transport. On such a transport a node cannot ask its peers for the roster. So
+     * host_options.cluster lists only the founders, and a later member sets `id` and `name` instead
+     * of host_options.self. The name alone is enough if the node's data directory already has a
+     * newer roster than that list. */
     decree_node_id id;
     const char *name;
     bool force_new_cluster; /* makes a new cluster of this node alone, if it has data */
     /* This founder's machine begins with a state that is not in the log. */
     bool has_base;
-    /* This applies only with has_base. It says that the machine starts empty this time, because
-     * a checkpoint has replaced its initial state. */
+    /* This flag applies only with has_base. It says that the machine starts empty this time,
+     * because a checkpoint has replaced its initial state. */
     bool lacks_base;
     /* The ids that clients see for the cluster and the founders. With 0, they see the internal
      * ids. */
@@ -43,10 +44,10 @@ struct host_member_options {
     bool saves_slots; /* see engine_members_config */
     enum engine_rank rank;
     enum refusal_wording wording;
-    /* The founders get their ids from their order in host_options.cluster. With adopts_order,
-     * the node uses the order in its data directory, or that of a running founder, instead. If
-     * there is neither, sorts_founders sorts the founders by name. These options cannot be
-     * combined with public_ids. */
+    /* The founders normally get their ids from their order in host_options.cluster. With
+     * adopts_order, the node prefers the order that is stored in its data directory, or the order
+     * that a running founder uses. If it finds neither and sorts_founders is set, it sorts the
+     * founders by name. These options cannot be combined with public_ids. */
     bool adopts_order, sorts_founders;
 
     /* on_roster() reports that the members have changed. It and on_fate() are called between turns,
@@ -91,7 +92,7 @@ struct host_recovery {
 /* Makes a new cluster of the stopped member with this data directory, whatever its state machine
  * is. Uses no network. public_id() returns a founder's public id, for folders without a roster.
  * Errors, each with a text of SENTENCE_BYTES: NOT_FOUND, LOCKED, CORRUPT, VERSION, IO, NOMEM. Only
- * the last two can leave a file changed. */
+ * after IO or NOMEM may a file have changed. */
 int host_recover(const char *data_dir, uint64_t (*public_id)(const char *token, const char *name),
                  const struct logger *logger, struct host_recovery *recovery, char *error_text);
 
@@ -99,10 +100,10 @@ int host_recover(const char *data_dir, uint64_t (*public_id)(const char *token, 
 int host_recover_on(struct fs *fs, const char *data_dir, struct host_recovery *recovery,
                     char *error_text);
 
-/* Runs a recovery as a trial that changes no file. `machine` may be NULL. Otherwise it must be
- * the member's own state machine, without a function to save its state, and it is given the
- * checkpoint and the commands. If the cluster was restored, the machine also needs the state
- * that the cluster began with, as at a normal start. Errors: as host_recover(), IDENTITY. */
+/* Runs a recovery as a trial that changes no file. `machine` may be NULL. Otherwise it must be the
+ * member's own state machine, without a function to save its state. The trial then gives it the
+ * checkpoint and the commands. If the cluster was restored, the machine also needs the state that
+ * the cluster began with, as at a normal start. Errors: as host_recover(), IDENTITY. */
 int host_try_recovery(struct fs *fs, const char *data_dir, const struct decree_machine *machine,
                       struct host_recovery *recovery, char *error_text);
 

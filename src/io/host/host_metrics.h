@@ -31,16 +31,19 @@ struct host_metrics {
     bool has_journal;         /* if false, `journal` is not set */
     struct journal_metrics journal;
     uint32_t member_count;
-    uint64_t public_ids[DECREE_MEMBERS_MAX];         /* in the order of host_roster() */
-    struct peer_traffic traffic[DECREE_MEMBERS_MAX]; /* in the order of host_roster() */
-    /* in the order of host_roster(), in nanoseconds */
+    /* each member's public id, in the order of host_roster() */
+    uint64_t public_ids[DECREE_MEMBERS_MAX];
+    /* The traffic with each member, in the order of host_roster(). */
+    struct peer_traffic traffic[DECREE_MEMBERS_MAX];
+    /* The round-trip times to each member in nanoseconds, in the order of host_roster(). */
     struct histogram round_trips[DECREE_MEMBERS_MAX];
 };
 
 /* Returns the sizes of the journal and of the latest checkpoint; 0 without a data directory. */
 void host_disk_bytes(const struct host *host, uint64_t *ret_journal, uint64_t *ret_checkpoint);
 
-/* Copies the counters, which are large. Call it on the loop's thread. */
+/* Copies the counters into *ret_metrics, which is a large struct. Call this on the loop's
+ * thread. */
 void host_metrics(const struct host *host, struct host_metrics *ret_metrics);
 
 #endif

@@ -2,8 +2,9 @@
 /* host_open.c -- opens and closes a host.
  *
  * Steps that fail quickly come first: the options, the lock on the directory, the port. Then the
- * journal is replayed, which may take a while; then the node begins to send. Closing goes the other
- * way: the network, the journal, and the engine, whose open requests complete with LOST.
+ * journal is replayed, which may take a while; then the node begins to send. Closing goes in the
+ * opposite order: first the network, then the journal, and last the engine. The engine's open
+ * requests complete with LOST.
  */
 #include <assert.h>
 #include <stdio.h>
@@ -14,14 +15,15 @@
 #include "peer_certificates.h"
 #include "spinner.h"
 
-/* A value is limited by the size of the largest journal segment. */
+/* The limit for the size of a value, in MiB. It follows from the size of the largest journal
+ * segment. */
 #define VALUE_MIB_LIMIT 64u
 /* A value of this size fits into a message of every transport. */
 #define SENT_VALUE_BYTES_MAX (63u << 20)
 #define VALUE_BYTES_MAX_DEFAULT (2u << 20)
 #define HEARTBEAT_MS_DEFAULT 100u
 #define ELECTION_MS_DEFAULT 1000u
-/* This limits the requests that wait for the engine. */
+/* The limit for the total size of the requests that wait for the engine. */
 #define QUEUE_BYTES_MAX (64u << 20)
 
 /* ---- closing ---- */
@@ -252,8 +254,8 @@ static int open_and_start(struct host **ret_host, uv_loop_t *loop, struct host_s
     host_common_start(&host->common, &part_calls, host);
     if (host->spinner != NULL && host->common.journal_thread != NULL)
         spinner_set_look(host->spinner, look_at_journal, host);
-    /* Return the struct's unused pages to the system, unless the machine has threads. One of
-     * those may already be writing to host->lane, and pages_trim() could undo that write. */
+    /* Return the struct's unused pages to the system, unless the machine has threads. Such a thread
+     * may already be writing to host->lane, and pages_trim() could undo that write. */
     if (start->options.machine_threads == NULL)
         pages_trim(host->pages, host, sizeof(*host));
     if (host->common.carrier == NULL)

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* host_order.c -- lets founders work together although their settings list them in different orders.
  *
- * The order gives the ids, and is a part of the cluster's wire id. So members with different orders never count each
- * other's votes, and no choice of this file affects safety.
+ * The order determines the members' ids, and is a part of the cluster id that messages carry (the
+ * wire id). So members with different orders never count each other's votes, and no choice of this
+ * file affects safety.
  */
 #include <stdlib.h>
 #include <string.h>

@@ -18,7 +18,7 @@
 #include "versions.h"
 
 #define REPORT_EVERY_NS UINT64_C(1000000000)
-/* While the journal is read, the clock is checked once for this many records. */
+/* While the journal is read, the clock is checked only once per this many records. */
 #define RECORDS_PER_CHECK 16384u
 /* A founder waits this long for its peers' rosters. */
 #define FOUNDER_TIMEOUT_MS 500u
@@ -51,9 +51,9 @@ static void on_peer_answer(void *context, const uint8_t *data, size_t size)
     start_hear(&start->run.settings, &start->answer, &start->run.facts.peers);
 }
 
-/* If a peer has answered with the founders in another order than this member's, this adopts that
- * order. The exception is that another peer has answered with this member's order, in a roster
- * that is at least as new. */
+/* Adopts the order of founders that a peer has reported, if it differs from this member's order.
+ * This member keeps its order if another peer has confirmed that order with a roster that is at
+ * least as new. */
 static void follow_other_order(struct host_start *start, struct start_peers *peers)
 {
     if (start->other_order.count == 0 || start->options.members.join ||

@@ -14,7 +14,8 @@
 
 /* ---- links ---- */
 
-/* Like engine_peer(), with the addresses of host_roster(). This node may be among them. */
+/* Works like engine_peer(), but takes the addresses from host_roster(). The result may be this node
+ * itself. */
 static decree_node_id peer_at(const struct host *host, uint32_t index,
                               const struct roster_contact **ret_contact)
 {
@@ -30,8 +31,8 @@ static decree_node_id peer_at(const struct host *host, uint32_t index,
     return id;
 }
 
-/* Returns true if a peer is reached only with TLS. The settings can demand that also for a member
- * whose address a change of members has set. */
+/* Returns true if a peer is reached only with TLS. This node's settings can demand TLS even for a
+ * member that got its address from a change of members. */
 static bool peer_is_https(const struct host *host, const struct roster_contact *contact)
 {
     for (uint32_t i = 0; i < host->cluster.count; i++) {

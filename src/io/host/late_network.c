@@ -17,14 +17,14 @@
 
 struct late_network {
     struct transport transport; /* must be the first field */
-    struct transport *network;  /* NULL: not open yet */
+    struct transport *network;  /* the real transport; NULL until it is open */
     uv_loop_t *loop;
     struct loop_part part;
     struct peer_network_config config;
     struct transport_sink sink;
     late_network_opened *opened;
     uint64_t log_at_ms;
-    struct name_lookup *lookup; /* NULL: none is under way */
+    struct name_lookup *lookup; /* the running lookup of the name, or NULL */
     char address[ADDRESS_TEXT_BYTES];
     void (*closed)(void *context);
     void *closed_context;

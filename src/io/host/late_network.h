@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* late_network.h -- a transport that opens its network when the name to listen on has become an address of this machine.
  *
- * The name of a new container is unknown for some seconds, or still has the address of the one before. Until the network
- * is open, all messages are lost. All calls and callbacks are on the loop's thread.
+ * The name of a new container is unknown for some seconds, or still resolves to the address of the
+ * previous container. Until the network is open, all messages are lost. All calls and callbacks are
+ * on the loop's thread.
  */
 #ifndef DECREE_NODE_LATE_NETWORK_H
 #define DECREE_NODE_LATE_NETWORK_H

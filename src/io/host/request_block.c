@@ -12,9 +12,9 @@
 #define BLOCK_BYTES (16u << 10)
 
 struct request_block {
-    /* The block's reference count. It starts at BLOCK_BYTES, which is more than the block can
-     * have pieces. So allocating a piece need not write to this cache line. Closing the block
-     * subtracts the references that no piece has used. */
+    /* The block's reference count. It starts at BLOCK_BYTES, which exceeds any possible number of
+     * pieces. So allocating a piece need not write to this cache line. Closing the block subtracts
+     * the references that no piece has used. */
     atomic_uint_least32_t pieces;
     uint8_t apart[LINE_BYTES];
     uint32_t used, taken;

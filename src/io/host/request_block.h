@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* request_block.h -- allocates small requests next to each other in blocks.
  *
- * One thread fills a request, the loop reads it, and the journal's thread reads it again. If each comes from malloc(), they are
- * scattered, and each step waits for the cache of another core. In a block, the processor prefetches the next ones.
+ * One thread fills a request, the loop reads it, and the journal's thread reads it again. If each
+ * request comes from malloc(), the requests are scattered in memory, and each step waits for the
+ * cache of another core. In a block, the processor prefetches the next requests.
  *
  * A block is freed with the last of its pieces. So it suits only pieces that live about equally long. Any thread may call all
  * functions.

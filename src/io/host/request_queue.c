@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* request_queue.c -- a stack that any thread pushes to and the loop empties at once.
  *
- * A push is one compare-and-swap; taking the whole stack is one exchange, so no element is ever
- * popped alone and the ABA problem cannot arise. Only the thread that pushes onto an empty stack
- * wakes the loop. The loop reverses the stack to get the order of pushing.
+ * A push is one compare-and-swap. The loop takes the whole stack with one atomic exchange. No
+ * element is ever popped alone, so the ABA problem cannot arise. Only the thread that pushes onto
+ * an empty stack wakes the loop. The loop reverses the stack to get the order of pushing.
  */
 #include "request_queue.h"
 
@@ -15,8 +15,8 @@
 
 /* Proposals are allocated in blocks once the queue holds this many bytes. */
 #define BURST_BYTES 1024u
-/* The room of popped requests is given back in portions, each this fraction of the queue's
- * limit. */
+/* Popped requests are subtracted from the queue's size in portions. A portion is the queue's limit
+ * divided by PORTIONS. */
 #define PORTIONS 1024u
 
 static size_t charge_of(const struct request *request)
@@ -76,8 +76,8 @@ struct request *request_new(bool is_read, uint32_t size, decree_done *done, void
 }
 
 /* A proposal is allocated in a block only during a burst, so that a thousand idle groups keep no
- * blocks. A nearly full queue uses none either, because a refused proposal would leave a hole in
- * its block. */
+ * blocks. A nearly full queue uses no blocks either, because a refused proposal would leave a hole
+ * in its block. */
 struct request *request_new_proposal(struct request_queue *queue, uint32_t size, decree_done *done,
                                      void *argument)
 {

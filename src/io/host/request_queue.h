@@ -51,8 +51,8 @@ struct request_queue {
     uint8_t apart[64]; /* keeps the threads' fields in separate cache lines */
     /* the collected requests, oldest first; only the loop uses these */
     struct request *first, **last;
-    /* popped_bytes is the size of the requests that were popped, but still count in `bytes`. It
-     * is subtracted from `bytes` in one step when it reaches popped_bytes_max. */
+    /* popped_bytes is the size of the requests that were popped, but still count in `bytes`. When
+     * popped_bytes reaches popped_bytes_max, it is subtracted from `bytes` in one step. */
     size_t popped_bytes, popped_bytes_max;
     uint8_t apart_too[64];
 };

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* volatile_journal.c -- reports every record as durable at once, and stores nothing.
  *
- * A node without a data directory forgets its votes when its process ends. So its peers refuse
- * it after a restart (peers.h). It cannot help a peer that asks for slots
- * which have left the memory of the core; then it logs a warning.
+ * A node without a data directory forgets its votes when its process ends. So its peers refuse it
+ * after a restart (peers.h). If a peer asks for slots that the core no longer has in memory, the
+ * node cannot supply them, and logs a warning.
  */
 #include <inttypes.h>
 #include <stdlib.h>

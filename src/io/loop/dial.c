@@ -22,12 +22,12 @@
 struct attempt {
     struct dial *dial;
     uv_poll_t connected;
-    uv_os_sock_t socket; /* -1: closed, or handed over */
+    uv_os_sock_t socket; /* -1 once the socket is closed or handed to the caller */
 };
 
 struct dial {
     uv_loop_t *loop;
-    struct name_lookup *lookup; /* NULL: none is under way */
+    struct name_lookup *lookup; /* the running lookup of the name, or NULL */
     uv_timer_t next_address;
     struct address_list addresses;
     struct address_list *known; /* the caller's cache of addresses, or NULL */
@@ -79,7 +79,7 @@ static void close_attempt(struct attempt *attempt)
     attempt->socket = -1;
 }
 
-/* Closes everything; the outcome is reported when that is done. */
+/* Closes all attempts and handles. done() reports the outcome when they have closed. */
 static void dial_finish(struct dial *dial, int error)
 {
     assert(!dial->is_over);
@@ -111,7 +111,8 @@ static size_t address_size(const struct sockaddr *address)
                                           : sizeof(struct sockaddr_in);
 }
 
-/* Begins to connect. Returns an error of libuv if that fails at once; nothing is open then. */
+/* Begins to connect to one address. If that fails at once, it leaves nothing open, and returns
+ * libuv's error. */
 static int open_attempt(struct attempt *attempt, const struct sockaddr *address)
 {
     struct dial *dial = attempt->dial;
@@ -155,7 +156,7 @@ static void begin_attempt(struct dial *dial)
 
 static void on_next_address(uv_timer_t *timer);
 
-/* Starts attempts until one of them does not fail at once. */
+/* Starts an attempt on the next address. Addresses that fail at once are skipped. */
 static void try_more(struct dial *dial)
 {
     uint32_t before = dial->pending;

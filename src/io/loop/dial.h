@@ -3,9 +3,9 @@
  *
  *     dial_start() -> lookup -> address 1 -- refused, or silent for 300 ms --> address 2 ... -> done()
  *
- * An address that is silent keeps being tried beside the next ones; the first connection wins, and the
- * others are closed (as RFC 8305 has it). A numeric address needs no lookup. A dial has no time limit of
- * its own: the caller ends it with dial_cancel().
+ * An attempt on a silent address continues while the next addresses are tried. The first connection
+ * wins, and the other attempts are closed, as in RFC 8305. A numeric address needs no lookup. A
+ * dial has no time limit of its own: the caller ends it with dial_cancel().
  *
  * All calls and callbacks are on the loop's thread.
  */
@@ -22,10 +22,11 @@
 
 struct dial;
 
-/* Called once, never from within dial_start() or dial_cancel(), when the handles of the dial are
- * closed; the dial has then freed itself. If error is 0, the socket is connected and belongs to the
- * callee, for uv_tcp_open(). Otherwise error comes from libuv, and the socket is -1. It is
- * ECONNREFUSED if an address refused and none was silent, and ECANCELED after dial_cancel(). */
+/* Reports the outcome once, after the dial has closed its handles and freed itself. It is never
+ * called from within dial_start() or dial_cancel(). If error is 0, the socket is connected and
+ * belongs to the callee, for uv_tcp_open(). Otherwise error comes from libuv, and the socket is -1.
+ * It is ECONNREFUSED if an address refused and none was silent, and ECANCELED after
+ * dial_cancel(). */
 typedef void dial_done(void *context, int error, uv_os_sock_t socket);
 
 /* Begins to connect. `host` is a name, or an address of IPv4 or IPv6 without brackets. `known` is a

@@ -11,9 +11,9 @@ struct address_list;
 /* Returns true for "localhost" and for loopback addresses. It does not ask the resolver. */
 bool listen_address_is_loopback(const char *host);
 
-/* Finds the first address of `host` that this machine has, or else its last address. `host` is a
- * name, an address without brackets, or NULL for all addresses. The call blocks while a name is
- * looked up. Returns 0 or libuv's error. */
+/* Finds the first address of `host` that belongs to this machine. If none does, it takes the last
+ * address of `host`. `host` is a name, an address without brackets, or NULL for all addresses. The
+ * call blocks while a name is looked up. Returns 0 or libuv's error. */
 int listen_address_find(uv_loop_t *loop, const char *host, uint16_t port,
                         struct sockaddr_storage *ret_address);
 

@@ -8,8 +8,8 @@
 
 #define LISTEN_PATH_BYTES 108u /* including the terminating zero */
 
-/* Makes the socket's file, which the caller removes later. Replaces the socket of a dead process,
- * and no other file. Returns 0 or libuv's error. */
+/* Binds the socket, which creates its file. The caller removes that file later. An existing file is
+ * replaced only if it is the socket of a dead process. Returns 0 or libuv's error. */
 int listen_path_bind(uv_tcp_t *listener, const char *path);
 
 #endif

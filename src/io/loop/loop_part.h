@@ -35,13 +35,13 @@ struct loop_part { /* the owner keeps this memory until closed() is called */
     uv_timer_t timer;
     const struct loop_part_calls *calls;
     void *context;
-    uint32_t holds; /* handles that are not closed yet, and the owner's holds */
+    uint32_t holds; /* counts the open handles, plus the owner's loop_part_hold() calls */
     bool is_closing;
     /* If the part was never started, loop_part_stay_awake() only sets this flag. */
     bool wants_turn;
     void (*closed)(void *context);
     void *closed_context;
-    struct loop_part *older; /* used only during loop_part_turn_all() */
+    struct loop_part *older; /* links the parts in a temporary list during loop_part_turn_all() */
 };
 
 /* Puts the part on the loop. `calls` is borrowed until closed() is called. This cannot fail. */
@@ -74,7 +74,8 @@ void loop_part_handle_closed(uv_handle_t *handle);
 /* A closed() callback for a nested part. It releases one hold on the part `outer`. */
 void loop_part_inner_closed(void *outer);
 
-/* Begins to close: turn and timer are not called again, and closed comes later, once. */
+/* Begins to close the part. The callbacks turn() and timer() are not called again. closed() is
+ * called once, later. */
 void loop_part_close(struct loop_part *part, void (*closed)(void *context), void *context);
 
 #endif

@@ -14,8 +14,8 @@ struct name_lookup {
     uv_async_t ended;
     pthread_t thread;
     bool has_thread;
-    /* This is a reference count. The thread and the handle `ended` have one reference each, and the
-     * last one frees the lookup. */
+    /* This is a reference count. The thread and the handle `ended` have one reference each.
+     * Whichever drops its reference last frees the lookup. */
     atomic_uint holders;
     pthread_mutex_t lock; /* keeps the thread from waking a handle that is being closed */
     bool is_cancelled;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* random_seed.h -- returns a seed that nobody can guess.
  *
- * Hash tables whose keys clients choose need one: a client that knows the hash could choose keys
- * that collide, and keep the loop busy with them.
+ * A hash table needs such a seed if clients choose its keys. A client that knew the hash function
+ * could choose colliding keys, and keep the loop busy with them.
  */
 #ifndef DECREE_LOOP_RANDOM_SEED_H
 #define DECREE_LOOP_RANDOM_SEED_H

@@ -22,8 +22,9 @@ struct side_work { /* the owner keeps this memory until done() is called */
     void *data; /* for the owner's use */
 };
 
-/* Calls run on a new thread that blocks all signals, or at once if no thread can be started. The loop stays alive until
- * it has called done, which may free or start the work again. */
+/* Calls run() on a new thread that blocks all signals. If no thread can be started, run() is called
+ * at once on this thread. The loop stays alive until it has called done(). done() may free `work`,
+ * or start it again. */
 void side_work_start(struct side_work *work, uv_loop_t *loop, void (*run)(struct side_work *work),
                      void (*done)(struct side_work *work));
 

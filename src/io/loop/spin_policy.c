@@ -7,13 +7,14 @@
 #define CREDIT_TO_SPIN 32u
 #define CREDIT_MAX 64u
 #define LONG_WAIT_COST 3u
-/* A call costs this much credit if it overlaps the previous one, or comes long after it. The
- * cost is more than three calls earn with their short waits, so frequent calls of this kind end
- * the polling. It is less than CREDIT_MAX - CREDIT_TO_SPIN, so a single one does not. */
+/* A call costs this much credit if it overlaps the previous one, or comes long after it. The cost
+ * is more than three calls earn with their short waits, so frequent calls of this kind end the
+ * polling. It is less than CREDIT_MAX - CREDIT_TO_SPIN, so a single such call does not end the
+ * polling. */
 #define STRAY_CALL_COST 20u
 #define IDLE_NS UINT64_C(10000000) /* a wait of this length removes all credit */
-/* The core counts as contended if a yield lasts this long. That is more than other members need
- * for a request, and less than a time slice. */
+/* The core counts as contended if a yield lasts this long. This time is longer than another member
+ * on the same core needs for a request, and shorter than the scheduler's time slice. */
 #define CONTENDED_NS UINT64_C(600000)
 /* After contention, polling stops for PAUSE_MIN_NS at first. The pause doubles up to
  * PAUSE_MAX_NS. */

@@ -21,7 +21,7 @@ struct spinner { /* the owner keeps this memory until the loop has ended */
     uv_check_t after_wait;
     struct spin_policy policy;
     _Atomic uint64_t limit_ns;
-    uint64_t wait_began_ns; /* 0: the loop does not wait in this turn */
+    uint64_t wait_began_ns; /* when the loop began to wait; 0 if it does not wait in this turn */
     bool (*look)(void *context);
     void *look_context;
 };
@@ -43,8 +43,8 @@ void spinner_set_look(struct spinner *spinner, bool (*look)(void *context), void
 /* Passes the owner's calls to spin_policy_note_calls(). now_ns is a time of uv_hrtime(). */
 void spinner_note_calls(struct spinner *spinner, uint64_t begun, uint64_t open, uint64_t now_ns);
 
-/* Calls sched_yield() if the loop is currently polling before it sleeps. Returns true if it has
- * yielded. */
+/* Offers the CPU core to other threads with sched_yield(), but only while the policy lets the loop
+ * poll before it sleeps. Returns true if it has yielded. */
 bool spinner_offer(struct spinner *spinner);
 
 void spinner_close(struct spinner *spinner);

@@ -18,8 +18,8 @@ static uint64_t task_loop_now_ns(void *context)
     return uv_hrtime();
 }
 
-/* Keeps the loop awake or sets the timer, for the next task. The timer is as late as the tasks allow,
- * so that most of them run in a turn that comes anyway. */
+/* Keeps the loop awake if a task is due, and otherwise sets the timer for the next task. The timer
+ * is set as late as the tasks allow, so that most tasks run in a turn that comes anyway. */
 static void task_loop_schedule(void *context)
 {
     struct task_loop *task_loop = context;

@@ -9,7 +9,7 @@
 struct task_loop {
     struct loop_part part; /* the owner closes it, if the task loop was started */
     uv_loop_t *loop;
-    struct tasks *tasks; /* NULL: not started */
+    struct tasks *tasks; /* the queue that is run; NULL before task_loop_start() */
     void (*turn)(void *context);
     void *context;
     uint64_t timer_ms; /* when the timer runs out */

@@ -2,7 +2,7 @@
 /* waker.h -- wakes a loop from any thread, as uv_async_t does, without making anybody spin.
  *
  * uv_async_t makes the loop spin until the sender is back from its system call. With a journal that
- * wakes the loop for every sync, that was a twentieth of the node's CPU time.
+ * wakes the loop for every sync, this spinning took a twentieth of the node's CPU time.
  */
 #ifndef DECREE_LOOP_WAKER_H
 #define DECREE_LOOP_WAKER_H

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* peer_certificates.h -- the TLS context of a node of the library or of a synod, and the watch on its files.
+/* peer_certificates.h -- loads the TLS certificates of a library node or a synod, and watches their
+ * files for changes.
  *
  *     open -> the host opens, runs and closes -> stop -> the loop ends -> release
  */

@@ -110,7 +110,8 @@ static bool move_to_new(struct inbox *inbox, size_t capacity)
     return true;
 }
 
-/* Whether the frame at start fits into the chunk, with enough room for the next read. */
+/* Returns true if the frame at `start` fits into the chunk, and the chunk has enough room for the
+ * next read. */
 static bool room_is_fit(const struct inbox *inbox)
 {
     size_t room = inbox->chunk->capacity - inbox->used;

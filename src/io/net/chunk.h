@@ -16,10 +16,10 @@
  *     inbox_expect(inbox, size)            the frame that begins there has size bytes
  *     inbox_take(inbox, size)              removes size bytes
  *
- * A frame that does not fit into the chunk moves to a chunk of its own. The length that the frame
- * claims is not trusted for that. The new chunk grows as bytes arrive, to at most twice the bytes
- * received, or twice the largest frame so far. So a sender cannot waste much more memory than it has
- * sent bytes.
+ * A frame that does not fit into the chunk moves to a chunk of its own. The size of the new chunk
+ * is not taken from the frame's header, which is untrusted. The new chunk grows as bytes arrive, to
+ * at most twice the bytes received, or twice the largest frame so far. So a sender cannot waste
+ * much more memory than it has sent bytes.
  */
 #ifndef DECREE_NET_CHUNK_H
 #define DECREE_NET_CHUNK_H
@@ -44,7 +44,7 @@ void chunk_unref(struct chunk *chunk); /* NULL is fine */
 
 struct inbox {
     struct chunk *chunk; /* NULL before the first read */
-    size_t start, used;  /* offsets in the chunk */
+    size_t start, used;  /* the offsets of the first byte not yet taken, and of the free room */
     size_t expected;     /* the size of the frame at `start`, or 0 if unknown */
     size_t largest;      /* the size of the largest frame taken so far */
 };
@@ -52,7 +52,8 @@ struct inbox {
 void inbox_init(struct inbox *inbox);
 void inbox_release(struct inbox *inbox);
 
-/* Returns room for at least one byte; NULL when out of memory. Valid until the next call. */
+/* Returns room for at least one byte, or NULL when out of memory. The room is valid until the next
+ * call. */
 uint8_t *inbox_space(struct inbox *inbox, size_t *ret_size);
 void inbox_filled(struct inbox *inbox, size_t count);
 

@@ -102,7 +102,8 @@ struct hello {
     bool urgent, takes_votes, has_receipts;
 };
 
-/* An encoded message: bytes of its own, and references on the larger values, which are not copied. */
+/* An encoded message. It has its own copy of the fields and the small values, and holds references
+ * to the larger values. */
 struct frame {
     struct frame *next; /* links the frames of a queue */
     uint32_t size;      /* bytes on the wire */
@@ -116,7 +117,7 @@ struct encoder {
     uint8_t *fields; /* the bytes before the values */
     size_t fields_size_max;
     uint32_t frame_bytes_max;
-    /* The checksum is left out if the frames travel inside another frame. */
+    /* If set, frames get no checksum. That suits frames that travel inside another frame. */
     bool omits_checksum;
 };
 
@@ -157,9 +158,9 @@ void decoder_release(struct decoder *decoder);
 
 /* Decodes a payload that lies in `chunk` and has passed frame_is_sound(). `from` and `to` become
  * the message's sender and receiver. The pvalues belong to the decoder until its next call, and a
- * key stays in the payload. Each value has one reference, which decoder_drop() drops; its bytes
- * stay in the chunk, or are copied if they are small for it, or if chunk is NULL. Errors: CORRUPT,
- * NOMEM. */
+ * key stays in the payload. Each value has one reference, which decoder_drop() drops. The values'
+ * bytes stay in the chunk, unless they fill only a small part of it or `chunk` is NULL; then they
+ * are copied. Errors: CORRUPT, NOMEM. */
 int decoder_decode(struct decoder *decoder, const struct frame_header *header,
                    const uint8_t *payload, struct chunk *chunk, decree_node_id from,
                    decree_node_id to, struct peer_letter *ret_decoded);

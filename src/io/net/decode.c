@@ -78,7 +78,8 @@ static void read_fields(struct reader *reader, struct decree_message *message)
         reader->failed = true;
 }
 
-/* Reads the head of a run of pvalues (codec.h) into the first of them. Returns the run's flags. */
+/* Reads the head of a run of pvalues (codec.h), and stores its fields in the run's first pvalue.
+ * Returns the run's flags. */
 static unsigned read_run_head(struct reader *reader, struct run_expected *expected,
                               struct decree_pvalue *ret_first, uint64_t *ret_count)
 {
@@ -114,7 +115,7 @@ static uint32_t read_size(struct reader *reader)
     return size;
 }
 
-/* Fills in a run of count pvalues from the first one on. */
+/* Fills in a run of `count` pvalues, deriving each from the run's first pvalue. */
 static void read_run(struct reader *reader, struct decree_pvalue *pvalues, uint32_t *sizes,
                      const struct decree_pvalue *first, uint32_t count, bool with_values)
 {

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* drop_log.h -- logs which frames a transport has dropped, and why.
  *
- * The first drop for a reason gets a line at once. Further ones are counted, and get one line in ten seconds.
- * A transport that notes drops on several threads has a lock for the log, and writes the lines outside of it.
+ * The first drop for a reason gets a line at once. Further drops are counted, and summed up in one
+ * line every ten seconds. A transport that notes drops on several threads must protect the struct
+ * with a lock, and writes the lines after it has released that lock.
  */
 #ifndef DECREE_NET_DROP_LOG_H
 #define DECREE_NET_DROP_LOG_H

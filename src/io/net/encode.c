@@ -72,7 +72,8 @@ static void write_fields(struct writer *writer, const struct decree_message *mes
     write_field(writer, message->pvalue_count);
 }
 
-/* Whether a pvalue continues a run in which slots and sequences rise by these steps. */
+/* Returns true if the pvalue `next` continues a run in which slots and sequences rise by these
+ * steps. */
 static bool follows(const struct decree_pvalue *next, const struct decree_pvalue *previous,
                     uint64_t slot_step, uint64_t sequence_step)
 {
@@ -235,7 +236,8 @@ static void place_values(struct frame *frame, const struct peer_message *message
     add_piece(frame, begin, (size_t)(at - begin));
 }
 
-/* The checksum of all bytes after the header; the first piece begins with the header. */
+/* Returns the checksum of all bytes after the frame's header. The header is at the start of the
+ * first piece. */
 static uint64_t pieces_checksum(const struct frame *frame, uint64_t seed)
 {
     const uint8_t *first = (const uint8_t *)frame->pieces[0].iov_base + FRAME_HEADER_BYTES;

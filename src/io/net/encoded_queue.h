@@ -16,7 +16,7 @@ struct encoded_message { /* a message, or a piece of one */
     struct chunk *chunk; /* holds size bytes */
 };
 
-struct encoded_queue { /* zero: empty */
+struct encoded_queue { /* A struct of all zeros is an empty queue. */
     struct encoded_message *first, *last;
     uint64_t bytes;
 };
@@ -26,10 +26,11 @@ struct encoded_message *encoded_message_new(size_t size);
 void encoded_message_free(struct encoded_message *message); /* NULL is fine */
 
 void encoded_queue_push(struct encoded_queue *queue, struct encoded_message *message);
-struct encoded_message *encoded_queue_pop(struct encoded_queue *queue); /* the oldest, or NULL */
+/* Removes and returns the oldest message, or NULL if the queue is empty. */
+struct encoded_message *encoded_queue_pop(struct encoded_queue *queue);
 
-/* Frees the oldest messages until no more than bytes_max are left, but not the newest. Returns how
- * many it has freed. */
+/* Frees the oldest messages until at most bytes_max bytes are left. The newest message is always
+ * kept. Returns the number of freed messages. */
 uint32_t encoded_queue_trim(struct encoded_queue *queue, uint64_t bytes_max);
 void encoded_queue_release(struct encoded_queue *queue);
 

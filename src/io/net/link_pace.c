@@ -16,7 +16,8 @@
 #define SLOWNESS_STEP 4u
 #define SLOWNESS_MAX 8u
 
-/* A line's speed varies, so a link expects only a quarter of what it has measured. */
+/* A link assumes only 1 / RESERVE of the speed that it has measured, because the speed of a line
+ * varies. */
 #define RESERVE 4u
 
 static uint64_t transfer_ms(uint64_t bytes, uint32_t slowness)

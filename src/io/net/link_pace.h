@@ -17,10 +17,10 @@
 
 #include <stdint.h>
 
-/* A new link starts with all zero. */
+/* A link's estimate of the speed of its network path. It starts as all zeros. */
 struct link_pace {
-    /* The link expects at least the bandwidth of a fast line, divided by 2 to the power of this
-     * number. */
+    /* The link assumes that its bandwidth is at least that of a fast line, halved this many
+     * times. */
     uint32_t slowness;
     /* The size of the largest call that has begun since the link was last idle. */
     uint64_t largest_bytes;

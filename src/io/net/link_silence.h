@@ -44,7 +44,8 @@ struct link_facts {
 enum link_verdict {
     LINK_STAYS = 1,
     LINK_IS_DEAD,
-    /* The connection is probably sound, but nothing proves it. It is renewed without a log line. */
+    /* The connection probably works, but nothing proves that. The link reconnects without a log
+     * line. */
     LINK_IS_UNPROVED
 };
 

@@ -111,8 +111,8 @@ static void link_take_url(struct peer_link *link, uint32_t index)
     link->endpoint.tls_host = link->host;
 }
 
-/* Moves to the peer's next address after a failure. If the peer has only one, the link goes back
- * to its host name, so that the name is looked up again. */
+/* Moves to the peer's next address after a failure. If the peer has only one address, the link goes
+ * back to its host name, so that the name is looked up again. */
 static void link_move_on(struct peer_link *link)
 {
     if (link_has_more_urls(link))
@@ -211,8 +211,8 @@ void peer_link_ready(struct peer_link *link)
     set_link_timer(link, next_check_ms(links->config.delivery_timeout_ms));
     remember_address(link);
     if (!links->wire->has_answers && !link->has_receipts)
-        /* This peer sends neither answers nor receipts (peer_links.h). So its hello is accepted
-         * as proof that the connection works. */
+        /* This peer sends neither answers nor receipts (peer_links.h). So the peer's hello is
+         * accepted as proof that the connection works. */
         link->is_doubted = false;
     if (link->is_doubted)
         links->wire->probe(link);
@@ -340,7 +340,7 @@ static uint64_t patience_ms(struct peer_link *link)
 }
 
 /* Returns true while the link looks up its peer's name. The timeout for connecting does not apply
- * to that, because the resolver has its own. */
+ * to the lookup, because the resolver has its own timeout. */
 static bool is_looking_up(const struct peer_link *link)
 {
     const struct peer_wire *wire = link->links->wire;
@@ -360,9 +360,9 @@ static void check_connecting(struct peer_link *link)
         peer_link_fail(link, "no connection in time");
 }
 
-/* Returns true if the bytes or calls that are under way have made no progress within the
- * timeout. If the timer has fired late, its delay does not count toward the timeout. This
- * process has stalled then, and the peer's answer may be waiting unread. */
+/* Returns true if the bytes or calls that are under way have made no progress within the timeout.
+ * If the timer has fired late, its delay does not count toward the timeout. A late timer means that
+ * this process has stalled, so the peer's answer may be waiting unread. */
 static bool is_stuck(struct peer_link *link)
 {
     const struct peer_links *links = link->links;

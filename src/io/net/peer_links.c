@@ -13,8 +13,9 @@
 #define CONNECT_TIMEOUT_DEFAULT_MS 1500u
 #define DELIVERY_TIMEOUT_DEFAULT_MS 3000u
 #define STRANGERS_DEFAULT 64u
-/* The default limit for accepted connections that have sent no hello yet is higher with TLS. A
- * member's connection counts toward this limit during its whole handshake. */
+/* With TLS, this is the default limit for accepted connections that have sent no hello yet. It is
+ * higher than without TLS, because a member's connection counts toward the limit during its whole
+ * handshake. */
 #define STRANGERS_WITH_TLS_DEFAULT 512u
 #define HELLO_TIMEOUT_DEFAULT_MS 3000u
 

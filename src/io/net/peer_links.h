@@ -67,7 +67,7 @@ struct peer_address {
     const char *more_urls; /* further addresses: ",http://b:1,https://c:2"; may be NULL */
 };
 
-/* Through this, the owner learns that the ordinary link to a peer has lost its connection, or has
+/* A callback that tells the owner when the ordinary link to a peer has lost its connection, or has
  * failed to connect. */
 struct link_watch {
     void (*on_failure)(void *context, decree_node_id peer); /* may be NULL */
@@ -88,9 +88,11 @@ struct peer_links_config {
     /* The limit for an encoded message in either direction. The default is 64 MiB, or 96 MiB
      * over http and grpc. */
     uint32_t message_bytes_max;
-    uint64_t queue_bytes_max;     /* for each link; default 64 MiB */
-    uint32_t connect_timeout_ms;  /* not counting the lookup of a name; default 1500 */
-    uint32_t delivery_timeout_ms; /* default 3000 */
+    uint64_t queue_bytes_max; /* the limit for each link's queue; default 64 MiB */
+    /* The time limit for connecting, without the lookup of a name. The default is 1500. */
+    uint32_t connect_timeout_ms;
+    /* A connection on which nothing gets through for this long is closed. The default is 3000. */
+    uint32_t delivery_timeout_ms;
     /* For tcp, the limit for accepted connections that have sent no hello. The default is 64,
      * or 512 with TLS. */
     uint32_t strangers_max;
@@ -122,7 +124,8 @@ struct peer_links_counters {
     uint64_t connects; /* attempts to connect */
     uint64_t refused;  /* times that a peer was reported as unreachable */
     uint64_t accepted; /* accepted connections, over tcp */
-    /* Connections or calls that were closed or refused for their content, or for silence. */
+    /* Counts the connections or calls that were closed or refused because of what they sent, or
+     * because they sent nothing. */
     uint64_t rejected;
 };
 
@@ -135,9 +138,10 @@ typedef int peer_links_open(struct transport **ret_transport, uv_loop_t *loop,
                             const struct peer_links_config *config,
                             const struct transport_sink *sink, char *error_text);
 
-/* Makes peer a member: connects to it, and takes messages for it and from it. `host` has the same
- * form as listen_host. The peer must not be connected already. Errors: NOMEM; INVALID: more than
- * PEER_LINKS_MAX, this node itself, or a host that is too long. */
+/* Adds a peer. The transport connects to it, and from now on accepts messages to it and from it.
+ * `host` has the same form as listen_host. The peer must not be connected already. Errors: NOMEM;
+ * INVALID if there would be more than PEER_LINKS_MAX peers, if `peer` is this node, or if `host` is
+ * too long. */
 int peer_links_connect(struct transport *transport, decree_node_id peer, const char *host,
                        uint16_t port);
 

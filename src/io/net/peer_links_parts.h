@@ -22,8 +22,8 @@
  *
  * A wire may also call peer_link_closed() without a peer_link_fail() before, from CONNECTING and from UP.
  *
- * Each link holds the loop_part, and so do the listener and its connections. The transport is freed when nothing
- * holds it.
+ * Each link takes a hold on the transport's loop_part, and so do the listener and its connections.
+ * The transport is freed when the last hold is released.
  */
 #ifndef DECREE_NET_PEER_LINKS_PARTS_H
 #define DECREE_NET_PEER_LINKS_PARTS_H
@@ -66,10 +66,11 @@ struct peer_wire {
     void (*disconnect)(struct peer_link *link, const char *reason);
     /* Takes messages from link->queue, which is not empty, and sends as many as may go now. */
     void (*send)(struct peer_link *link);
-    /* Queues a vote on a connection that the peer has opened, or returns false. flush() writes it.
-     * May be NULL. */
+    /* Queues a vote on a connection that the peer has opened, for flush() to write. Returns false
+     * if the vote cannot go that way. May be NULL. */
     bool (*send_back)(struct peer_links *links, decree_node_id peer, struct frame *frame);
-    /* Writes at the end of a turn what send() has queued. It is NULL if send() writes itself. */
+    /* Writes what send() has queued, at the end of a turn. It is NULL if send() does the writing
+     * itself. */
     void (*flush)(struct peer_link *link);
     /* Is called at each check of a link that is UP. It sends a probe at once, unless something is
      * in flight. A probe does not count as a message. */
@@ -94,8 +95,8 @@ enum peer_link_state {
 struct peer_link {
     struct peer_links *links;
     decree_node_id peer;
-    /* The link carries urgent messages only. An urgent link is rarely idle, so it is the one of
-     * the two that reports whether the peer is reachable. */
+    /* The link carries urgent messages only. Only the urgent link reports whether the peer is
+     * reachable, because it is rarely idle. */
     bool is_urgent;
     /* The address as it was given. Its strings point to first_host and more_urls. */
     struct peer_address address;
@@ -105,8 +106,9 @@ struct peer_link {
     char host[ENDPOINT_HOST_BYTES];
     uint16_t port;
     bool is_https;
-    bool has_proved_url; /* the peer has answered at this address since the link took it */
-    bool falls_back;     /* the TLS handshake has failed, so the next connection has no TLS */
+    /* The peer has answered at the present address since the link switched to it. */
+    bool has_proved_url;
+    bool falls_back; /* the TLS handshake has failed, so the next connection has no TLS */
     uint32_t tls_reason_count;
     /* These are checksums of the reasons for TLS failures that were logged since the peer last
      * answered. They keep a reason from being logged twice. */
@@ -126,8 +128,8 @@ struct peer_link {
     bool has_receipts; /* for tcp: the peer confirms what it reads on this connection */
     /* A connection has timed out, and the peer has not answered on a later one yet. */
     bool is_doubted;
-    /* The connection is being replaced only because nothing has come back on it lately. That is no
-     * outage. */
+    /* The connection is being replaced only because nothing has come back on it lately. This does
+     * not count as an outage. */
     bool is_renewing;
     struct link_silence quiet; /* for tcp: how long the peer has been silent here */
     struct link_pace pace;     /* for http and grpc: how slow the network path may be */
@@ -137,7 +139,7 @@ struct peer_link {
     uint64_t up_since_ms;
     /* The bytes that the other side had acknowledged at the last check. */
     uint64_t acked_bytes;
-    uint64_t progress_ms; /* the last time that something arrived, as far as known */
+    uint64_t progress_ms; /* when the link last made progress; the timeout counts from here */
     struct send_queue queue;
     struct peer_traffic traffic;
 };
@@ -200,8 +202,8 @@ bool peer_links_admits(struct peer_links *links, decree_node_id sender);
 /* Returns true if this message of an admitted sender should go to the sink. */
 bool peer_links_wants(struct peer_links *links, const struct peer_message *message);
 
-/* Encodes the message that tests a connection (a probe), or answers such a test (a receipt).
- * Returns NULL when out of memory. */
+/* Encodes a probe, which tests a connection, or a receipt, which answers a probe. Both are the same
+ * message. Returns NULL when out of memory. */
 struct frame *peer_links_encode_probe(struct peer_links *links, decree_node_id peer);
 bool peer_links_is_probe(const struct peer_message *message);
 
@@ -276,7 +278,7 @@ bool peer_link_note_answer(struct peer_link *link);
  */
 bool peer_link_note_silence(struct peer_link *link);
 
-/* Returns the other link to the same peer, or NULL if this one is closed. */
+/* Returns the other link to the same peer, or NULL if `link` is closed. */
 struct peer_link *peer_link_other(const struct peer_link *link);
 
 /* ---- peer_link_tls.c ---- */

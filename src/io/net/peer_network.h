@@ -18,7 +18,8 @@ enum peer_network { PEER_NETWORK_TCP = 1, PEER_NETWORK_HTTP, PEER_NETWORK_GRPC }
 /* Returns the network with this name, or 0 if the name is unknown. */
 enum peer_network peer_network_find(const char *text);
 
-struct peer_network_config { /* as in peer_links.h, whose other settings keep their defaults */
+/* These settings are described in peer_links.h. All other settings there keep their defaults. */
+struct peer_network_config {
     enum peer_network network;
     decree_node_id self;
     uint64_t cluster_id;

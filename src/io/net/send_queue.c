@@ -16,7 +16,7 @@ void send_queue_push(struct send_queue *queue, struct frame *frame)
     queue->bytes += frame->size;
 }
 
-/* Unlinks the first frame. It must be written wholly or not at all. */
+/* Unlinks the first frame, which must not be partly written. */
 static struct frame *take_first(struct send_queue *queue)
 {
     struct frame *frame = queue->first;

@@ -31,15 +31,15 @@ uint32_t send_queue_trim(struct send_queue *queue, uint64_t bytes_max);
  * is empty. */
 struct frame *send_queue_pop(struct send_queue *queue);
 
-/* Frees the oldest frame if a part of it is written: the rest is of no use on another connection. Returns how many:
- * 0 or 1. */
+/* Frees the oldest frame if it is partly written, because its rest is useless on another
+ * connection. Returns the number of freed frames, 0 or 1. */
 uint32_t send_queue_drop_begun(struct send_queue *queue);
 
 /* Frees all frames; returns how many. */
 uint32_t send_queue_clear(struct send_queue *queue);
 
-/* Lists the pieces to write next, from the oldest on, at most pieces_max. Returns how many; ret_bytes is their
- * sum. */
+/* Lists the next buffers to write, oldest first, and at most pieces_max of them. Returns their
+ * number, and their total size in *ret_bytes. */
 uint32_t send_queue_gather(const struct send_queue *queue, struct iovec *ret_pieces,
                            uint32_t pieces_max, size_t *ret_bytes);
 

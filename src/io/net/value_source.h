@@ -12,8 +12,8 @@
 
 struct value_source {
     void *context;
-    /* Returns the value, which the caller borrows for the request; NULL: this node has none now. Called
-     * on the loop's thread. */
+    /* Returns the value, or NULL if this node has none now. The caller borrows the value for the
+     * request. Called on the loop's thread. */
     struct decree_value *(*value)(void *context);
     /* Is called before value() if a GET /roster has a query string. The query is untrusted. May
      * be NULL. */

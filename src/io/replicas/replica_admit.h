@@ -9,8 +9,8 @@
 
 struct replica_admission {
     struct replica_admitter *admitter;
-    /* This is NULL unless the leader is sending GET /roster to the replica, or is adding the
-     * replica to the members. */
+    /* The change of members that would add the replica. It is NULL except while the leader sends
+     * GET /roster to the replica, or adds the replica. */
     struct roster_change *change;
     uint64_t due_ms;    /* queries before this time are ignored */
     uint64_t logged_ms; /* when the last refusal was logged, or 0 */

@@ -10,14 +10,14 @@
 
 struct replica_call {
     struct replica_caller *caller;
-    struct http1_call *request; /* NULL: no call is open */
+    struct http1_call *request; /* the open call, or NULL */
 };
 
 /* The settings for calls to replicas. They must outlive the calls. */
 struct replica_caller {
     uv_loop_t *loop;
     const struct replicas *replicas;
-    struct tls_context *tls; /* NULL: none */
+    struct tls_context *tls; /* NULL if the calls use no TLS */
     /* Is called once for each call, from the loop. failure is NULL if the replica has answered with
      * these bytes. */
     void (*done)(void *context, uint32_t number, const char *failure, const uint8_t *data,

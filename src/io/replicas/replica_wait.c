@@ -30,8 +30,8 @@ struct waiting {
     uv_signal_t signals[2];
     const struct replica_wait_options *options;
     const char *name;
-    struct tls_watch *watch; /* NULL: none */
-    struct transport *port;  /* NULL: not open yet */
+    struct tls_watch *watch; /* watches the certificate files for changes; may be NULL */
+    struct transport *port;  /* the transport on the peer port; NULL until it is open */
     /* Resolves the name to listen on. It is NULL unless a lookup is running. */
     struct name_lookup *lookup;
     char address[ADDRESS_TEXT_BYTES]; /* the result of that lookup */
@@ -42,7 +42,7 @@ struct waiting {
     uint32_t open_calls;
     uint64_t began_ms, pause_ms, logged_ms;
     char logged[SENTENCE_BYTES];
-    enum replica_step step; /* 0: not decided yet */
+    enum replica_step step; /* what the replica does next; 0 until that is decided */
     int error;
     char *error_text;
 };

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* replica_wait.h -- runs a replica until it can become a member. Meanwhile the replica reports
- * on its peer port which data it has, and asks the other replicas about theirs, until
- * replica_plan.h lets it start. It stores nothing, so a kill leaves nothing behind. A process
- * that only requests the founding of the cluster just asks, and answers nothing. */
+/* replica_wait.h -- runs a replica until it can become a member. Meanwhile the replica reports on
+ * its peer port which data it has, and asks the other replicas about theirs, until replica_plan.h
+ * lets it start. It stores nothing, so a kill leaves nothing behind. A process that only asks for
+ * the cluster to be founded sends requests, but serves none. */
 #ifndef DECREE_IO_REPLICA_WAIT_H
 #define DECREE_IO_REPLICA_WAIT_H
 
@@ -14,7 +14,7 @@ struct replica_wait_options {    /* all borrowed */
     enum peer_network network;
     const char *listen_host;
     uint16_t listen_port;
-    struct tls_policy tls; /* its context must have no open connection and no watch */
+    struct tls_policy tls; /* The TLS context must have no open connection and no tls_watch. */
     const struct logger *logger;
 };
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* client_socket.h -- the TCP connection of a client: it connects to an endpoint, reads, writes, and ends
- * once, with a reason for people to read.
+/* client_socket.h -- a client's TCP connection to an endpoint. When the connection ends, it reports
+ * that once, with a reason in plain words.
  *
  *     client_socket_open() --> connected --> received, written ... --> closed
  *                         \--------- client_socket_end(reason) -------/
@@ -26,7 +26,7 @@
 #include "loop_part.h"
 
 #define CLIENT_SOCKET_READ_BYTES 65536u
-/* The buffer `out` keeps this much memory from one write to the next. */
+/* The buffer `out` keeps at most this much memory between writes, for reuse. */
 #define CLIENT_SOCKET_KEPT_BYTES (256u * 1024)
 #define CLIENT_SOCKET_REASON_BYTES 512u
 
@@ -59,8 +59,8 @@ struct client_socket { /* the owner keeps this memory until closed() is called *
     char input[CLIENT_SOCKET_READ_BYTES];
 };
 
-/* Begins to connect. calls are borrowed until closed was called. Returns false when out of memory; then
- * nothing has begun. */
+/* Begins to connect. `calls` is borrowed until closed() is called. Returns false when out of
+ * memory, and there is then nothing to close. */
 bool client_socket_open(struct client_socket *socket, uv_loop_t *loop,
                         const struct endpoint *endpoint, const struct client_socket_calls *calls,
                         void *context);
@@ -68,7 +68,7 @@ bool client_socket_open(struct client_socket *socket, uv_loop_t *loop,
 /* Writes the buffer `out` from this offset on, as soon as the kernel takes it. */
 void client_socket_write(struct client_socket *socket, size_t from);
 
-/* Begins to close. Only the first reason counts. */
+/* Begins to close the connection. If this is called several times, the first reason is kept. */
 void client_socket_end(struct client_socket *socket, const char *reason);
 
 /* Works like client_socket_end(), for an error that the channel has reported. */

@@ -29,7 +29,8 @@ struct endpoint {
     char port[6];
     char path[ENDPOINT_PATH_BYTES]; /* the path of a unix socket; empty for TCP */
     char name[ENDPOINT_NAME_BYTES]; /* "host:port", for messages and for the :authority header */
-    struct tls_context *tls; /* NULL: without TLS; borrowed until the connection has closed */
+    /* The TLS context, or NULL for no TLS. It is borrowed until the connection has closed. */
+    struct tls_context *tls;
     /* The name that the certificate must have; NULL means `host`. It is borrowed like `tls`. */
     const char *tls_host;
     enum endpoint_scheme scheme;    /* 0 if the address was written without a scheme */

@@ -18,7 +18,8 @@
 #define TIMER_MS 1000u
 #define KEEPALIVE_SECONDS 30u
 #define SNIFFED_BYTES 4u
-/* These limits for one turn keep ten thousand new clients from stalling the existing ones. */
+/* One turn of the loop accepts at most this many connections, and passes at most this many to the
+ * sink. So ten thousand new clients do not stall the existing clients. */
 #define ACCEPTS_PER_TURN 128u
 #define GREETINGS_PER_TURN 128u
 
@@ -197,8 +198,8 @@ static void newcomer_on_read(uv_stream_t *stream, ssize_t count, const uv_buf_t 
 
 /* ---- accepting ---- */
 
-/* Logs the first refused connection, the second, the fourth and so on: a flood of connections makes few
- * lines. */
+/* Logs a refused connection, but only the 1st, 2nd, 4th, 8th and so on. So a flood of connections
+ * causes few log lines. */
 static void note_refused(struct http_port *port)
 {
     uint64_t refused = ++port->refused;
@@ -208,9 +209,9 @@ static void note_refused(struct http_port *port)
                  port->sink.connections(port->sink.context) + port->newcomer_count, refused);
 }
 
-/* Makes room for the newest connection, which is already included in the port's count. If the
- * port is over its limit, this closes the oldest connection whose protocol is not known yet, but
- * only if that one has TLS. Returns false if no room could be made. */
+/* Makes room for the newest connection, which is already included in the port's count. If the port
+ * is over its limit, this closes the oldest connection whose protocol is not known yet, but only if
+ * that connection uses TLS. Returns false if no room could be made. */
 static bool http_port_make_room(struct http_port *port, const struct newcomer *newest)
 {
     struct newcomer *oldest = list_owner(port->newcomers.next, struct newcomer, link);
@@ -224,7 +225,7 @@ static bool http_port_make_room(struct http_port *port, const struct newcomer *n
     return true;
 }
 
-/* Accepts the next connection; one over the limit is closed at once. */
+/* Accepts the next connection. If the port has no room for it, the connection is closed at once. */
 static int listener_accept(struct http_port_listener *listener)
 {
     struct http_port *port = listener->port;
@@ -256,7 +257,7 @@ static int listener_accept(struct http_port_listener *listener)
 }
 
 /* Accepts a connection. If memory is lacking, it tries again later, because libuv reports no other
- * connection until this one is accepted. */
+ * connection until the waiting connection is accepted. */
 static void accept_or_owe(struct http_port_listener *listener)
 {
     int error = listener_accept(listener);
@@ -285,7 +286,8 @@ static void listener_on_connection(uv_stream_t *stream, int status)
     accept_or_owe(listener);
 }
 
-/* Renews the limits for this turn, and serves the connections that had to wait for it. */
+/* Resets the limits for this turn, and serves the connections that the limits of earlier turns have
+ * delayed. */
 static void http_port_on_turn(void *context)
 {
     struct http_port *port = context;

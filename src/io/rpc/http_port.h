@@ -57,8 +57,8 @@ struct http_port_sink {
 
 struct http_port {
     uv_loop_t *loop;
-    /* Each listener holds this loop_part, and so does each connection whose protocol is not
-     * known yet. The part's timer closes such connections if they stay silent too long. */
+    /* Each listener takes a hold on this loop_part, and so does each connection whose protocol is
+     * not known yet. The part's timer closes such connections if they stay silent too long. */
     struct loop_part part;
     const struct logger *logger;
     struct http_port_sink sink;
@@ -69,7 +69,7 @@ struct http_port {
     struct refusal_log refusals;
     struct http_port_listener listeners[HTTP_PORT_LISTENERS_MAX];
     size_t listener_count;
-    /* how many more connections this turn may accept, and hand on */
+    /* How many more connections this turn may accept, and how many more it may pass to the sink. */
     uint32_t accepts_left, greetings_left;
     struct list_link waiting;   /* new connections whose first bytes wait for a later turn */
     struct list_link newcomers; /* connections whose protocol is not known yet, oldest first */
@@ -108,8 +108,8 @@ void http_port_init(struct http_port *port, uv_loop_t *loop, const struct http_p
 int http_port_listen(struct http_port *port, const char *host, uint16_t number,
                      const struct tls_policy *tls, uint16_t *ret_number);
 
-/* Closes the listeners, and the connections that the sink has not got yet. closed(context) is
- * called from the loop. */
+/* Closes the listeners, and the connections that were not passed to the sink yet. closed(context)
+ * is called from the loop. */
 void http_port_close(struct http_port *port, void (*closed)(void *context), void *context);
 
 /* Logs that a connection is closed for a limit or a broken protocol. */
@@ -120,7 +120,7 @@ void http_port_log_dropped(struct http_port *port, const struct channel_peer *pe
 void http_port_log_refused(struct http_port *port, const struct channel_peer *peer,
                            const char *reason);
 
-/* Returns the number of connections that the sink has not got yet. */
+/* Returns the number of connections that were not passed to the sink yet. */
 uint32_t http_port_newcomers(const struct http_port *port);
 
 #endif

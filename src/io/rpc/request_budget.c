@@ -3,8 +3,8 @@
 #include "request_budget.h"
 
 #define BURSTS_IN_POOL 8u
-/* Memory for a body's announced size is allocated only once the missing bytes are at most this
- * many times the bytes that have arrived. */
+/* The size that a client announces for a body is not trusted. The whole size is allocated only when
+ * the missing bytes are at most this many times the bytes that have arrived. */
 #define EXPECTED_TIMES 4u
 #define INFLATERS_PER_TURN 64u
 /* A client counts as stalled after this many checks, which come once a second. */
@@ -299,8 +299,8 @@ static bool has_room(size_t bytes, size_t more_bytes, size_t bytes_max)
     return bytes == 0 || bytes + more_bytes <= bytes_max;
 }
 
-/* Grants room to the waiting claims, account by account. Small claims do not overtake a large one,
- * because they could keep it waiting for ever. */
+/* Grants room to the waiting claims, account by account. Small claims may not overtake a large
+ * claim, because the large claim could then wait for ever. */
 static void budget_grant(struct request_budget *budget)
 {
     size_t bytes_max = pool_bytes_max(budget, BUDGET_GRANTED);

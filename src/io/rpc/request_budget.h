@@ -17,9 +17,10 @@
  * arrive, and its answer frees the grant. Accounts get their grants round-robin, and one account has at most half of
  * GRANTED. An empty pool grants any size.
  *
- * An HTTP/2 client may send a whole window before it hears that it must wait. So its connection is not read until BURST
- * has room for that window, and its account is *parked* meanwhile. The LOOSE bytes of the accounts that are not parked
- * count against the size of BURST too. Those of parked accounts do not, so a parked account blocks no other.
+ * An HTTP/2 client may send a whole window before it hears that it must wait. So its connection is
+ * not read until BURST has room for that window, and its account is *parked* meanwhile. The LOOSE
+ * bytes of the accounts that are not parked count against the size of BURST too. The LOOSE bytes of
+ * parked accounts do not count there, so a parked account blocks no other account.
  *
  * Two small amounts are outside of the budget: BUDGET_FREE_BYTES of each request, and twice BUDGET_SMALL_BYTES of
  * each connection. So small requests never wait.
@@ -66,7 +67,8 @@ struct budget_account {
     size_t bytes[BUDGET_POOLS];
     struct list_link link;
     struct list_link claims; /* the claims that wait for room in the pool GRANTED, oldest first */
-    /* The bytes of its requests and answers that have moved since the last check for a stall. */
+    /* The bytes of requests and answers that this connection has transferred since the last check
+     * for a stall. */
     size_t moved_bytes;
     uint32_t stalled_checks;
     bool is_parked;
@@ -98,7 +100,7 @@ size_t request_budget_used(const struct request_budget *budget);
  * BUDGET_SMALL_BYTES. */
 bool request_budget_is_tight(const struct request_budget *budget);
 
-/* Returns the most that one connection may ask of the pool BURST. */
+/* Returns the most bytes that one connection may request from the pool BURST. */
 size_t request_budget_burst_bytes(const struct request_budget *budget);
 
 /* Initializes the account of a connection. It needs no release of its own, once its claims are
@@ -117,7 +119,8 @@ void budget_claim_init(struct budget_claim *claim, struct budget_account *accoun
 /* Releases the claim's memory, and ends its wait. The claim may be used again. */
 void budget_claim_release(struct budget_claim *claim);
 
-/* Counts memory that is allocated already. It replaces the claim's earlier bytes. */
+/* Records that the claim has `bytes` of memory in this pool, instead of its earlier amount. The
+ * memory is allocated already. */
 void budget_claim_set(struct budget_claim *claim, enum budget_pool pool, size_t bytes);
 
 /* Appends to the claim's body, and counts its memory. expected_bytes is the size that the client

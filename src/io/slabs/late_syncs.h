@@ -31,8 +31,8 @@ struct late_syncs {
     pthread_mutex_t mutex; /* It protects the fields below until late_syncs_begin(). */
     bool is_open;
     int error; /* the errno of the first sync that has failed */
-    /* The numbers of files added and synced so far. The files that still wait are in the ring
-     * buffer `files`, between these two positions. */
+    /* `added` and `synced` count the files that were added and synced so far. They are also the two
+     * ends of the waiting files in the ring buffer `files`. */
     size_t added, synced;
     int files[LATE_SYNCS_MAX];
 };

@@ -16,10 +16,12 @@
 
 #include "sudden_end.h"
 
-#define MAPPINGS_MAX 65536u /* The most mappings; about what Linux allows by default. */
+/* The limit for the number of mappings. Linux allows about as many by default. */
+#define MAPPINGS_MAX 65536u
 
-/* After a fault in a writable mapping, a piece of this size is copied to memory. Single pages
- * would be too many, because each piece counts toward the kernel's limit on mappings. */
+/* After a fault in a writable mapping, a piece of this size is copied to memory. Each piece counts
+ * toward the kernel's limit on mappings, so copying single pages would reach that limit too
+ * soon. */
 #define RESCUED_BYTES ((size_t)64 << 10)
 
 #define READ_BYTES 16384u
@@ -29,8 +31,8 @@ static struct mapping {
     _Atomic size_t size;
     _Atomic bool is_writable;
     uint64_t *_Atomic owners_faults;
-    /* Is incremented both before and after a page is replaced with zeros. So whenever a reader
-     * sees such zeros, `faults` is greater than `healed`. */
+    /* Counts the faults. It is incremented both before and after a page is replaced with zeros. So
+     * whenever a reader sees such zeros, `faults` is greater than `healed`. */
     _Atomic uint32_t faults;
     _Atomic uint32_t healed; /* the value of `faults` when the file was last mapped */
 } mappings[MAPPINGS_MAX];
@@ -129,8 +131,8 @@ static void install_handler(void)
     (void)sigaction(SIGBUS, &action, &earlier_action);
 }
 
-/* Maps a file privately, because FUSE with direct_io and 9p refuse a shared mapping. As long as
- * nobody writes to it, it shows the kernel's cached pages just the same. */
+/* Maps a file privately, because FUSE with direct_io and 9p refuse a shared mapping. A private
+ * mapping that nobody writes to uses the kernel's page cache, just as a shared mapping does. */
 static void *map_pages(int file, size_t size)
 {
     return mmap(NULL, size, PROT_READ, MAP_PRIVATE, file, 0);

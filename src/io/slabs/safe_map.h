@@ -31,12 +31,13 @@ uint8_t *safe_map_writable(int file, size_t size);
 
 void safe_unmap(const uint8_t *mapped, size_t size);
 
-/* Returns true if pages have turned into zeros in the mapping that has this byte. */
+/* Returns true if a read error has replaced any page with zeros, in the mapping that contains this
+ * byte. */
 bool safe_map_has_faults(const uint8_t *byte);
 
-/* Retries the read of mapped bytes that have turned into zeros. If the disk can read them now, the
- * whole mapping shows the file again. Returns 0, SAFE_MAP_SHORT if the file ends before them, or
- * the errno of the read. */
+/* Tries again to read mapped bytes that were replaced with zeros after a read error. If the disk
+ * can read them now, the whole mapping shows the file again. Returns 0, SAFE_MAP_SHORT if the file
+ * ends before them, or the errno of the read. */
 int safe_map_reread(int file, const uint8_t *bytes, size_t size);
 
 /* Removes the pages of some read-only mappings from the process's resident memory. Each call

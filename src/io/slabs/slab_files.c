@@ -31,16 +31,16 @@
 
 #define WORKERS (2u + SLAB_CHORES_MAX)
 #define TRIM_INTERVAL_NS UINT64_C(1000000000)
-/* When too much of the files is resident, each check releases the pages of 1/TRIMS_PER_ROUND of
- * the mappings. */
+/* When too many pages of the files are resident, each check releases the pages of 1/TRIMS_PER_ROUND
+ * of the mappings. */
 #define TRIMS_PER_ROUND 8u
-/* An urgent write may have this many bytes on their way to the disk. */
+/* An urgent write may have at most this many bytes of write-back in flight. */
 #define HURRIED_BYTES (UINT64_C(4) << 20)
 /* The process's count of disk reads is checked at most once in LOOK_NS. After a read, the files
  * count as not cached for COLD_NS. */
 #define LOOK_NS UINT64_C(1000000)
 #define COLD_NS UINT64_C(10000000000)
-/* After this time without a client's write, jobs do not pause. */
+/* Jobs pause for the sake of clients only if a client has written within this time. */
 #define QUIET_NS UINT64_C(100000000)
 /* A job's short pauses are saved up until together they reach REST_NS_MIN. No pause exceeds
  * REST_NS_MAX. */
@@ -246,7 +246,8 @@ static int files_measure(void *context, int file, uint64_t *ret_size, uint64_t *
     return 0;
 }
 
-/* Punches a hole, unless it exists already. Most do, and checking costs less than punching. */
+/* Punches a hole, unless it exists already. Most holes do exist, and checking costs less than
+ * punching. */
 static int files_punch(void *context, int file, uint64_t offset, uint64_t size)
 {
     const struct slab_files *files = context;
@@ -309,9 +310,9 @@ static void files_unmap(void *context, const uint8_t *mapped, uint64_t size)
     safe_unmap(mapped, (size_t)size);
 }
 
-/* If mapped bytes have turned into zeros, this tries to read them from the file again. That
- * fails for an unnamed file. If the file is too short, this returns 0 and the zeros stay, so
- * that the missing bytes count as damage. */
+/* If mapped bytes have turned into zeros, this tries to read them from the file again. An unnamed
+ * file cannot be read again. If the file is too short, this returns 0 and the zeros stay, so that
+ * the missing bytes count as damage. */
 static int files_reread(void *context, uint64_t number, const uint8_t *bytes, size_t size)
 {
     const struct slab_files *files = context;
@@ -372,8 +373,8 @@ static bool files_is_cold(void *context)
     return now_ns < files->cold_until_ns;
 }
 
-/* Calls madvise() for the pages that lie wholly within the bytes. The others may also hold other
- * data. */
+/* Calls madvise() for the pages that lie wholly within the bytes. A page that is only partly
+ * covered may also hold other data. */
 static void advise_inner_pages(uint8_t *bytes, size_t size, int advice)
 {
     size_t page = (size_t)sysconf(_SC_PAGESIZE), before = -(uintptr_t)bytes % page;
@@ -401,7 +402,7 @@ static void files_discard(void *context, uint8_t *bytes, size_t size, bool has_f
         advise_inner_pages(bytes, size, MADV_DONTNEED);
 }
 
-/* Returns the bytes of files in the process's memory, or 0 if that is unknown. */
+/* Returns how many bytes of mapped files are resident in the process, or 0 if that is unknown. */
 static uint64_t resident_file_bytes(void)
 {
     FILE *file = fopen("/proc/self/statm", "re");

@@ -37,8 +37,8 @@ struct slab_files_options {
     bool are_unnamed; /* the files vanish with the process, and no checkpoint names them */
     /* Formats a key for the log. */
     void (*show_key)(struct kv_bytes key, char ret_text[static SLAB_FILES_KEY_BYTES]);
-    /* Punching a hole frees no space on this file system, although the file's count of blocks
-     * falls. */
+    /* Set this if punching a hole frees no space on this file system, although the file's count of
+     * blocks falls. */
     bool holes_free_nothing;
     /* The folder's counter of damaged reads (slab_folder.h). It is borrowed, and may be NULL. */
     uint64_t *spoiled_reads;

@@ -7,8 +7,8 @@
 #ifndef DECREE_SLABS_SUDDEN_END_H
 #define DECREE_SLABS_SUDDEN_END_H
 
-/* Makes sudden_end() pass its text to tell() instead of standard error. NULL undoes that. No other
- * thread may call sudden_end() meanwhile. */
+/* Makes sudden_end() pass its text to tell() instead of standard error. If `tell` is NULL, the text
+ * goes to standard error again. No other thread may call sudden_end() meanwhile. */
 void sudden_end_redirect(void (*tell)(void *context, const char *sentence), void *context);
 
 __attribute__((format(printf, 2, 3))) _Noreturn void sudden_end(int status, const char *format,

@@ -29,7 +29,8 @@ struct disk_space {
  * reserves for root do not count as free, because even root gets only a part of them. */
 struct disk_space data_files_space(const char *directory);
 
-/* If root has made this file in the folder of another user, gives it to that user. */
+/* If this process runs as root in another user's folder, this makes that user the owner of the
+ * file. */
 void data_files_keep_owner(const char *path);
 
 #endif

@@ -4,7 +4,8 @@
 
 #include <string.h>
 
-/* Returns true if text, which follows a quote, is the end of the details or another key=value. */
+/* `text` follows a quote. Returns true if that quote ends a value, because the details end there or
+ * another key=value follows. */
 static bool is_after_value(const char *text)
 {
     size_t key_size;

@@ -17,7 +17,8 @@ struct log_detail {
     bool is_quoted;
 };
 
-/* Reads the first of the details, and returns what follows it; NULL if there is none. */
+/* Parses the first key=value pair of `details`. Returns the rest of the string, or NULL if there is
+ * no pair. */
 const char *log_detail_next(const char *details, struct log_detail *ret_detail);
 
 #endif

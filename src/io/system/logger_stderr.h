@@ -15,8 +15,8 @@
 enum log_format {
     LOG_FORMAT_TEXT = 1,
     LOG_FORMAT_JSON,
-    /* This format is JSON that also has the keys of etcd's log. It begins with level and ts, and
-     * has a msg, which is the event's name in words unless the details have one. */
+    /* This format is JSON with the keys of etcd's log added. A line begins with "level" and "ts".
+     * Its "msg" is the event's name in words, unless the event has a detail named msg. */
     LOG_FORMAT_ETCD
 };
 
@@ -35,8 +35,8 @@ const char *log_level_name(enum decree_log_level level);
 /* Returns the level with this name, or 0 if there is none. */
 enum decree_log_level log_level_find(const char *name);
 
-/* Formats one line with its newline into line, which holds LOG_LINE_BYTES; returns its length. A
- * line that would be longer loses its details. */
+/* Formats one line, with its newline, into `line`, which has LOG_LINE_BYTES. Returns its length. If
+ * the line does not fit, its details are left out. */
 size_t log_line_format(char *line, enum log_format format, int64_t unix_ms,
                        enum decree_log_level level, const char *event, const char *details);
 

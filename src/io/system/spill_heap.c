@@ -27,10 +27,10 @@
 #define TRIES_AFTER_FAILURE 1024u
 
 struct spill_file {
-    struct list_link link; /* in the list of its class while it has room */
+    struct list_link link; /* in the list of its size class, while the file has room */
     uint8_t *bytes;
     size_t size, block_bytes;
-    size_t fresh; /* the offset from which no block was ever used */
+    size_t fresh; /* no block at or after this offset has ever been used */
     size_t used_blocks;
     void *free_block;
     uint32_t size_class; /* CLASSES means that the file has one large block */
@@ -141,8 +141,8 @@ static void spill_remove_file(struct spill_heap *heap, struct spill_file *file)
 
 /* ---- blocks in files ---- */
 
-/* Returns the size class for a block. Classes are 16 bytes apart up to 128, and then there are four
- * for each doubling. */
+/* Returns the size class for a block. Up to 128 bytes, the classes are 16 bytes apart. Above that,
+ * each doubling of the size has four classes. */
 static uint32_t spill_class_of(size_t size, size_t *ret_block_bytes)
 {
     size_t bytes = BLOCK_BYTES_MIN, step = BLOCK_BYTES_MIN;

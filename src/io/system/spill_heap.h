@@ -27,7 +27,8 @@ struct spill_heap *spill_heap_new(const char *directory, uint64_t memory_bytes_m
                                   enum spill_last_resort last_resort);
 void spill_heap_free(struct spill_heap *heap); /* all blocks must be freed; NULL is fine */
 
-/* The new bound holds for later allocations. No block moves. */
+/* Changes the limit for memory from malloc(). The new limit applies to later allocations, and
+ * existing blocks stay where they are. */
 void spill_heap_set_bound(struct spill_heap *heap, uint64_t memory_bytes_max);
 
 /* Makes the heap map its files with map() and unmap(). map() returns a shared, writable mapping,
@@ -40,7 +41,8 @@ void spill_heap_set_bound(struct spill_heap *heap, uint64_t memory_bytes_max);
 void spill_heap_set_mapper(struct spill_heap *heap, uint8_t *(*map)(int file, size_t size),
                            void (*unmap)(const uint8_t *mapped, size_t size));
 
-/* Acts as realloc(), or as free() if size is 0. If heap is NULL, it simply calls those. */
+/* Works like realloc(), or like free() if size is 0. If `heap` is NULL, it simply calls realloc()
+ * or free(). */
 void *spill_heap_resize(struct spill_heap *heap, void *block, size_t size);
 
 /* Allocates a block in a file, however much memory is left. spill_heap_resize() frees it. Returns

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* unnamed_file.h -- files in the data directory that have no name and vanish with the process. The journal
- * has the first claim to the disk, so such files leave the last 128 MiB free.
+/* unnamed_file.h -- files in the data directory that have no name and vanish with the process. Such
+ * files leave the last 128 MiB of the disk free for the journal.
  */
 #ifndef DECREE_NODE_UNNAMED_FILE_H
 #define DECREE_NODE_UNNAMED_FILE_H

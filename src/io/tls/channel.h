@@ -36,8 +36,9 @@ int channel_init(struct channel *channel, uv_loop_t *loop);
  * are logged. */
 int channel_accept(struct channel *channel, const struct tls_policy *policy, bool offers_http2);
 
-/* Begins the handshake on a connected socket; the certificate must be for host. done is called once,
- * later, unless the channel is closed first. Reading and writing may begin when it reports 0. */
+/* Begins the handshake on a connected socket. The server's certificate must be valid for `host`.
+ * done() is called once, later, unless the channel is closed first. Reading and writing may begin
+ * when done() reports 0. */
 int channel_connect(struct channel *channel, struct tls_context *context, const char *host,
                     bool wants_http2, void (*done)(struct channel *channel, int error));
 
@@ -62,8 +63,9 @@ void channel_close(struct channel *channel, uv_close_cb closed);
  * closed. */
 const char *channel_error_text(const struct channel *channel, int error);
 
-/* Returns true if the channel has failed in its handshake. In TLS 1.3 a client learns only by its first read
- * that the server refuses its certificate; that counts too. */
+/* Returns true if the channel has failed in its handshake. In TLS 1.3 a client learns only by its
+ * first read that the server refuses its certificate. Such a refusal also counts as a failed
+ * handshake. */
 bool channel_handshake_failed(const struct channel *channel);
 
 /* Call this after UV_EOF. Returns true if TLS has ended without close_notify. Many programs

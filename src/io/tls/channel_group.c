@@ -99,8 +99,8 @@ void channel_group_move(struct channel_tls *tls, enum channel_phase phase)
 
 /* ---- bounds ---- */
 
-/* Makes room for one more accepted connection, by closing the oldest one whose handshake has not
- * begun, if necessary. */
+/* Makes room for one more accepted connection. If necessary, it closes the oldest connection whose
+ * handshake has not begun. */
 void channel_group_make_room(struct channel_group *group)
 {
     struct list_link *list = &group->silent;
@@ -149,7 +149,7 @@ static bool group_give_session(struct channel_group *group, struct channel_tls *
 
 /* Returns the channel whose handshake makes the next step, or NULL if none can now. New handshakes
  * are taken from both ends of the queue in turn, so a client that comes after a flood does not wait
- * for all of it. */
+ * for the whole flood. */
 static struct channel_tls *group_next(struct channel_group *group)
 {
     struct channel_tls *tls;

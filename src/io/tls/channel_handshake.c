@@ -22,8 +22,8 @@ static const char USE_HTTPS[] = CHANNEL_TLS_REQUIRED
     "Content-Length: 37\r\n\r\n"
     "This port expects TLS: use https://.\n";
 
-/* Ends a handshake with an error. A client that has sent nothing is not logged, because it only
- * probes the port. */
+/* Ends a handshake with an error. A client that has sent nothing is not logged, because such a
+ * client is only probing the port. */
 void channel_handshake_refuse(struct channel_tls *tls, int error, const char *reason)
 {
     assert(tls->phase != CHANNEL_OPEN);
@@ -56,9 +56,9 @@ static void handshake_open(struct channel_tls *tls)
 
 /* ---- time ---- */
 
-/* Enforces the handshake's time limit. If the channel is waiting for a session, it also tries
- * again to get one. Another handshake's grace period may have ended, so that its session can be
- * taken. */
+/* Enforces the handshake's time limit. If the channel is waiting for room for a TLS session, this
+ * also tries again to find that room. Another handshake's grace period may have ended by now, so
+ * that it can be dropped. */
 static void handshake_on_tick(uv_timer_t *timer)
 {
     struct channel_tls *tls = timer->data;
@@ -119,7 +119,7 @@ static void handshake_take_plain(struct channel_tls *tls)
 }
 
 /* Returns true if a whole TLS record has arrived. A record begins with its type (1 byte), version
- * (2) and size (2, big-endian). An impossible head counts as a whole record, so that the session
+ * (2) and size (2, big-endian). An invalid header counts as a whole record, so that the session
  * refuses it at once. */
 static bool handshake_has_record(const struct channel_wire *wire)
 {

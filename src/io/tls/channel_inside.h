@@ -53,12 +53,13 @@ struct channel_tls {
     struct list_link link; /* in the group's list for the phase */
     enum channel_phase phase;
 
-    bool is_in_job; /* a handshake thread is using `session` and `wire` */
+    bool is_in_job; /* A handshake thread is using `session` and `wire`. */
     SSL *session;   /* NULL before the first step, and without TLS */
     struct channel_wire wire;
 
     uv_idle_t wake;
-    /* The handshake's timer. It is closed only when no handshake thread has the channel. */
+    /* The timer for the handshake. It is not closed while a handshake thread is using the
+     * channel. */
     uv_timer_t timer;
     uint32_t open_handles;
     uv_close_cb closed;
@@ -68,13 +69,14 @@ struct channel_tls {
     bool has_opened, handshake_failed;
     uint64_t began_ms, session_ms;
     struct list_link session_link;
-    void (*connected)(struct channel *channel, int error); /* NULL once it was called */
+    /* reports the end of the handshake; NULL once it was called */
+    void (*connected)(struct channel *channel, int error);
     char address[CHANNEL_ADDRESS_BYTES];
     int error;
     char *reason; /* explains `error`; if NULL, libuv's text is used */
 
     uv_alloc_cb allocate;
-    uv_read_cb read;  /* NULL: the owner does not read */
+    uv_read_cb read;  /* the owner's read callback; NULL while the owner does not read */
     uint64_t read_ms; /* the time of the turn in which wire.reads_left was last renewed */
     bool reads_socket, saw_end;
     size_t overhead_bytes; /* the bytes received since the last plaintext */
@@ -103,7 +105,7 @@ struct channel_step {
 
 struct channel_job {
     struct side_work work;
-    uint32_t step_count; /* 0: the job is free */
+    uint32_t step_count; /* the number of `steps` in use; 0 if the job is free */
     struct channel_step steps[CHANNEL_JOB_STEPS_MAX];
 };
 
@@ -112,7 +114,8 @@ struct channel_limits {
     uint32_t handshakes_max; /* the limit for accepted connections that are not open yet */
     /* The limit for accepted connections that are not open yet, but have a TLS session. */
     uint32_t sessions_max;
-    uint32_t grace_ms; /* a session younger than this is never dropped for another */
+    /* A TLS session younger than this is never dropped to make room for a new session. */
+    uint32_t grace_ms;
 };
 
 struct channel_group {
@@ -121,7 +124,8 @@ struct channel_group {
     struct channel_limits limits;
     BIO_METHOD *method;
     struct list_link silent; /* channels in phase NEW; all lists have the oldest first */
-    /* channels in phase QUEUED, without and with a session */
+    /* The channels in phase QUEUED. Those in first_steps have no TLS session yet, and those in
+     * next_steps have one. */
     struct list_link first_steps, next_steps;
     struct list_link open;     /* channels in phase OPEN that have TLS */
     struct list_link sessions; /* accepted channels in their handshake, by session_link */
@@ -139,34 +143,36 @@ static inline uint64_t channel_now_ms(const struct channel_tls *tls)
     return uv_now(tls->channel->tcp.loop);
 }
 
-/* channel.c */
+/* These functions are in channel.c. */
 int channel_socket(const struct channel_tls *tls);
 void channel_wake(struct channel_tls *tls);
 void channel_fail(struct channel_tls *tls, int error, const char *reason); /* reason may be NULL */
 void channel_fail_session(struct channel_tls *tls);
 void channel_leave_job(struct channel_tls *tls);
 
-/* channel_read.c */
+/* These functions are in channel_read.c. */
 void channel_pace_reading(struct channel_tls *tls);
 void channel_deliver(struct channel_tls *tls);
 void channel_read_alert(struct channel_tls *tls);
 
-/* channel_write.c */
+/* These functions are in channel_write.c. */
 void channel_flush(struct channel_tls *tls);
 void channel_continue_writing(struct channel_tls *tls);
 void channel_abort_writing(struct channel_tls *tls, int error);
 void channel_add_close_notify(struct channel_tls *tls);
 void channel_send_last(struct channel_tls *tls);
 
-/* channel_handshake.c */
+/* These functions are in channel_handshake.c. */
 void channel_handshake_begin(struct channel_tls *tls);
 void channel_handshake_receive(struct channel_tls *tls, const uint8_t *bytes, ssize_t size);
-void channel_handshake_step(struct channel_step *step); /* on the job's thread */
+/* This function runs on a handshake thread. */
+void channel_handshake_step(struct channel_step *step);
 void channel_handshake_stepped(const struct channel_step *step);
 void channel_handshake_refuse(struct channel_tls *tls, int error, const char *reason);
 
-/* channel_group.c */
-struct channel_group *channel_group_of(struct tls_context *context); /* NULL: out of memory */
+/* These functions are in channel_group.c. */
+/* Returns the context's group of channels, or NULL when out of memory. */
+struct channel_group *channel_group_of(struct tls_context *context);
 void channel_group_move(struct channel_tls *tls, enum channel_phase phase);
 void channel_group_make_room(struct channel_group *group);
 void channel_group_dispatch(struct channel_group *group);

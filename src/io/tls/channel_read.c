@@ -12,8 +12,8 @@
 #define DELIVERIES_PER_TURN 32u
 #define WIRE_READS_PER_TURN 512u
 #define SUGGESTED_BYTES 65536u
-/* This limits the bytes that may arrive without any plaintext. Key updates and the like cost the
- * sender little and the receiver much. */
+/* At most this many bytes may arrive in a row without any plaintext. The limit exists because
+ * records such as key updates cost the sender little and the receiver much. */
 #define OVERHEAD_BYTES_MAX (64u * 1024)
 
 static bool channel_has_input(const struct channel_tls *tls)
@@ -103,7 +103,8 @@ static void channel_deliver_input(struct channel_tls *tls)
     channel_pace_reading(tls);
 }
 
-/* Gives the owner the input, and then the end or the error. */
+/* Passes the decrypted input to the owner. After the last input, it reports the end of the
+ * connection or the error. */
 void channel_deliver(struct channel_tls *tls)
 {
     uv_buf_t nothing = uv_buf_init(NULL, 0);

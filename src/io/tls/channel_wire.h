@@ -17,9 +17,11 @@ struct channel_wire {
      * buffer. */
     const uint8_t *input;
     size_t input_size;
-    /* How many more reads the session may make before it has to wait. A record takes two. */
+    /* How many more reads the session may make before it has to wait. Each TLS record takes two
+     * reads. */
     uint32_t reads_left;
-    /* The number of records read and written. Counting stops once the connection counts as busy. */
+    /* The number of TLS records read and written so far. Counting stops when the session counts as
+     * busy; see channel_wire_count_record(). */
     uint32_t records;
     struct byte_buffer kept;
     struct byte_buffer *output; /* points to `unsent`, or to a shared buffer */
@@ -33,7 +35,8 @@ BIO_METHOD *channel_wire_method(void);
  * memory. */
 bool channel_wire_attach(struct channel_wire *wire, const BIO_METHOD *method, SSL *session);
 bool channel_wire_add(struct channel_wire *wire, const uint8_t *bytes, size_t size);
-/* Copies the rest of the input out of a shared buffer, or frees a copy that is used up. */
+/* Copies the remaining input from a shared buffer into `kept`. If no input remains, it frees
+ * `kept`. */
 bool channel_wire_keep(struct channel_wire *wire);
 
 /* Counts a record. After enough records the session counts as busy, and keeps its two buffers of

@@ -67,7 +67,7 @@ static int channel_send(struct channel_tls *tls, const struct byte_buffer *bytes
     return sent < bytes->size ? channel_send_later(tls, bytes->data + sent, bytes->size - sent) : 0;
 }
 
-/* Sends the records that the session has made of its own accord. */
+/* Sends the records that TLS has produced by itself, such as replies to key updates. */
 void channel_flush(struct channel_tls *tls)
 {
     int error = 0;
@@ -84,7 +84,8 @@ void channel_flush(struct channel_tls *tls)
         channel_fail_sending(tls, error);
 }
 
-/* Works like channel_flush() just before the end, but sends only what the kernel takes at once. */
+/* Works like channel_flush() for a channel that is about to close. It sends only what the kernel
+ * takes at once. */
 void channel_send_last(struct channel_tls *tls)
 {
     assert(!tls->is_in_job);
@@ -97,12 +98,13 @@ void channel_send_last(struct channel_tls *tls)
 
 struct write_cursor {
     const uv_buf_t *buffer;
-    /* The offset from the start of `buffer`. It may exceed that buffer, and then points into a
-     * later one. */
+    /* The offset from the start of `buffer`. It may exceed the size of that buffer, and then points
+     * into a later buffer. */
     size_t at;
 };
 
-/* Returns the number of adjacent bytes at the cursor, which must not be at the end. */
+/* Returns the number of contiguous bytes at the cursor. The cursor must not be at the end of the
+ * buffers. */
 static size_t write_cursor_run(struct write_cursor *cursor)
 {
     for (; cursor->at >= cursor->buffer->len; cursor->buffer++)
@@ -110,7 +112,7 @@ static size_t write_cursor_run(struct write_cursor *cursor)
     return cursor->buffer->len - cursor->at;
 }
 
-/* Returns the next size bytes: in place if they are adjacent, otherwise gathered in spare. */
+/* Returns the next `size` bytes. If they span several buffers, they are first copied to `spare`. */
 static const void *write_cursor_take(struct write_cursor *cursor, size_t size, uint8_t *spare)
 {
     for (size_t filled = 0; filled < size;) {
@@ -162,7 +164,8 @@ static void channel_send_encrypted(struct channel_tls *tls, struct write_cursor 
         channel_fail_sending(tls, error);
 }
 
-/* Sends the next piece of buffers that hold total bytes. Returns the position after it. */
+/* Encrypts and sends the piece of `buffers` that begins at the offset `at`. `total` is the size of
+ * all buffers. Returns the offset after the piece. */
 static size_t channel_send_piece(struct channel_tls *tls, const uv_buf_t *buffers, size_t at,
                                  size_t total)
 {

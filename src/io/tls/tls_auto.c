@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* tls_auto.c -- see tls_auto.h. A crash between writing the key and the certificate leaves a pair
- * that does not match, which the next start replaces. */
+/* tls_auto.c -- see tls_auto.h. A crash between writing the key and writing the certificate leaves
+ * a pair that does not match. The next start replaces that pair. */
 #include "tls_auto.h"
 
 #include <assert.h>

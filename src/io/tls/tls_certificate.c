@@ -116,8 +116,8 @@ static bool pattern_matches(const ASN1_STRING *pattern, const char *host)
             host[0] != '-' && bytes_are_name(bytes + 1, size - 1, host + label));
 }
 
-/* Returns true if the certificate lists this IP address. An IPv4 address equals its form in
- * IPv6. */
+/* Returns true if the certificate lists this IP address. An IPv4 address also matches its
+ * IPv4-mapped IPv6 form. */
 static bool is_for_address(X509 *certificate, const uint8_t *address, size_t size)
 {
     uint8_t mapped[16] = {[10] = 0xff, [11] = 0xff};
@@ -228,8 +228,8 @@ int64_t tls_certificate_end(const X509 *certificate)
     return tls_time_seconds(X509_get0_notAfter(certificate));
 }
 
-/* Returns true for the control characters of ASCII and Latin-1, and for the blocks with Unicode's
- * line breaks and changes of direction. */
+/* Returns true for the control characters of ASCII and Latin-1. It is also true for the Unicode
+ * ranges that contain line separators and changes of the text direction. */
 static bool character_is_control(const uint8_t *at)
 {
     return at[0] < 0x20 || at[0] == 0x7f || (at[0] == 0xc2 && at[1] < 0xa0) ||

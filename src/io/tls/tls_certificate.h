@@ -11,20 +11,23 @@
 #define TLS_NAME_BYTES 257u /* A common name has up to 64 characters of UTF-8. */
 #define TLS_DAY_SECONDS INT64_C(86400)
 
-/* A part of a message; it is returned by value, so a call can be an argument of printf(). */
+/* A short text for use in a message. Functions return it by value, so their calls can be arguments
+ * of printf(). */
 struct tls_words {
     char text[132];
 };
 
-/* Gets the common name of the certificate's subject. If it has several, the last counts, as in
- * etcd. Writes an empty name and returns false if the name is missing, too long, or has a zero
- * byte. The name is untrusted text. */
+/* Gets the common name of the certificate's subject. If the subject has several common names, the
+ * last is used, as in etcd. Writes an empty name and returns false if the name is missing, too
+ * long, or has a zero byte. The name is untrusted text. */
 bool tls_certificate_common_name(const X509 *certificate, char ret_name[static TLS_NAME_BYTES]);
 
-/* Writes the names and addresses of the SAN, with commas. Returns false if they were cut. */
+/* Writes the certificate's subject alternative names and addresses, separated by commas. Returns
+ * false if the list was truncated. */
 bool tls_certificate_hosts(const X509 *certificate, char *ret_hosts, size_t size);
 
-/* Matches a name or an address against the SAN; the common name does not count. */
+/* Returns true if `host` matches a subject alternative name or address. The common name is
+ * ignored. */
 bool tls_certificate_is_for(X509 *certificate, const char *host);
 
 /* Returns true if the certificate allows this usage, XKU_SSL_SERVER or XKU_SSL_CLIENT. A

@@ -26,11 +26,12 @@ struct search {
     STACK_OF(X509) *chain; /* the chain so far, with the leaf first; it holds no references */
     uint32_t usage;
     int security_bits, steps;
-    /* The verdict on the first chain that has failed for another reason than an unknown CA. */
+    /* The verdict on the first chain that has failed for any reason other than an unknown CA. */
     struct tls_chain_verdict verdict;
 };
 
-/* Notes the error, unless an earlier one is noted. Returns whether it is an error. */
+/* Stores `error` as the verdict, unless an earlier error is stored. Returns true unless `error` is
+ * X509_V_OK. */
 static bool search_refuses(struct search *search, X509 *certificate, int error)
 {
     if (error != X509_V_OK && search->verdict.error == TLS_CHAIN_UNKNOWN_CA)
@@ -127,8 +128,8 @@ static const ASN1_OCTET_STRING *alternative_names(const X509 *certificate)
     return at >= 0 ? X509_EXTENSION_get_data(X509_get_ext(certificate, at)) : NULL;
 }
 
-/* Returns true if two certificates have the same names and key. Go treats a chain with both as a
- * loop. */
+/* Returns true if two certificates have the same names and key. Go treats a chain that contains
+ * both certificates as a loop. */
 static bool is_same_holder(const X509 *certificate, const X509 *other)
 {
     const ASN1_OCTET_STRING *names = alternative_names(certificate);
@@ -140,8 +141,8 @@ static bool is_same_holder(const X509 *certificate, const X509 *other)
                                                  : ASN1_OCTET_STRING_cmp(names, other_names) == 0);
 }
 
-/* Checks the link between the certificate at this depth and the one below it, which it has
- * issued. Returns true if the link is refused. */
+/* Checks that the certificate at this depth is a valid issuer of the certificate below it. Returns
+ * true if it is not. */
 static bool link_refuses(struct search *search, int depth)
 {
     const X509 *issuer = sk_X509_value(search->chain, depth);
@@ -184,7 +185,7 @@ static bool list_has(const STACK_OF(X509) *list, const X509 *certificate)
     return false;
 }
 
-/* Adds the issuer to the chain if the last certificate names it. */
+/* Appends `issuer` to the chain, if the chain's last certificate names it as its issuer. */
 static bool search_add(struct search *search, X509 *issuer)
 {
     X509 *last = sk_X509_value(search->chain, sk_X509_num(search->chain) - 1);
@@ -226,8 +227,8 @@ static bool search_succeed(struct search *search)
     return chain != NULL;
 }
 
-/* Extends the chain from its last certificate to a trusted one. Returns false, with the chain as it
- * was, if no path leads there. */
+/* Extends the chain until it ends with a trusted certificate. If no path leads to such a
+ * certificate, it returns false, and leaves the chain as it was. */
 static bool search_on(struct search *search)
 {
     X509 *last = sk_X509_value(search->chain, sk_X509_num(search->chain) - 1);

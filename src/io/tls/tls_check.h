@@ -12,7 +12,7 @@
 
 #define TLS_FILE_COUNT 6u
 
-struct tls_digest { /* a hash of all files, or of the error of reading them */
+struct tls_digest { /* A hash of all files, or of the error if reading them has failed. */
     uint8_t bytes[32];
 };
 
@@ -23,7 +23,7 @@ struct tls_pipes { /* files that the first check has read, and that cannot be re
 struct tls_check {
     const struct tls_rules *rules;
     struct tls_pipes *pipes;
-    uint64_t number; /* 0 while the context is being opened */
+    uint64_t number; /* identifies the check; it is 0 while the context is being opened */
     int64_t now;
     bool is_requested; /* the operator has asked for this check, and expects a log line */
     /* Build a new struct tls_set even if the files are unchanged. */

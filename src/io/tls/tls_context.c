@@ -21,7 +21,7 @@ struct tls_context {
     struct tls_pipes pipes;
     struct tls_shared shared;
     struct tls_set *set;
-    /* digests of the files in use, and of the files at the last check */
+    /* `taken` is the digest of the files in use, and `seen` is the digest at the last check. */
     struct tls_digest taken, seen;
     uint64_t checks;
     int64_t next_build;
@@ -39,8 +39,8 @@ void tls_context_begin_check(struct tls_context *context, int64_t now, bool is_r
         .now = now,
         .is_requested = is_requested,
         .must_build = is_requested || now >= context->next_build,
-        /* A damaged PEM block is tolerated only when the context opens, or if the files in use
-         * have one too. A block that is newly damaged may mean that the file is only half
+        /* A damaged PEM block is tolerated only when the context opens, or if the files in use have
+         * a damaged block too. A block that is newly damaged may mean that the file is only half
          * written. */
         .takes_flaws = context->set == NULL || context->set->flaw[0] != '\0',
         .seen = context->seen,

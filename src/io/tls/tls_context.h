@@ -35,8 +35,8 @@ struct tls_settings {
     bool opens_expired; /* expired certificates and CAs only cause a warning at the start */
     /* The name that a server's certificate must have. The default is the host. */
     const char *server_name;
-    /* These are comma-separated lists. The certificate of an accepted connection must match one
-     * entry. */
+    /* Each of these fields is a comma-separated list. If a list is set, the certificate of an
+     * accepted connection must match one of its entries. */
     const char *allowed_common_names, *allowed_hostnames;
     const char *cipher_suites; /* for TLS 1.2; Go's names, separated by commas */
     enum tls_version version_min, version_max;
@@ -50,7 +50,8 @@ struct tls_settings {
 
 struct tls_context;
 
-/* How a port accepts connections, or how a client makes them. All zero: without TLS. */
+/* Says whether a port accepts connections with TLS, or a client makes them with TLS. All zero means
+ * no TLS. */
 struct tls_policy {
     struct tls_context *context; /* borrowed until the last connection has closed */
     bool allows_plain;           /* connections without TLS are fine too */

@@ -10,7 +10,8 @@
 
 struct tls_expiry { /* all zero: nothing expires */
     int64_t end;
-    /* When warnings begin: 30 days before the end, or a quarter of the lifetime if that is less. */
+    /* The time at which warnings begin. That is 30 days before the expiry, or a quarter of the
+     * lifetime before it if that is shorter. */
     int64_t due;
     const char *path; /* borrowed */
     struct tls_words name;
@@ -20,8 +21,8 @@ void tls_expiry_add_certificate(struct tls_expiry *expiry, const X509 *certifica
                                 const char *path);
 void tls_expiry_add_crl(struct tls_expiry *expiry, const X509_CRL *crl, const char *path);
 
-/* Warns of the expiry once a day from expiry->due on, and when it happens. *warned is the time of
- * the last warning, or 0. */
+/* Logs a warning once a day from expiry->due on, and at the moment of the expiry. *warned is the
+ * time of the last warning, or 0. */
 void tls_expiry_warn(const struct tls_expiry *expiry, const struct tls_settings *settings,
                      const char *kind, int64_t now, int64_t *warned);
 

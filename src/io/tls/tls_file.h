@@ -10,7 +10,7 @@
 #define TLS_FILE_BYTES_MAX (16u << 20)
 
 struct tls_file {
-    const char *role; /* for messages: "key file" */
+    const char *role; /* names the file's purpose in messages, such as "key file" */
     const char *path;
     BUF_MEM *contents;
     bool is_pipe;        /* a pipe cannot be read again */

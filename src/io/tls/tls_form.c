@@ -11,8 +11,8 @@
 
 #include "tls_names.h"
 
-/* Real certificates have about ten extensions and ten levels of nesting. The first limit bounds
- * the search for duplicate extensions, and the second bounds the recursion. */
+/* EXTENSIONS_MAX bounds the search for duplicate extensions, and NESTING_MAX bounds the recursion.
+ * Real certificates have about ten extensions and ten levels of nesting. */
 #define EXTENSIONS_MAX 100
 #define NESTING_MAX 32
 

@@ -110,8 +110,8 @@ static int items_decode_der(struct tls_items *items, const struct tls_file *file
     return tls_file_refuse(file, error_text, "is truncated or damaged DER: copy it again");
 }
 
-/* Decodes one PEM block by its label, and adds it. Returns the kind of the item if it is damaged,
- * and otherwise 0. */
+/* Decodes one PEM block according to its label, and adds the item. Returns 0, or the item's kind if
+ * the item is damaged. */
 static enum tls_item_kind items_add_block(struct tls_items *items, const char *label,
                                           const uint8_t *der, int size)
 {

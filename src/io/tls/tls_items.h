@@ -18,9 +18,9 @@ struct tls_items {
     EVP_PKEY *keys[TLS_KEYS_MAX];
     size_t key_count;
     bool has_encrypted_key;
-    const char *other; /* describes an item of a useless kind, or is NULL */
-    /* Why the first skipped PEM block was skipped, as the end of a sentence. It is empty if none
-     * was. */
+    const char *other; /* describes an item of a kind that decree cannot use, or is NULL */
+    /* The reason for skipping the first skipped PEM block, worded as the end of a sentence. It is
+     * empty if no block was skipped. */
     char flaw[80];
 };
 

@@ -7,8 +7,8 @@
 
 #include <openssl/x509v3.h>
 
-/* This limits the number of names times the number of constraints, and so the work for one pair of
- * certificates. */
+/* The limit for the number of names multiplied by the number of constraints. It bounds the work for
+ * one pair of certificates. */
 #define COMPARISONS_MAX 250000
 
 struct span {
@@ -27,7 +27,8 @@ static struct span span_from(struct span text, size_t start)
     return (struct span){text.at + start, text.size - start};
 }
 
-/* Returns the place of the first of these characters, or the size of the text. */
+/* Returns the index of the first byte in `text` that is one of `characters`, or the size of the
+ * text if there is none. */
 static size_t span_find(struct span text, const char *characters)
 {
     size_t at = 0;
@@ -62,8 +63,8 @@ bool tls_names_is_ascii(const ASN1_STRING *string)
 
 /* ---- the form of names ---- */
 
-/* Returns true if a domain has only visible characters and no empty label. It may be empty as a
- * whole. */
+/* Returns true if a domain has only visible characters and no empty label. A completely empty
+ * domain is valid too. */
 static bool domain_is_valid(struct span domain)
 {
     for (size_t i = 0; i < domain.size; i++)
@@ -252,8 +253,8 @@ static bool domain_equals(struct span domain, struct span other)
     return domain.size == other.size && strncasecmp(domain.at, other.at, domain.size) == 0;
 }
 
-/* Returns true if the constraint covers the domain. One with a leading dot covers only subdomains,
- * and an empty one covers everything. */
+/* Returns true if the constraint covers the domain. A constraint with a leading dot covers only
+ * subdomains, and an empty constraint covers all domains. */
 static bool domain_is_covered(struct span domain, struct span constraint)
 {
     size_t start = domain.size - constraint.size;

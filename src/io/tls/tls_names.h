@@ -20,9 +20,9 @@ bool tls_names_is_ascii(const ASN1_STRING *string);
 /* Returns NULL if Go can read the certificate's alternative names and constraints, or else a text as in tls_form.h. */
 const char *tls_names_unreadable(const X509 *certificate);
 
-/* Returns true if the certificate has a critical extension with kinds of names that Go does not
- * know. For the alternative names, that means that all of them are of unknown kinds. For the
- * name constraints, one of an unknown kind is enough. */
+/* Returns true if the certificate has a critical extension that Go cannot handle because of unknown
+ * kinds of names. That is so if all alternative names are of unknown kinds, or if any name
+ * constraint is. */
 bool tls_names_has_unhandled_critical(const X509 *certificate);
 
 /* Judges the alternative names of a certificate by the constraints of a CA above it. Both must be readable. Returns X509_V_OK or

@@ -15,9 +15,9 @@
 #define AUTO_YEARS_MAX 1000u
 #define DEFAULT_CIPHERS "ECDHE+AESGCM+AES128:ECDHE+AESGCM:ECDHE+CHACHA20"
 
-/* All cipher suites that Go knows, the best first. Some have no OpenSSL name here. Those are
- * accepted in the settings but have no effect, because TLS 1.3 always uses its three suites, and
- * RC4 and 3DES are broken. */
+/* All cipher suites that Go knows, the best first. A suite without an OpenSSL name is accepted in
+ * the settings, but has no effect. These are the three suites of TLS 1.3, which are always used,
+ * and the suites with RC4 or 3DES, which are broken. */
 static const struct {
     const char *go, *openssl;
 } cipher_names[] = {

@@ -92,7 +92,8 @@ static int save_replace(const char *path, mode_t mode, BIO *text)
     return error;
 }
 
-/* Replaces the file with the text, if that is whole. It frees the text, which also wipes it. */
+/* Replaces the file with `text`. If is_whole is false, encoding the text has failed, and this
+ * returns NOMEM instead. In any case it frees the text, which also wipes it. */
 static int save_text(const char *path, mode_t mode, BIO *text, bool is_whole, char *error_text)
 {
     int error = is_whole ? save_replace(path, mode, text) : ENOMEM;

@@ -147,8 +147,8 @@ SSL *tls_session_new_accepting(struct tls_set *set, bool offers_http2)
     return session;
 }
 
-/* Sends the host as the server name indication, which may hold no address and no final dot (RFC
- * 6066). */
+/* Sends the host as the server name indication (SNI). RFC 6066 forbids an IP address and a final
+ * dot there. */
 static bool session_indicate_name(SSL *session, const char *host)
 {
     char name[TLSEXT_MAXLEN_host_name + 1] = "";

@@ -29,7 +29,8 @@ bool tls_session_common_name(const SSL *session, char ret_name[static TLS_NAME_B
 /* Returns true if the context's present CRL lists a certificate of the other side. */
 bool tls_session_is_revoked(const struct tls_context *context, const SSL *session);
 
-/* The state that all channels of a context share. The context only keeps it, zeroed at first. */
+/* The state that all channels of a context share. The context only stores it, and zeroes it at
+ * first. */
 struct tls_shared {
     const char *label;
     const struct logger *logger;

@@ -13,7 +13,7 @@
 #include "tls_items.h"
 #include "tls_rules.h"
 
-/* The files of a context. One that is not configured has no path. */
+/* The files of a context. A file that is not configured has no path. */
 struct tls_files {
     struct tls_file cert, key, client_cert, client_key, ca, crl;
 };
@@ -25,7 +25,8 @@ struct tls_set {
     struct tls_items trusted, revoked;
     struct tls_tickets *tickets;
     struct tls_expiry certificate_expiry, ca_expiry, crl_expiry;
-    struct tls_expiry leaf_expiry, chain_expiry; /* the two parts of certificate_expiry */
+    /* certificate_expiry is the earlier of these two expiries. */
+    struct tls_expiry leaf_expiry, chain_expiry;
     int64_t start; /* when the last of this side's certificates becomes valid */
     const char *start_path;
     /* Describes a file in which a block was skipped. It is usually empty. */

@@ -63,8 +63,8 @@ static int system_protocol(enum tls_version version)
     return version == TLS_VERSION_1_3 ? TLS1_3_VERSION : TLS1_2_VERSION;
 }
 
-/* Lists the ciphers that `side` has now and that are also in `allowed`. of_1_3 selects those of
- * TLS 1.3, or else those of older versions. */
+/* Lists the ciphers that `side` has now and that are also in `allowed`. With of_1_3 it lists the
+ * ciphers of TLS 1.3, and otherwise the ciphers of older versions. */
 static void system_list_ciphers(const SSL_CTX *side, const STACK_OF(SSL_CIPHER) *allowed,
                                 bool of_1_3, char ret_list[static TLS_CIPHERS_BYTES])
 {
@@ -85,8 +85,8 @@ static void system_list_ciphers(const SSL_CTX *side, const STACK_OF(SSL_CIPHER) 
     }
 }
 
-/* Keeps only the ciphers that both the rules and the system allow. A TLS version for which none is
- * left is switched off. Returns false if there is no memory. */
+/* Keeps only the ciphers that both the rules and the system allow. A TLS version for which no
+ * cipher is left is switched off. Returns false if there is no memory. */
 static bool system_restrict_ciphers(SSL_CTX *side, const struct tls_rules *rules, int *least,
                                     int *most)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* tls_tickets.c -- see tls_tickets.h. The store of tickets keeps and returns copies. When a
- * connection breaks, OpenSSL marks its session as not resumable, but that is just when a client
- * needs the ticket. */
+/* tls_tickets.c -- see tls_tickets.h. The store keeps and returns copies of tickets, because
+ * OpenSSL marks the original as not resumable when its connection breaks. That is just when a
+ * client needs the ticket. */
 #include "tls_tickets.h"
 
 #include <string.h>

@@ -17,7 +17,8 @@
 /* Lets an accepting SSL_CTX issue tickets; it stores no sessions. */
 bool tls_tickets_enable(SSL_CTX *accepting);
 
-/* Forbids resuming the session from a time on, in seconds since 1970. Returns false when out of memory. */
+/* Forbids resuming the session from the time `end` on. `end` is in seconds since 1970. Returns
+ * false when out of memory. */
 bool tls_tickets_limit(SSL *session, int64_t end);
 
 /* Makes a store for a client's latest ticket from each of a few hosts. Returns NULL when out of

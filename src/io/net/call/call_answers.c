@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* call_answers.c -- the calls of a link that are under way, and the answers to them.
  *
- * Messages whose calls are under way when the connection ends are lost; the protocols above send again what matters.
+ * If the connection ends, the messages of the unanswered calls are lost. The protocols above
+ * retransmit the messages that they still need.
  */
 #include <assert.h>
 #include <stdio.h>
@@ -100,8 +101,8 @@ void call_note_ended(struct call_link *link, uint64_t bytes, uint32_t messages, 
     }
     if (link->base.state == PEER_LINK_CLOSED)
         return;
-    /* Mark the link if the peer refuses calls, or has left more than one unanswered. One call
-     * without an answer may only mean that the peer has just ended. */
+    /* Mark the link if the peer refuses calls, or has left several calls unanswered. A single
+     * unanswered call may only mean that the peer has just ended. */
     link->base.is_unwelcome = is_answer ? fault != NULL : link->base.silences > 1;
     if (is_answer)
         note_answer(link, fault);

@@ -22,7 +22,7 @@ struct grpc_port;
 
 struct call_link {
     struct peer_link base; /* must be first, so that pointers can be cast */
-    void *connection;      /* the client of http or grpc; NULL: none */
+    void *connection;      /* the http1_client or grpc_client, or NULL without a connection */
     void *sending;         /* for grpc: a call that is not wholly sent yet */
     uint32_t pending_calls;
     uint64_t pending_bytes; /* the total size of the calls without an answer */
@@ -31,8 +31,9 @@ struct call_link {
 };
 
 struct call_transport {
-    struct peer_links links;         /* must be first, so that pointers can be cast */
-    struct arena sending, receiving; /* memory for one message, or for one call */
+    struct peer_links links; /* must be first, so that pointers can be cast */
+    /* Memory for encoding one outgoing message, and for decoding one incoming call. */
+    struct arena sending, receiving;
     struct http1_server *http1;
     struct grpc_port *grpc;
 };
@@ -86,8 +87,8 @@ void call_server_close(struct peer_links *links);
 bool call_may_begin(const struct call_link *link);
 void call_note_begun(struct call_link *link, uint64_t bytes, uint32_t messages);
 
-/* Returns a frame that tests the connection, or NULL if a call is under way. The call that carries
- * it counts no messages. */
+/* Returns a frame that tests the connection (a probe), or NULL if a call is under way. A probe does
+ * not count as a message. */
 struct frame *call_new_probe(struct call_link *link);
 
 /* Reports that a call with this many messages has ended. `fault` says why they were not

@@ -36,7 +36,8 @@ static void http_refuse(struct http_call *call, unsigned status, const char *rea
     http_call_fail(call, status, reason);
 }
 
-/* Reads the message at index. Returns 0, or the status of the refusal. */
+/* Reads the message with this index. Returns 0, or the HTTP status with which to refuse the
+ * call. */
 static unsigned read_message(struct call_transport *transport,
                              const struct protobuf_json_document *document, size_t index,
                              struct peer_letter *ret_decoded, char *reason)

@@ -83,7 +83,7 @@ void call_note_refused(struct call_transport *transport, const char *reason)
 
     links->counters.rejected++;
     if (links->config.roster != NULL && strcmp(reason, STRANGER_TEXT) == 0)
-        return; /* usual for a member that has not heard of its removal yet */
+        return; /* This is normal for a member that has not yet learned that it was removed. */
     if (peer_links_may_log(links, &suppressed))
         log_warn(links->config.logger, "message_refused",
                  "transport=%s reason=\"%s\" suppressed=%u", links->wire->name, reason, suppressed);

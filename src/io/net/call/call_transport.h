@@ -6,14 +6,16 @@
  *     link ---- call: messages of A ----------> server -> sink
  *          <--- answer: taken, or a fault -----
  *
- * A call is answered at once and without content; the messages that follow from it come as calls from node B. Faults
- * are logged. Several calls of a link are under way at a time, up to a number of bytes; see peer_links.h for the rest.
+ * The receiver answers a call at once, with an empty answer. Any protocol messages in reply are
+ * separate calls from node B. Faults are logged. A link may have several calls under way, up to a
+ * limit in bytes. peer_links.h describes the links.
  *
- * The port of a member takes calls of both kinds, over HTTP/1.1 and over gRPC; the transport's own calls are of one
- * kind. So members with http and with grpc understand each other, and curl can call either.
+ * A member's port accepts calls over both HTTP/1.1 and gRPC, although the member sends with only
+ * one of them. So members with http and with grpc understand each other, and curl can call either.
  *
- * A message is taken if its cluster id is right, its sender a member, and its receiver this node. Otherwise, and if it
- * is malformed, the call fails with the reason, and no message of it is taken.
+ * A message is accepted if it is well-formed, has the right cluster id, comes from a member, and is
+ * for this node. Otherwise the whole call fails with the reason, and none of its messages is
+ * delivered.
  */
 #ifndef DECREE_NET_CALL_TRANSPORT_H
 #define DECREE_NET_CALL_TRANSPORT_H

@@ -10,7 +10,7 @@
 #include "http1_client.h"
 #include "protobuf_json.h"
 
-/* This limits a list of messages. A single message may be larger. */
+/* The limit for the size of a JSON list of messages in one call. A single message may be larger. */
 #define BATCH_BYTES_MAX (512u << 10)
 /* The buffer for JSON keeps this much memory between messages. */
 #define TEXT_KEPT_BYTES (512u << 10)
@@ -117,7 +117,8 @@ static void copy_reason(char *ret_text, size_t text_size, unsigned status, const
     ret_text[at] = '\0';
 }
 
-/* Returns true if a member can answer with this status. */
+/* Returns true if this HTTP status is one that a decree member can send. Any other status comes
+ * from another program. */
 static bool is_status_of_member(unsigned status)
 {
     return status == 200 || status == 400 || status == 403 || status == 409 || status == 413;

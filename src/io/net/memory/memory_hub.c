@@ -139,8 +139,8 @@ static void hub_forget_absent(struct memory_transport *memory, decree_node_id pe
     }
 }
 
-/* Notes that the peer is not on the hub. The next poll reports it as unreachable, but only once
- * until it is back. */
+/* Notes that the peer is not on the hub. The next poll reports the peer as unreachable. The peer is
+ * not reported again until it has been back on the hub. */
 static void hub_note_absent(struct memory_transport *memory, decree_node_id peer)
 {
     for (uint32_t i = 0; i < memory->absent_count; i++) {

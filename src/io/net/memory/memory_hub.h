@@ -32,14 +32,16 @@ struct memory_config {
     const struct logger *logger; /* may be NULL; borrowed */
     uint64_t inbox_bytes_max;    /* default 64 MiB */
     uint32_t frame_bytes_max;    /* the limit for one message; default 64 MiB */
-    /* Called when something arrives in an empty inbox, on any thread and under the hub's lock, so it must not call the
-     * hub; uv_async_send() is fine. Not called after close() has returned. */
+    /* Called when a message arrives in an empty inbox. It runs on any thread and under the hub's
+     * lock, so it must not call the hub. It may call uv_async_send(). It is not called after
+     * close() has returned. */
     void (*wake)(void *context);
     void *wake_context;
 };
 
-/* Joins the hub. sink is copied. close() leaves the hub and calls closed() before it returns. Errors: NOMEM; INVALID:
- * the hub has a transport with this id. */
+/* Opens a transport on the hub. `sink` is copied. The transport's close() leaves the hub, and calls
+ * closed() before it returns. Errors: NOMEM; INVALID if the hub already has a transport with this
+ * id. */
 int memory_transport_open(struct transport **ret_transport, struct decree_hub *hub,
                           const struct memory_config *config, const struct transport_sink *sink);
 

@@ -2,8 +2,9 @@
 /* tcp_inbound.c -- an accepted connection. It is a stranger until it has sent a valid hello, and then carries the
  * messages of one peer.
  *
- * Each frame is checked in this order: a size that is allowed, all bytes there, the right checksum. Only then is it
- * decoded. The first fault ends the connection. With TLS, no byte gets here before the handshake has passed.
+ * A frame is decoded only after three checks: its size must be allowed, all its bytes must have
+ * arrived, and its checksum must be right. The first fault ends the connection. With TLS, no byte
+ * gets here before the handshake has passed.
  */
 #include <assert.h>
 #include <stdlib.h>
@@ -160,7 +161,8 @@ static uint32_t inbound_frame_bytes_max(const struct inbound *inbound)
                                                          : links->config.message_bytes_max;
 }
 
-/* Takes one frame, if all of it is there. Returns false if it is not, or if the connection is closing. */
+/* Handles the next frame. Returns false if that frame has not arrived completely, or if the
+ * connection is closing. */
 static bool take_frame(struct inbound *inbound)
 {
     const struct peer_links_config *config = &inbound->tcp->links.config;

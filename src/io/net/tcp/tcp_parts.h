@@ -16,7 +16,8 @@
 #include "peer_links_parts.h"
 #include "tcp.h"
 
-/* The size of the buffer for votes, and so of the largest frame that can travel back. */
+/* The size of the buffer for votes that a peer sends back on this node's connection (tcp_votes.c).
+ * No frame in that direction may be larger. */
 #define VOTES_BUFFER_BYTES 1024u
 
 struct votes_buffer {
@@ -47,8 +48,8 @@ struct inbounds {
 struct tcp_listener {
     uv_tcp_t socket; /* socket.data points to the transport */
     struct tls_policy tls;
-    /* Accepting a connection has failed for lack of memory, and must be tried again. libuv
-     * reports no further connections until that one is accepted. */
+    /* Accepting a connection has failed for lack of memory, and must be tried again. libuv reports
+     * no further connections until the waiting connection is accepted. */
     bool is_accept_due;
 };
 
@@ -100,8 +101,8 @@ bool votes_send_back(struct peer_links *links, decree_node_id peer, struct frame
 void votes_flush(struct tcp *tcp);
 void votes_send_receipt(struct inbound *inbound);
 
-/* Sends a receipt to a peer of release 0.3.0, which sends no probes. That keeps a firewall from
- * forgetting its idle connection. */
+/* Sends a receipt to a peer of release 0.3.0, which sends no probes. The traffic keeps a firewall
+ * from dropping that peer's idle connection. */
 void votes_keep_alive(struct tcp *tcp, decree_node_id peer);
 
 /* Discards the votes that still wait to be sent on a connection. Call it when the connection is

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* tcp_votes.c -- sends votes back on the connection that has brought their p2a.
  *
- * On a connection that carries messages one way, the kernel acknowledges each message in a
- * packet of its own. When the votes use the same connection, each p2a and each vote carries the
- * TCP acknowledgement of the other. So a command takes half as many packets.
+ * On a connection that carries messages one way, the kernel acknowledges each message in a packet
+ * of its own. When the votes use the same connection, the packet with a vote also acknowledges the
+ * p2a, and the next p2a acknowledges the vote. So a command takes half as many packets.
  *
  * A vote goes back this way only if the peer's hello has asked for that, and while both of this
  * node's links to the peer are up. The kernel must also have taken all earlier votes. In every
@@ -79,7 +79,8 @@ bool votes_send_back(struct peer_links *links, decree_node_id peer, struct frame
     return true;
 }
 
-/* Sends a receipt, unless votes are queued, because those prove the connection just as well. */
+/* Sends a receipt, unless votes are queued. A vote proves just as well that the connection
+ * works. */
 void votes_send_receipt(struct inbound *inbound)
 {
     struct peer_links *links = &inbound->tcp->links;

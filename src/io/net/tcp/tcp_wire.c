@@ -6,8 +6,8 @@
  * If another program takes the connection, or nothing answers, the next attempt leaves out the first address of the
  * name. When no address is left, the name is looked up again.
  *
- * Frames that the kernel does not take at once are in flight: libuv has them until they are written, so they are
- * neither dropped nor freed before.
+ * Frames that the kernel does not take at once are passed to libuv, and are then called in flight.
+ * They must not be dropped or freed until libuv has written them.
  */
 #include <assert.h>
 #include <stdio.h>

@@ -93,7 +93,8 @@ uint32_t user_batch_add(struct user_batch *batch, const struct user_frame_head *
         batch->size = head->batch_size;
         same = true;
     }
-    if (!same || head->offset != batch->got) { /* a copy, or a piece after a missing one */
+    /* The frame is a duplicate, or the piece before it is missing. */
+    if (!same || head->offset != batch->got) {
         encoded_message_free(frame);
         return dropped + 1;
     }

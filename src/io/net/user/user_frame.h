@@ -37,7 +37,8 @@ struct user_frame_head {
 /* Writes the head of a frame of size bytes. The bytes after the head must be filled in already. */
 void user_frame_write(const struct user_frame_head *head, uint8_t *frame, size_t size);
 
-/* Returns false if this is no frame, or if its batch is longer than batch_size_max. */
+/* Parses a frame's head. Returns false if the bytes are not a frame, or if its batch is longer than
+ * batch_size_max. */
 bool user_frame_read(struct user_frame_head *ret_head, const uint8_t *frame, size_t size,
                      uint32_t batch_size_max);
 

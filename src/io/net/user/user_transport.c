@@ -21,8 +21,8 @@
  * the smallest frames. */
 #define INBOX_BYTES_DEFAULT (80u << 20)
 #define FRAME_BYTES_DEFAULT (1u << 20)
-/* A larger frame_bytes_max is reduced to this size, which every peer accepts for a batch or a
- * message. */
+/* If the user sets a larger frame_bytes_max, it is reduced to this size. Every peer accepts a batch
+ * or a message of this size. */
 #define FRAME_BYTES_MOST (32u << 20)
 #define HEAD_BYTES USER_FRAME_HEAD_BYTES
 /* This many peers can be tracked at a time, which covers all members and some strangers. */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* user_transport.h -- the transport over frames that the user's program moves: <decree/transport.h>.
+/* user_transport.h -- a transport in which the user's program carries the frames between the nodes;
+ * see <decree/transport.h>.
  *
  *     loop thread                                              any thread
  *     send:  encode -> queue of the peer
@@ -25,14 +26,15 @@ struct user_transport_config {
     uint64_t cluster_id;
     const struct logger *logger; /* may be NULL; borrowed */
     uint64_t inbox_bytes_max;    /* default 80 MiB */
-    /* Called when something arrives in an empty inbox, on any thread and under the transport's lock, so it must not
-     * call the transport. Not called after close() has returned. */
+    /* Called when a frame arrives in an empty inbox. It runs on any thread and under the
+     * transport's lock, so it must not call the transport. It is not called after close() has
+     * returned. */
     void (*wake)(void *context);
     void *wake_context;
 };
 
-/* Connects the node to the transport. sink is copied. close() disconnects it and calls closed() before it returns.
- * Errors: INVALID: the transport has another node. */
+/* Connects the node to the transport. sink is copied. close() disconnects the node, and calls
+ * closed() before it returns. Errors: INVALID if another node is using the transport. */
 int user_transport_open(struct transport **ret_transport, struct decree_transport *user,
                         const struct user_transport_config *config,
                         const struct transport_sink *sink);

@@ -21,7 +21,7 @@ struct grpc_client {
     /* socket.part keeps the loop from sleeping while nghttp2 may have output. */
     struct client_socket socket;
     struct grpc_client_sink sink;
-    nghttp2_session *session; /* NULL: not connected yet */
+    nghttp2_session *session; /* NULL until the socket is connected */
     struct list_link calls;
     bool is_ready;  /* the server has sent its SETTINGS */
     bool is_silent; /* nothing has arrived since the last ping */
@@ -422,7 +422,8 @@ static bool grpc_client_collect(struct grpc_client *client)
     return out->size > 0 && !client->socket.has_ended;
 }
 
-/* Offers the collected bytes to the kernel at once; what it does not take waits in the socket. */
+/* Tries to write the collected bytes at once. Bytes that the kernel does not take are written later
+ * by client_socket_write(). */
 static void grpc_client_write_out(struct grpc_client *client)
 {
     struct byte_buffer *out = &client->socket.out;

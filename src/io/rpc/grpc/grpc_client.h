@@ -16,7 +16,8 @@
  *     grpc_client_start() --> grpc_client_send() x N --> grpc_client_half_close()
  *                    call.message x N --> call.done
  *
- * All calls and callbacks are on the loop's thread. From any callback any function may be called.
+ * All calls and callbacks are on the loop's thread. A callback may call any function of this file,
+ * unless the function's comment forbids that.
  */
 #ifndef DECREE_RPC_GRPC_CLIENT_H
 #define DECREE_RPC_GRPC_CLIENT_H
@@ -54,7 +55,7 @@ struct grpc_client_call {
     bool requires_leader; /* a member that knows no leader refuses the call */
     /* The token of a login, which grpc_client_start() copies. It may be NULL or empty. */
     const char *token;
-    const char *api_version; /* the metadata client-api-version; NULL: none */
+    const char *api_version; /* the value of the header client-api-version, or NULL */
     /* Marks the call as coming from a JSON gateway. etcd then does not take the user name from
      * the connection's client certificate. */
     bool is_of_gateway;
@@ -72,7 +73,7 @@ struct grpc_client_call {
     struct reply reply;   /* the outcome; released by the caller */
     bool surely_not_done; /* the server has not begun the call, so a retry is safe */
 
-    int32_t stream_id; /* this and the following fields are private */
+    int32_t stream_id; /* This field and the following ones are private to the client. */
     size_t body_sent;
     struct list_link link;
     /* A stream's outgoing messages. nghttp2 has taken the bytes up to out_sent. */
@@ -92,7 +93,8 @@ struct grpc_client *grpc_client_open(uv_loop_t *loop, const struct endpoint *end
  * sink.closed is called after that. */
 void grpc_client_close(struct grpc_client *client, const char *reason);
 
-/* Begins a call; the client must be ready. done may come before this returns. */
+/* Begins a call. The client must be ready. The call's done() may be called before this function
+ * returns. */
 void grpc_client_start(struct grpc_client *client, struct grpc_client_call *call);
 
 /* Returns true if the connection has ended because its TLS handshake failed, so the server has seen no

@@ -179,7 +179,8 @@ static bool wire_take(struct grpc_call *call, struct byte_buffer *buffer)
         return false;
     byte_buffer_release(&stream->out);
     stream->out = *buffer;
-    stream->out.size = stream->out_sent = 0; /* wire_more() adds the message's size */
+    /* The buffer starts as empty, because wire_more() adds the message's size. */
+    stream->out.size = stream->out_sent = 0;
     *buffer = (struct byte_buffer){0};
     wire_more(call, size);
     return true;
@@ -454,7 +455,8 @@ static bool grpc_inflate_request(struct grpc_call *call)
     return has_room;
 }
 
-/* Refuses a message by its prefix, before the rest has come. Returns false if the call was answered. */
+/* Checks a message's length prefix, so that a bad message is refused before the rest arrives.
+ * Returns false if the call was answered. */
 static bool grpc_check_prefix(struct grpc_call *call, size_t at)
 {
     const uint8_t *prefix = stream_of(call)->in.data + at;
@@ -605,7 +607,9 @@ static void answer_now(struct grpc_call *call)
 
     call->answer = NULL;
     answer(call);
-    if (call->is_over) /* Otherwise all waiting answers of a connection would be made in one turn. */
+    /* Charge the answer's size as work. Otherwise all waiting answers of a connection would be
+     * built in one turn. */
+    if (call->is_over)
         http2_charge(stream_of(call), call->out->size);
     arena_reset(&call->server->arena);
 }

@@ -9,7 +9,8 @@
  *     DATA    0 | length | message
  *     grpc-status 0                                              trailers
  *
- * An error is headers alone: :status 200, grpc-status, grpc-message percent-encoded.
+ * An error is answered with headers alone: :status 200, grpc-status, and a percent-encoded
+ * grpc-message.
  */
 #ifndef DECREE_RPC_GRPC_PORT_H
 #define DECREE_RPC_GRPC_PORT_H

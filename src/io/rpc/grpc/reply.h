@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* reply.h -- assembles the answer to one gRPC call from its HTTP/2 headers and data.
  *
- * An answer is a header block, one message, or any number for a stream, and a trailer block; an
- * error may come as one block alone. A message is framed:
+ * An answer consists of a header block, the messages, and a trailer block. A stream has any number
+ * of messages, and any other answer has one. An error may come as a single header block. Each
+ * message is framed like this:
  *
  *     byte 0      0: not compressed; 1: compressed, which we never asked for
  *     bytes 1-4   size of what follows, big-endian
@@ -26,7 +27,7 @@
 #define REPLY_TEXT_BYTES 512u
 
 struct reply {
-    unsigned http_status;        /* 0: none yet */
+    unsigned http_status;        /* the HTTP status, or 0 if none has arrived yet */
     bool has_status;             /* a grpc-status came */
     bool too_large;              /* the body was too large, and was dropped */
     enum grpc_status code;       /* set by reply_finish() */

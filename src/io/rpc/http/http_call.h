@@ -62,8 +62,8 @@ const struct channel_peer *http_call_peer(const struct http_call *call);
  * appears as the header "host". */
 const char *http_call_header(const struct http_call *call, const char *name);
 
-/* Adds a header to the answer, at most HTTP_ADDED_HEADERS_MAX times; the field's strings are
- * borrowed until the answer is given. */
+/* Adds a header to the answer. An answer can get at most HTTP_ADDED_HEADERS_MAX such headers. The
+ * field's strings are borrowed until the answer is given. */
 void http_call_add_header(struct http_call *call, struct http_field field);
 
 /* Answers the call. content_type may be NULL if there is no body. The body is copied. */

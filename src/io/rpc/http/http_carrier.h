@@ -19,13 +19,13 @@ struct http_site {
     void *context;
     const struct http_route *routes;
     unsigned (*admit)(struct http_call *call, const char **ret_text);
-    uint32_t calls_max; /* the limit for calls that handlers have at once */
+    uint32_t calls_max; /* the most calls that the handlers may have open at a time */
     uint32_t body_bytes_max;
     size_t unsent_bytes_max;
     uint32_t unread_ms;
 };
 
-/* Each function does the protocol's part of its namesake in http_call.h. */
+/* The operations of one protocol. Each implements the function of the same name in http_call.h. */
 struct http_carrier {
     void (*answer)(struct http_call *call, unsigned status, const char *content_type,
                    const void *body, size_t size);
@@ -42,7 +42,8 @@ struct http_call {
     const struct http_site *site;
     const struct channel_peer *peer;
     struct http_request request;
-    const char *headers; /* name NUL value NUL ... NUL, with names in lower case */
+    /* The request's headers, as name NUL value NUL ... NUL. The names are in lower case. */
+    const char *headers;
     const struct http_route *route;
     const struct http_stream_events *events; /* NULL unless the handler waits or streams */
     void *context;                           /* the context of `events` */

@@ -4,14 +4,15 @@
  *     socket -> HTTP parser -> request -> route -> handler(call)
  *     socket <- out         <- http_call_answer(), or a stream of chunks
  *
- * A connection is kept for further requests. Pipelined requests are answered in order, one at a time:
- * while one is under way, the later ones wait, in a small buffer first and then in the client's socket.
- * Bodies come with Content-Length or chunked, and are handed over whole. A client that sends "Expect:
- * 100-continue" learns at once whether the body is wanted.
+ * A connection is kept for further requests. Pipelined requests are answered in order, one at a
+ * time: while a request is being served, the later requests wait in a small buffer, and then in the
+ * socket. Bodies come with Content-Length or chunked, and are handed over whole. A client that
+ * sends "Expect: 100-continue" learns at once whether the body is wanted.
  *
  * A faulty request is answered with a status of 4xx or 5xx and a sentence in the body, text/plain.
- * Headers, bodies, the time that a request may take to come, and the time that an answer may go unread
- * are bounded. A body that the port's budget has no room for waits in the client's socket.
+ * The server limits the size of headers and bodies, the time for a request to arrive, and the time
+ * for which an answer may stay unread. If the port's memory budget has no room for a body, the body
+ * waits in the socket.
  *
  * Handlers see the calls of http_call.h.
  *

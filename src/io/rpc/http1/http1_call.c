@@ -9,7 +9,7 @@
 struct http1_call {
     struct http1_client *client;
     uv_timer_t timer;
-    /* NULL after http1_call_cancel() */
+    /* The caller's callback. It is NULL after http1_call_cancel(). */
     void (*done)(void *context, const struct http1_outcome *outcome);
     void *context;
     unsigned status;

@@ -23,10 +23,13 @@ struct http1_outcome {
 /* The options are copied, with their strings and the body. */
 struct http1_call_options {
     const char *path; /* with its query */
-    const void *body; /* a request with a body is a POST of binary data, and any other is a GET */
+    /* The request's body. With a body the request is a POST of binary data, and without it a
+     * GET. */
+    const void *body;
     size_t body_size;
-    uint64_t timeout_ms;     /* includes the lookup of the name, and the handshake */
-    size_t answer_bytes_max; /* 0: as in struct http1_client_options */
+    uint64_t timeout_ms; /* includes the lookup of the name, and the handshake */
+    /* The limit for the answer's body. 0 selects the default of struct http1_client_options. */
+    size_t answer_bytes_max;
     /* Is called once, from the loop, when the connection has closed. The caller must not use the
      * call any more then. */
     void (*done)(void *context, const struct http1_outcome *outcome);

@@ -20,7 +20,7 @@
 
 #define UNSENT_BYTES_MAX ((size_t)4 * 1024 * 1024)
 #define ANSWER_BYTES_MAX ((size_t)4 * 1024 * 1024)
-/* The buffer for answers keeps this much memory from one to the next. */
+/* The buffer for answers keeps at most this much memory between answers, for reuse. */
 #define ANSWER_KEPT_BYTES 65536u
 #define IN_FLIGHT_MAX 64u
 #define HEAD_BYTES_MAX 2048u

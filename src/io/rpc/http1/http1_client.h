@@ -37,8 +37,8 @@ struct http1_client_options {
     uint32_t in_flight_max; /* requests sent and not answered; default 64 */
 };
 
-/* Gets the answer to a request. Status 0 means that the connection ended without one, and `body` is
- * then the reason. `body` is borrowed for the call. */
+/* Gets the answer to a request. Status 0 means that the connection ended without an answer, and
+ * `body` is then the reason. `body` is borrowed for the call. */
 typedef void http1_client_done(void *context, unsigned status, const uint8_t *body, size_t size);
 
 /* The request is copied, with its strings and the body. */
@@ -56,9 +56,9 @@ struct http1_client *http1_client_open(uv_loop_t *loop, const struct endpoint *e
                                        const struct http1_client_options *options,
                                        const struct http1_client_sink *sink);
 
-/* Queues a request. Errors: NOMEM; CLOSED: the connection has ended, and sink.closed follows
- * soon; FULL: too much is unsent, and the request was not taken. If no request is waiting, one
- * of any size is taken. */
+/* Queues a request. Errors: NOMEM; CLOSED: the connection has ended, and sink.closed follows soon;
+ * FULL: too much is unsent, and the request was not taken. A request of any size is taken if no
+ * other request is waiting. */
 int http1_client_send(struct http1_client *client, const struct http1_client_request *request);
 
 /* Returns true if the connection has ended because its TLS handshake failed, so the server has seen no

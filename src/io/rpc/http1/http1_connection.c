@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: MIT */
 /* http1_connection.c -- moves bytes from a socket to the parser, and answers back to the socket.
  *
- * Input is parsed in the read buffer. Only bytes that come behind a request that is being served
- * are copied, and when there are too many, the socket is not read. Answers are collected in `out`
- * while requests are parsed, and then written together. Bytes that the socket does not take wait in
- * `writing`.
+ * Input is parsed in the read buffer. Bytes are copied only if they arrive while an earlier request
+ * is being served. When too many such bytes wait, the socket is not read. Answers are collected in
+ * `out` while requests are parsed, and then written together. Bytes that the socket does not take
+ * wait in `writing`.
  */
 #include "http1_connection.h"
 
 #include <assert.h>
 #include <stdlib.h>
 
-/* The buffer `out` keeps this much memory between two answers. */
+/* The buffer `out` keeps at most this much memory between two answers, for reuse. */
 #define KEPT_BYTES_MAX 65536u
 
 static struct http1_connection *connection_of(void *handle)
@@ -76,7 +76,7 @@ static void write_rest(struct http1_connection *connection)
     connection->failed = true;
 }
 
-/* Offers the output to the socket. The part that it does not take moves to `writing`. */
+/* Tries to write the output at once. The bytes that the socket does not take move to `writing`. */
 static void write_out(struct http1_connection *connection)
 {
     uv_buf_t buffer = uv_buf_init((char *)connection->out.data, (unsigned)connection->out.size);
@@ -239,7 +239,8 @@ static void tell_writable(struct http1_connection *connection)
         http_call_report_writable(&connection->call);
 }
 
-/* Continues with the requests that are pending, and reports if a stream can be written again. */
+/* Continues with the pending requests. It also tells a streaming handler if its answer has room
+ * again. */
 void http1_connection_drive(struct http1_connection *connection)
 {
     if (connection->busy || connection->closing)

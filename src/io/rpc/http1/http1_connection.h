@@ -25,7 +25,8 @@
 #define HTTP1_READ_BYTES 65536u
 /* The socket is not read while this many bytes wait behind the request that is being served. */
 #define HTTP1_PENDING_BYTES_MAX 65536u
-/* After the last answer, the client gets this long to stop sending. */
+/* After the last answer, the server waits at most this long for the client to stop sending. Then it
+ * closes the connection. */
 #define HTTP1_LINGER_MS 2000u
 
 enum http1_part { HTTP1_URL = 1, HTTP1_NAME, HTTP1_VALUE, HTTP1_DONE };
@@ -72,7 +73,8 @@ struct http1_connection {
     struct byte_buffer pending;
     size_t pending_at;
     struct byte_buffer out; /* output that was not offered to the socket yet */
-    /* libuv is writing these bytes, from writing_at on. It is empty if no write is pending. */
+    /* The output that libuv is writing, from the offset writing_at on. The buffer is empty if no
+     * write is pending. */
     struct byte_buffer writing;
     size_t writing_at;
     size_t header_bytes;
@@ -80,8 +82,8 @@ struct http1_connection {
     unsigned wrong_status; /* the HTTP status for a faulty request, or 0 */
     char wrong[HTTP_REFUSAL_BYTES];
     uint64_t since_ms;    /* when the request began, or the last one ended */
-    uint64_t progress_ms; /* when the socket last took something */
-    bool begun, whole;    /* a part of the request has come, or all of it */
+    uint64_t progress_ms; /* when the socket last accepted output */
+    bool begun, whole;    /* `begun`: the request has begun to arrive; `whole`: it is complete */
     bool keep_alive;      /* the connection stays open after this answer */
     /* The client speaks HTTP/1.0, which has no chunked encoding. */
     bool is_http10;
@@ -92,11 +94,11 @@ struct http1_connection {
     struct channel_peer peer;
 };
 
-/* http1_server.c */
+/* These functions are in http1_server.c. */
 void http1_server_connection_came(struct http1_server *server);
 void http1_server_connection_gone(struct http1_server *server);
 
-/* http1_connection.c */
+/* These functions are in http1_connection.c. */
 void http1_connection_drive(struct http1_connection *connection);
 void http1_connection_flush(struct http1_connection *connection);
 void http1_connection_close(struct http1_connection *connection);
@@ -107,12 +109,12 @@ bool http1_connection_keep_body(struct http1_connection *connection, const void 
                                 size_t size);
 void http1_connection_forget_body(struct http1_connection *connection);
 
-/* http1_parse.c */
+/* These functions are in http1_parse.c. */
 void http1_parse_init(struct http1_connection *connection);
 size_t http1_parse(struct http1_connection *connection, const uint8_t *bytes, size_t size);
 void http1_dispatch(struct http1_connection *connection);
 
-/* http1_answer.c */
+/* These functions are in http1_answer.c. */
 void http1_answer_wrong(struct http1_connection *connection);
 extern const struct http_carrier http1_carrier;
 

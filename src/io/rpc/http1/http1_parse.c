@@ -14,7 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* A buffer keeps this much memory between two requests. */
+/* A request's buffer keeps at most this much memory between two requests, for reuse. */
 #define KEPT_BYTES_MAX 4096u
 #define STOP (-1) /* A callback returns this to stop the parser. */
 
@@ -73,7 +73,7 @@ static int on_url(void *context, const char *bytes, size_t size)
     return add_text(context, bytes, size);
 }
 
-/* Counts a header, and ends the text before it. Returns 0 or STOP. */
+/* Counts a new header, and ends the previous string in `head` with a NUL. Returns 0 or STOP. */
 static int begin_header(struct http1_connection *connection)
 {
     uint32_t limit = connection->server->limits.header_count_max;
@@ -88,7 +88,7 @@ static int on_header_name(void *context, const char *bytes, size_t size)
     struct http1_connection *connection = context;
     size_t start;
 
-    if (connection->part == HTTP1_DONE) /* a trailer, which nobody reads */
+    if (connection->part == HTTP1_DONE) /* This field is a trailer. Trailers are ignored. */
         return 0;
     if (connection->part != HTTP1_NAME && begin_header(connection) != 0)
         return STOP;

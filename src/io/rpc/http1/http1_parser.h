@@ -12,8 +12,9 @@
 
 void http1_parser_init(struct http1_reader *reader);
 
-/* Works like http1_reader_feed(). reader->outcome must be HTTP1_READ_MORE before the call.
- * Unlike there, the outcome may still be HTTP1_READ_MORE when not all bytes were taken. */
+/* Works like http1_reader_feed(). reader->outcome must be HTTP1_READ_MORE before the call. Unlike
+ * http1_reader_feed(), this may leave the outcome at HTTP1_READ_MORE although it has not taken all
+ * bytes. */
 size_t http1_parser_feed(struct http1_reader *reader, const char *bytes, size_t size);
 
 /* Notes the result of a callback, and returns it. */

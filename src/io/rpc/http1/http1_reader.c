@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* http1_reader.c -- see http1_reader.h. It bounds heads, chunk lines and trailers, because llhttp does not. */
+/* http1_reader.c -- see http1_reader.h. This file limits the size of headers, chunk lines and
+ * trailers, because llhttp does not. */
 #include "http1_reader.h"
 
 #include <assert.h>

@@ -13,7 +13,8 @@
 #include <stdint.h>
 
 #define HTTP1_PARSER_BYTES 128u
-/* A message may have at most this many bytes in a row that are not part of its body. */
+/* The limit for consecutive bytes of a message that are not body, such as headers or chunk
+ * framing. */
 #define HTTP1_FRAMING_BYTES_MAX ((size_t)80 * 1024)
 
 enum http1_kind { HTTP1_REQUESTS = 1, HTTP1_ANSWERS };
@@ -46,7 +47,7 @@ struct http1_reader_calls {
     http1_text_call *body;
 };
 
-/* The reader must stay at its address. */
+/* The state of a reader. The struct must not be moved while it is in use. */
 struct http1_reader {
     const struct http1_reader_calls *calls;
     void *context;

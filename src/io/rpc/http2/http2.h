@@ -13,8 +13,8 @@
  * A port may be shared with an HTTP/1.1 server. The handler then claims its own requests by their headers, and all
  * others go to the HTTP/1.1 server's routes (http2_web.h). For those, the handler gets closed() in place of head().
  *
- * Nothing is written at once. Connections with output are noted. Once in each turn, just before the loop
- * sleeps, each of them gets one write for all its frames.
+ * Writes are deferred and batched. In each turn, just before the loop sleeps, every connection with
+ * output gets one write for all its frames.
  *
  * All functions are for the loop's thread.
  */
@@ -36,11 +36,11 @@ struct http2_connection;
 struct http2_handler;
 struct http2_web_call;
 
-/* One request and its answer. The handler's own struct has it as first member. */
+/* One request and its answer. The handler's own struct for a stream must begin with this struct. */
 struct http2_stream {
     const struct http2_handler *handler;
     struct http2_connection *connection; /* NULL once the stream is closed */
-    struct list_link link;       /* in the connection's streams, or the server's free ones */
+    struct list_link link; /* in the connection's list of streams, or the server's free list */
     struct list_link ready_link; /* in the connection's list of ready requests */
     struct list_link send_link;  /* in one of the connection's lists of streams with output */
     struct http2_stream *next_in_bucket;
@@ -60,9 +60,12 @@ struct http2_stream {
      * how much room the stream requests from the port's memory budget. */
     size_t expected_bytes; /* the size of the body, or of its first part */
     size_t body_bytes_max; /* the limit for a body of unannounced size */
-    int64_t unconsumed;    /* bytes received, less those returned to the client's window */
-    int64_t send_credit;   /* bytes that the client has added to its window, less those sent */
-    uint32_t refs;         /* one for the connection, and one for each running operation */
+    /* Received bytes that have not been credited back to the client's flow-control window yet. */
+    int64_t unconsumed;
+    /* The bytes by which the client has enlarged this stream's window, minus the bytes sent. */
+    int64_t send_credit;
+    /* The reference count. The connection has one reference, and so does each running operation. */
+    uint32_t refs;
     int32_t id;
     bool claimed;  /* set by handler.header(): the request is for the handler */
     bool has_head; /* all header fields have come */
@@ -75,9 +78,9 @@ struct http2_stream {
     bool is_bulk;     /* the answer has lower priority than small ones */
     bool has_no_body; /* the answer consists only of headers */
     bool is_sent;     /* the whole answer has gone into frames */
-    bool is_reset;    /* the server has reset it; it closes at the next flush */
-    /* The handler waits for room for its answer. It is called again when at least half of the
-     * bytes in `out` have been sent. */
+    bool is_reset;    /* The server has reset the stream, which closes at the next flush. */
+    /* The handler waits for room for its answer. handler.request() is called again when at least
+     * half of the bytes in `out` have been sent. */
     bool wants_room;
 };
 
@@ -125,11 +128,12 @@ struct http2_limits {
     /* The limit for the unsent bytes of one connection. The default is 16 MiB, but a single answer
      * may be larger. */
     size_t connection_answer_bytes_max;
-    /* The limit for the frames in one second that carry no request. The default is 10,000. */
+    /* A connection may send at most this many frames per second that carry no request. The default
+     * is 10,000. */
     uint32_t control_frames_max;
-    uint32_t greeting_ms; /* for the client's preface to arrive; default 10,000 */
-    /* The time in which the headers must arrive, and the body unless it is taken in pieces. The
-     * default is 30,000. */
+    uint32_t greeting_ms; /* the time limit for the client's preface; default 10,000 */
+    /* The time limit for a request to arrive. If the handler takes the body in pieces, the limit
+     * applies only to the headers. The default is 30,000. */
     uint32_t request_ms;
     /* A client that is silent for ping_interval_ms gets a ping, and must answer within
      * ping_timeout_ms. Both are measured in whole seconds. If either is 0, the server sends no
@@ -202,7 +206,7 @@ bool http2_may_answer(const struct http2_stream *stream);
  * read enough of the connection's answers. */
 void http2_offer(struct http2_stream *stream);
 
-/* Drops the request's body: it is not needed any more. */
+/* Drops the request's body. Call this when the handler no longer needs the body. */
 void http2_forget_request(struct http2_stream *stream);
 
 /* Returns true if the memory budget has room for decompressing a body. If not, handler.request()

@@ -19,7 +19,8 @@
 
 /* A write of this size counts as a large part of an answer. */
 #define BULK_BYTES 16384u
-/* After a large write, a client may need this long to read what its kernel has received. */
+/* After a large write, a client may need this long to read what its kernel has received. During
+ * that time, a closing server only shuts down its sending side; see take_leave(). */
 #define BULK_MS 5000u
 
 static struct http2_connection *http2_connection_of(void *handle)
@@ -42,7 +43,8 @@ bool http2_turn_is_spent(const struct http2_stream *stream)
     return stream->connection->charged_bytes >= HTTP2_CHARGED_BYTES_PER_TURN;
 }
 
-/* Passes the ready requests to the handler. Returns false if the handler has no room for one. */
+/* Passes the ready requests to the handler. Returns false if the handler has no room for the next
+ * request. */
 static bool hand_on(struct http2_connection *connection)
 {
     while (!list_alone(&connection->ready) && http2_connection_may_answer(connection) &&
@@ -277,7 +279,7 @@ static void http2_server_on_dropped(uv_handle_t *handle)
     http2_server_connection_gone(server);
 }
 
-/* Closes a connection that the port has handed on, and that no protocol here can take. */
+/* Closes a connection that the port has handed on, but that this server cannot serve. */
 void http2_server_drop(struct http2_server *server, struct channel *channel)
 {
     server->counters.connections++;

@@ -30,18 +30,20 @@
 
 #define HTTP2_REASON_BYTES 128u
 #define HTTP2_READ_BYTES (256u * 1024)
-#define HTTP2_WRITE_BYTES (256u * 1024) /* one write collects at most this much */
-/* Each buffer of a free stream keeps at most this much memory. */
+#define HTTP2_WRITE_BYTES (256u * 1024) /* One write to a socket has at most this many bytes. */
+/* When a stream is kept for reuse, each of its buffers keeps at most this much memory. */
 #define HTTP2_KEPT_BYTES_MAX 4096u
 #define HTTP2_STREAM_WINDOW_BYTES (1024 * 1024)
 /* A connection is not read while its socket is full and this many frames are queued. */
 #define HTTP2_QUEUED_FRAMES_MAX 16384u
 /* Requests for which the handler had no room are offered again after this time. */
 #define HTTP2_STALLED_MS 20u
-/* One turn closes at most this many connections that their clients have closed. */
+/* One turn of the loop closes at most this many of the connections that their clients have ended.
+ * The others wait for the next turn. */
 #define HTTP2_CLOSES_PER_TURN 128u
 #define HTTP2_CHARGED_BYTES_PER_TURN ((size_t)256 << 10)
-/* A connection gets this many writes in one turn, and then the others get theirs. */
+/* A connection gets at most this many writes in one turn, so that it does not hold up the other
+ * connections. */
 #define HTTP2_WRITES_PER_TURN 8u
 #define HTTP2_FIRST_BUCKETS 8u
 #define HTTP2_TICK_MS 1000u /* the interval at which all connections are checked */
@@ -62,7 +64,8 @@ struct http2_server {
     struct http2_limits limits;
     struct http2_counters counters;
     uint64_t hash_factor;
-    struct http1_server *http1; /* takes HTTP/1.1 on the same port; NULL: it is refused */
+    /* Takes the port's HTTP/1.1 connections. If it is NULL, they are refused. */
+    struct http1_server *http1;
     struct http_port port;
     /* Keeps the loop from sleeping while the list `dirty` is not empty. While the server closes,
      * `port` and `http1` each hold this loop_part until they have closed. */
@@ -75,11 +78,11 @@ struct http2_server {
     /* Counts the answers given and the streams freed so far. Each may make room for a stalled
      * request. */
     uint64_t releases;
-    /* the value of `releases` when the stalled requests were last offered */
+    /* The value that `releases` had when the stalled requests were last offered to the handler. */
     uint64_t releases_then;
     uint64_t asked_ms;            /* when the stalled requests were last offered */
     struct list_link arriving;    /* streams whose requests are not whole yet, oldest first */
-    struct list_link spent;       /* streams with large bodies that nobody needs any more */
+    struct list_link spent;       /* streams whose large request bodies are waiting to be freed */
     struct request_budget budget; /* shared with http1 */
     struct list_link free_streams;
     uint32_t free_stream_count;
@@ -113,34 +116,36 @@ struct http2_connection {
     nghttp2_hd_inflater *inflater;
     struct http2_stream **buckets, *first_buckets[HTTP2_FIRST_BUCKETS];
     uint32_t bucket_count;
-    /* The highest stream id that the client has used, and the highest that was not refused. */
+    /* The highest stream id that the client has used, and the highest id of a stream that the
+     * server has accepted. */
     int32_t last_id, last_taken_id;
     /* The connection's flow-control window for sending, and the window with which each new
      * stream starts. */
     int64_t send_window, first_send_window;
-    /* This becomes first_send_window at the end of a SETTINGS frame. Until then, a later value in
-     * the same frame may replace it. */
+    /* The initial window that the arriving SETTINGS frame announces. It becomes first_send_window
+     * only at the end of the frame, because a later value in the same frame may replace it. */
     int64_t announced_window;
     struct list_link sending[HTTP2_SEND_LISTS];
     struct list_link link;
     struct list_link turn_link; /* in the server's list dirty, stalled or gone */
     struct list_link streams;
-    struct list_link ready;      /* whole requests, by arrival */
+    struct list_link ready;      /* complete requests that wait for the handler, oldest first */
     struct http2_stream *latest; /* the stream of the last frame */
-    uint8_t *writing;            /* bytes that the socket did not take yet; NULL: none */
+    uint8_t *writing;            /* bytes that the socket has not taken yet, or NULL */
     struct budget_account account;
     struct budget_claim burst;
     struct http_delivery delivery;
     struct http2_pings pings;
     size_t answer_bytes;
     size_t charged_bytes; /* the work counted by http2_charge() since the last flush */
-    size_t unconsumed;    /* received bytes, not returned to the client's window yet */
+    /* Received bytes that have not been credited back to the client's flow-control window yet. */
+    size_t unconsumed;
     uint64_t accepted_ms;
     /* `resets` counts the unanswered requests that the client has reset, and decays with time.
      * reset_ms is the time of the last one. */
     uint64_t resets, reset_ms;
     uint64_t control_since_ms;
-    uint64_t bulk_ms; /* when a large part of an answer was last sent; 0: never */
+    uint64_t bulk_ms; /* when a large part of an answer was last sent, or 0 if never */
     uint32_t control_frames;
     /* extra control frames that the client may send; see http2_limit_earn_frames() */
     uint32_t earned_frames;
@@ -174,12 +179,12 @@ static inline bool http2_connection_may_answer(const struct http2_connection *co
             server->counters.answer_bytes < server->limits.answer_bytes_max);
 }
 
-/* http2_turn.c */
+/* These functions are in http2_turn.c. */
 void http2_server_note_dirty(struct http2_server *server, struct http2_connection *connection);
 void http2_server_note_gone(struct http2_server *server, struct http2_connection *connection);
 void http2_server_note_stalled(struct http2_server *server, struct http2_connection *connection);
 
-/* http2_connection.c */
+/* These functions are in http2_connection.c. */
 void http2_connection_adopt(struct http2_server *server, struct channel *channel,
                             const uint8_t *bytes, size_t size);
 void http2_connection_flush(struct http2_connection *connection);
@@ -188,8 +193,9 @@ void http2_connection_close(struct http2_connection *connection);
 void http2_server_drop(struct http2_server *server, struct channel *channel);
 void http2_server_close_without_connections(struct http2_server *server);
 
-/* http2_flow.c */
-size_t http2_flow_window_bytes(const struct http2_server *server); /* for a whole connection */
+/* These functions are in http2_flow.c. */
+/* Returns the size of the flow-control window for a whole connection. */
+size_t http2_flow_window_bytes(const struct http2_server *server);
 bool http2_flow_keep(struct http2_stream *stream, const uint8_t *data,
                      size_t size); /* false if out of memory */
 /* Renews the stream's window, or makes it wait for room in the budget. */
@@ -203,7 +209,7 @@ bool http2_flow_may_read(struct http2_connection *connection);
 size_t http2_flow_read_bytes(const struct http2_connection *connection);
 void http2_flow_check(struct http2_connection *connection); /* call it once a second */
 
-/* http2_limits.c */
+/* These functions are in http2_limits.c. */
 void http2_limit_earn_frames(struct http2_connection *connection, size_t data_bytes);
 void http2_limit_restart_time(struct http2_stream *stream);
 /* Ends a connection with a GOAWAY, because its client has broken the protocol or a limit. */
@@ -215,14 +221,14 @@ bool http2_limit_streams(struct http2_connection *connection);
 void http2_limit_header(struct http2_stream *stream, size_t size);
 void http2_limit_time(struct http2_server *server, uint64_t now_ms);
 
-/* http2_pings.c */
+/* These functions are in http2_pings.c. */
 void http2_pings_tick(struct http2_connection *connection);
 void http2_pings_answer(struct http2_connection *connection, const uint8_t *payload);
 
-/* http2_receive.c */
+/* This function is in http2_receive.c. */
 void http2_receive(struct http2_connection *connection, const uint8_t *bytes, size_t size);
 
-/* http2_send.c */
+/* These functions are in http2_send.c. */
 /* Puts the stream into the right list for sending. Call this when its answer or its window has
  * changed. */
 void http2_send_note(struct http2_stream *stream);
@@ -233,8 +239,9 @@ bool http2_send_has_frames(const struct http2_connection *connection);
 bool http2_send_can_wait(const struct http2_connection *connection);
 size_t http2_send_collect(struct http2_connection *connection, uint8_t *target, size_t room);
 
-/* http2_stream.c */
-bool http2_stream_open(struct http2_connection *connection, int32_t id); /* false: no room */
+/* These functions are in http2_stream.c. */
+/* Opens a stream. Returns false if there is no room for it. */
+bool http2_stream_open(struct http2_connection *connection, int32_t id);
 struct http2_stream *http2_stream_find(struct http2_connection *connection, int32_t id);
 void http2_stream_table_release(struct http2_connection *connection);
 void http2_stream_reset(struct http2_stream *stream, uint32_t code);

@@ -50,7 +50,7 @@ static void flow_add_window(struct http2_stream *stream, int64_t bytes)
 
     assert(bytes > 0);
     if (bytes > NGHTTP2_MAX_WINDOW_SIZE / 2)
-        /* the rest of the window is added when these bytes have come */
+        /* The rest of the window is added later, when these bytes have arrived. */
         bytes = NGHTTP2_MAX_WINDOW_SIZE / 2;
     http2_write_number(&connection->writer, NGHTTP2_WINDOW_UPDATE, stream->id, (uint32_t)bytes);
     stream->unconsumed -= bytes;
@@ -249,7 +249,7 @@ static bool flow_awaits_client(const struct http2_stream *stream)
     if (stream->claim.bytes == 0 || budget_claim_waits(&stream->claim))
         return false;
     if (!list_alone(&stream->ready_link) && http2_may_answer(stream))
-        return false; /* its messages wait for the handler */
+        return false; /* The stream waits for the handler, not for the client. */
     if (stream->in_parts && stream->paused)
         return stream->wants_room;
     return !stream->complete || stream->in_parts;
@@ -266,9 +266,9 @@ static bool flow_is_stalled(struct http2_connection *connection)
     return budget_account_check_stall(&connection->account, is_awaited);
 }
 
-/* Refuses the streams that hold memory while they wait for a stalled client. That client's
- * incomplete requests that still wait for room in the budget are refused too, because each would
- * stall once it had that room. */
+/* Refuses the streams of a stalled client that hold memory of the budget. It also refuses the
+ * client's incomplete requests that still wait for room in the budget, because they would stall as
+ * soon as they got that room. */
 static void flow_refuse_stalled(struct http2_connection *connection)
 {
     for (struct list_link *link = connection->streams.next; link != &connection->streams;

@@ -97,9 +97,9 @@ void http2_limit_reset(struct http2_stream *stream)
 }
 
 /* Returns false if the connection already has its maximum of streams. A client that exceeds the
- * limit also loses its connection, except in two cases where it may not know better. It may not
- * have acknowledged the SETTINGS with the limit yet. Or it may regard a stream as closed while
- * that stream's end is still queued here. */
+ * limit also loses its connection, except in two cases where it is not at fault. The client may not
+ * have acknowledged the SETTINGS with the limit yet. Or the client may regard a stream as closed
+ * while that stream's end is still queued here. */
 bool http2_limit_streams(struct http2_connection *connection)
 {
     uint32_t limit = connection->server->limits.connection_streams_max;

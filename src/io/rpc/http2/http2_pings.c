@@ -7,11 +7,11 @@
  */
 #include "http2_connection.h"
 
-/* A client may ping too early this many times, before its connection is closed. */
+/* A client may ping too early at most this many times. After that, its connection is closed. */
 #define STRIKES_MAX 2u
 
-/* A client without a call may ping only at this interval, which is the usual one of TCP
- * keep-alive. */
+/* A client without an open call may ping at most once in this time. Two hours is the usual interval
+ * of TCP keep-alive. */
 #define IDLE_GAP_MS (2u * 3600 * 1000)
 
 static uint32_t pings_ticks(uint32_t ms)
@@ -48,8 +48,8 @@ void http2_pings_tick(struct http2_connection *connection)
 }
 
 /* Counts a strike against the client if its ping comes too early. A ping is never too early if a
- * part of an answer was sent since the last one, because gRPC's clients measure the link with a
- * ping whenever data arrive. */
+ * part of an answer was sent since the previous ping, because gRPC's clients measure the link with
+ * a ping whenever data arrive. */
 static void pings_count_strike(struct http2_connection *connection)
 {
     struct http2_pings *pings = &connection->pings;

@@ -15,11 +15,11 @@
 enum reader_state {
     READER_PREFACE,
     READER_HEAD,
-    READER_PREFIX, /* the size of the padding, and a priority */
+    READER_PREFIX, /* reads the Pad Length and priority fields that begin a payload */
     READER_CONTENT,
     READER_SETTINGS,
     READER_CONTROL,
-    READER_REST /* bytes without a meaning */
+    READER_REST /* skips the rest of the payload, such as padding */
 };
 
 static enum http2_event_type reader_fault(struct http2_event *ret_event, uint32_t code,
@@ -30,7 +30,7 @@ static enum http2_event_type reader_fault(struct http2_event *ret_event, uint32_
     return HTTP2_EVENT_FAULT;
 }
 
-/* Returns the next bytes in one piece, or NULL if some have not come. */
+/* Returns the next `size` bytes in one piece, or NULL if some of them have not arrived yet. */
 static const uint8_t *reader_gather(struct http2_reader *reader, struct reader *input, size_t size)
 {
     size_t part = size - reader->gathered;

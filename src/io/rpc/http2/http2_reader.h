@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* http2_reader.h -- turns the bytes of a client into events, wherever the bytes were cut (RFC 9113, 4 and 6).
+/* http2_reader.h -- turns the bytes of a client into events, however the reads have split them (RFC
+ * 9113, sections 4 and 6).
  *
  *     DATA           FRAME, BODY x N, BODY_END
  *     HEADERS        FRAME, BLOCK x N; likewise each CONTINUATION. The last BLOCK has is_last.
@@ -56,7 +57,7 @@ struct http2_reader {         /* all zero at first */
     struct http2_frame frame; /* the frame that the event belongs to */
     uint32_t left;            /* the payload that remains, without the padding */
     uint32_t padding; /* The size of the padding. For DATA, this includes the Pad Length byte. */
-    int32_t block_id; /* the stream whose CONTINUATION must come; 0: none */
+    int32_t block_id; /* the stream whose header block still awaits a CONTINUATION, or 0 */
     uint8_t state, gathered;
     bool has_settings;
     uint8_t bytes[HTTP2_HEAD_BYTES];

@@ -34,8 +34,8 @@ static struct http2_stream *frame_stream(struct http2_connection *connection)
     return stream != NULL && !stream->is_reset ? stream : NULL;
 }
 
-/* Resets a stream for the client's mistake. That counts towards the same limit as the client's own
- * resets. */
+/* Resets a stream because the client has made a protocol error. This reset counts towards the same
+ * limit as the client's own resets. */
 static void stream_error(struct http2_stream *stream, uint32_t code)
 {
     http2_limit_reset(stream);

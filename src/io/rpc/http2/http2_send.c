@@ -80,9 +80,9 @@ bool http2_send_can_wait(const struct http2_connection *connection)
            stream->answered;
 }
 
-/* Writes the end of an answer, and closes the stream if possible. A client that is still sending
- * its request must also be stopped with an RST_STREAM. If the answer ends with a HEADERS frame,
- * that reset follows at once. If it ends with DATA, http2_web_call.c sends the reset after a
+/* Writes the end of an answer, and closes the stream if possible. If the client is still sending
+ * its request, the server must also stop it with an RST_STREAM. If the answer ends with a HEADERS
+ * frame, that reset follows at once. If it ends with DATA, http2_web_call.c sends the reset after a
  * delay. */
 static void end_stream(struct http2_stream *stream)
 {
@@ -105,7 +105,8 @@ static void end_stream(struct http2_stream *stream)
         http2_stream_detach(stream);
 }
 
-/* Reports to the handler that there is room again, when few bytes are unsent. */
+/* Tells a waiting handler that its answer has room again, once at least half of the buffer has been
+ * sent. */
 static void note_drained(struct http2_stream *stream)
 {
     size_t left = unsent_bytes(stream);
@@ -150,7 +151,7 @@ static size_t send_stream(struct http2_stream *stream, uint8_t *frame)
         end_stream(stream);
         return 0;
     }
-    if (window <= 0) { /* the client's SETTINGS have shut the window */
+    if (window <= 0) { /* The client's SETTINGS have reduced the window to zero or less. */
         http2_send_note(stream);
         return 0;
     }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* http2_server.c -- shared by all connections: the port, the limits and the flush.
+/* http2_server.c -- the part of the server that all connections share: the port, the limits and the
+ * flush.
  *
  * A turn of the loop, and the place of the flush in it:
  *

@@ -8,7 +8,8 @@
 
 /* ---- the pool of streams ---- */
 
-/* Returns NULL if there is no room for another stream. */
+/* Takes a stream from the pool, or allocates one. Returns NULL if there is no room for another
+ * stream. */
 static struct http2_stream *pool_take(struct http2_server *server)
 {
     struct http2_stream *stream = NULL;
@@ -115,8 +116,8 @@ static void table_remove(struct http2_connection *connection, const struct http2
     *place = stream->next_in_bucket;
 }
 
-/* Enlarges the hash table of streams. If memory runs out, it stays as it is, and its chains grow
- * longer. */
+/* Enlarges the hash table of streams. If memory runs out, the table keeps its size, and its chains
+ * grow longer. */
 static void table_grow(struct http2_connection *connection)
 {
     struct http2_stream **buckets = calloc((size_t)4 * connection->bucket_count, sizeof(*buckets));
@@ -212,8 +213,9 @@ void http2_stream_reset(struct http2_stream *stream, uint32_t code)
 }
 
 /* Refuses a request, drops its body, and resets its stream. The code is usually REFUSED_STREAM,
- * which tells the client that it may safely repeat the call. A stream that is taken in parts
- * gets another code, because the handler may already have acted on some parts. */
+ * which tells the client that it may safely repeat the call. A stream whose handler takes the
+ * request piece by piece gets another code, because the handler may already have acted on some
+ * pieces. */
 void http2_stream_refuse(struct http2_stream *stream, const char *reason)
 {
     http2_log_refused(stream->connection->server, &stream->connection->peer, reason);

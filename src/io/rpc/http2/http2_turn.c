@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* http2_turn.c -- notes the work for the next flush.
  *
- * The lower files of the server never flush or close a connection themselves. They only put it
- * into a list here, and http2_server.c goes through the lists once in each turn of the loop.
+ * Only http2_connection.c and http2_server.c flush or close a connection. The other files of the
+ * server just put the connection into a list here, and http2_server.c goes through the lists once
+ * in each turn of the loop.
  */
 #include "http2_connection.h"
 

@@ -33,12 +33,12 @@ struct http2_web {
  * So those requests cause no allocation. */
 struct http2_web_head {
     uint8_t method[HTTP2_METHOD_BYTES_MAX];
-    size_t method_size; /* 0: none, or too long */
+    size_t method_size; /* the length of the method; 0 if it is missing or too long */
     bool has_method, has_path, has_authority;
     struct byte_buffer path, authority;
-    struct byte_buffer fields; /* name NUL value NUL ... */
+    struct byte_buffer fields; /* the header fields, as name NUL value NUL ... */
     struct byte_buffer cookies;
-    const char *fault; /* NULL: the request is well-formed so far */
+    const char *fault; /* what is wrong with the request; NULL while it is well-formed */
 };
 
 /* The state that a connection has for plain HTTP calls. It lives until the connection and all of
@@ -60,14 +60,14 @@ struct http2_web_call {
     struct budget_claim head_claim;
     uint64_t body_size;     /* as announced, or HTTP_SIZE_UNKNOWN */
     uint64_t written_bytes; /* the bytes written to the answer's body */
-    uint64_t sent_bytes;    /* how many of these were sent at the last check */
+    uint64_t sent_bytes;    /* how many of written_bytes had been sent at the last check */
     uint64_t since_ms;      /* the time of the last progress */
     bool is_lasting;        /* its handler waits or streams, as for a watch */
     bool is_working;        /* its handler has started, and neither waits nor streams */
     bool is_reset;
 };
 
-/* http2_web_head.c */
+/* These functions are in http2_web_head.c. */
 void http2_web_head_add(struct http2_web_head *head, nghttp2_vec name, nghttp2_vec value);
 /* Builds the call's request from the headers. Returns NULL, or the text of a fault. If memory runs
  * out, it sets call->head.failed. */
@@ -76,11 +76,11 @@ void http2_web_head_release(struct http2_web_head *head);
 /* Wipes and frees the strings that http2_web_head_finish() has given to the call. */
 void http2_web_head_forget(struct http2_web_call *call);
 
-/* http2_web_call.c */
+/* These are in http2_web_call.c. */
 extern const struct http2_handler http2_web_handler;
 void http2_web_limit_time(struct http2_server *server, uint64_t now_ms);
 
-/* http2_web_client.c */
+/* These functions are in http2_web_client.c. */
 struct http2_web_client *http2_web_client_join(
     struct http2_connection *connection); /* NULL when out of memory */
 void http2_web_call_free_if_unused(struct http2_web_call *call);
@@ -89,7 +89,7 @@ void http2_web_client_detach(struct http2_web_client *client);
 /* Starts the requests whose turn has come. Returns false if no client was ready. */
 bool http2_web_turn(struct http2_server *server);
 
-/* http2_web_answer.c */
+/* These are in http2_web_answer.c. */
 extern const struct http_carrier http2_carrier;
 void http2_web_continue(struct http2_web_call *call);
 void http2_web_reset(struct http2_web_call *call, uint32_t code);

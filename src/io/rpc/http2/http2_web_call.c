@@ -32,8 +32,8 @@ static struct http2_web_call *web_call_new(struct http2_stream *stream)
     return call;
 }
 
-/* Charges the call's headers to the memory budget, because a few compressed bytes can stand for
- * many. Returns false if they have no room. */
+/* Charges the call's headers to the memory budget, because a few compressed bytes can expand into
+ * large headers. Returns false if they have no room. */
 static bool web_call_count_head(struct http2_web_call *call)
 {
     struct http2_connection *connection = call->stream->connection;

@@ -9,14 +9,14 @@
  * client has reset still counts until its handler resumes it, because the reset does not stop
  * the work.
  *
- * Watches and locks may last for ever, so a request cannot wait for one of them to end. If a
- * connection has too many of those, further calls are refused instead.
+ * Watches and locks may last for ever, so a new request cannot wait until such a call ends. If a
+ * connection has too many lasting calls, further calls are refused instead.
  */
 #include "http2_connection.h"
 
-/* One turn of the loop starts requests for at most this long. */
+/* One turn of the loop spends at most this much time on starting requests. */
 #define TURN_NS 1000000u
-/* A connection's further requests wait while handlers work on this many of its calls. */
+/* When handlers are working on this many calls of a connection, its further requests wait. */
 #define CLIENT_WORKING_MAX 32u
 /* A connection may have this many lasting calls, such as watches and locks. Further ones are
  * refused. */

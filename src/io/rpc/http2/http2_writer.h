@@ -35,8 +35,8 @@ struct http2_writer {
     struct byte_buffer bytes;
     size_t taken;
     uint32_t frame_count; /* the frames added since the queue was last empty */
-    /* For each of the three usual gRPC fields, this says whether it entered the client's HPACK
-     * table first (1), second or third. It is 0 if the field is not in the table. */
+    /* The order in which the three usual gRPC header fields entered the client's HPACK table. Each
+     * entry is 1, 2 or 3, or 0 if its field is not in the table. */
     uint8_t places[HTTP2_TABLE_FIELDS];
     uint8_t place_count;
     bool has_no_table, owes_table_size;

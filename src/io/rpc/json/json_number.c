@@ -2,9 +2,10 @@
 /* json_number.c -- see json_number.h. An integer may be written as 12, "12" or 1.2e1. It is read as
  * a sign and a magnitude, and then checked against the bounds of its type.
  *
- * jansson refuses integers above 2^63-1, and half of all member ids are larger. A text with such a number is
- * parsed again, with each long integer as a string of a zero byte and the digits. No field of text or bytes
- * takes such a string, so a number in the wrong place remains an error.
+ * jansson refuses integers above 2^63-1, and half of all member ids are larger. A text with such a
+ * number is parsed again, after each long integer was replaced with a string that has a zero byte
+ * and then the digits. No field of type string or bytes accepts such a string, so a number in the
+ * wrong place remains an error.
  */
 #include "json_number.h"
 
@@ -58,8 +59,8 @@ static bool is_long_integer(const char *token, size_t size)
     return at == size && size - first >= LONG_DIGITS_MIN && token[first] != '0';
 }
 
-/* Copies the text, and turns each long integer into a marked string. Returns the size of the copy,
- * which is less than twice that of the text. */
+/* Copies the text, and turns each long integer into a string that begins with a zero byte. Returns
+ * the size of the copy, which is less than twice the size of the text. */
 static size_t quote_long_integers(const char *text, size_t size, char *ret_copy)
 {
     char *end = ret_copy;

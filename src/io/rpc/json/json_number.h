@@ -11,7 +11,8 @@
  * an error text without writing anything. */
 const char *json_number_read(const json_t *json, ProtobufCType type, void *ret_number);
 
-/* Like json_loadb(), but integers of any size are taken. Only json_number_read() can read the large ones. */
+/* Works like json_loadb(), but accepts integers of any size. Only json_number_read() can read the
+ * integers that are too large for jansson. */
 json_t *json_number_load(const char *text, size_t size, size_t flags, json_error_t *ret_error);
 
 #endif

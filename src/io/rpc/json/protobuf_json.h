@@ -56,7 +56,9 @@ int protobuf_json_print(FILE *stream, ProtobufCType type, const void *value,
 /* Fields that are 0 take their defaults. */
 struct protobuf_json_limits {
     uint32_t depth_max; /* the nesting of objects and arrays; default 64 */
-    size_t memory_max;  /* for the parsed text, as a high estimate; default 64 MiB */
+    /* The limit for the memory of the parsed text, which is estimated generously. The default is 64
+     * MiB. */
+    size_t memory_max;
 };
 
 struct protobuf_json_document;

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* protobuf_json_read.c -- converts JSON to protobuf messages.
  *
- * jansson makes a tree of the text, and the tree is walked along with the descriptor. A tree costs
- * many times its text, so the text is scanned first to estimate that memory. Each bracket, comma
- * and colon outside of strings stands for a part of the tree, whose size is roughly known.
+ * jansson makes a tree of the text, and the tree is walked along with the descriptor. The tree
+ * needs many times as much memory as the text, so the text is scanned first to estimate that
+ * memory. Each bracket, comma and colon outside of strings stands for a part of the tree, whose
+ * size is roughly known.
  */
 #include <assert.h>
 #include <ctype.h>
@@ -31,7 +32,7 @@ struct protobuf_json_document {
 
 struct place { /* a position in the tree, for the path in an error text */
     const struct place *up;
-    const char *name; /* NULL: this is element `index` of an array */
+    const char *name; /* the field's name; NULL if this is element `index` of an array */
     size_t index;
 };
 
