@@ -8,7 +8,8 @@
 #include <stdlib.h>
 
 #define BLOCK_BYTES (64u * 1024)
-/* With its head, a block of this size is one that malloc() has ready. */
+/* The size of a small arena's first block. With its header the block stays within 1 KiB, a size
+ * that malloc() keeps ready. */
 #define SMALL_BLOCK_BYTES 992u
 #define ALIGNMENT alignof(max_align_t)
 

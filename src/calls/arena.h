@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* arena.h -- an allocator for one decoded message, which frees all its memory at once.
  *
- * protobuf-c asks for many small pieces and frees each; an arena hands them out one after the other
- * and frees nothing until the reset. The first block stays for the next message. bytes_max bounds
- * what a hostile message, small on the wire and large in memory, can ask for: beyond it,
- * allocations fail.
+ * protobuf-c makes many small allocations. The arena takes them from large blocks, and frees
+ * nothing until it is reset. It keeps the first block for the next message. Allocations fail beyond
+ * bytes_max, because a hostile message can be small on the wire and huge in memory.
  */
 #ifndef DECREE_CALLS_ARENA_H
 #define DECREE_CALLS_ARENA_H
@@ -17,7 +16,7 @@ struct arena_block;
 
 struct arena {
     ProtobufCAllocator allocator; /* to be given to protobuf-c */
-    /* The block in use is first, and the one that survives a reset is last. */
+    /* The list of blocks, newest first. The last one survives a reset. */
     struct arena_block *blocks;
     size_t bytes, bytes_max; /* the size of all blocks, and its limit */
     size_t first_block_bytes;

@@ -167,8 +167,8 @@ void fair_ticket_end_wait(struct fair_ticket *ticket)
 
 /* ---- turns ---- */
 
-/* Returns the first share of a round that has credit. Those before it get new credit, and go to the
- * end. */
+/* Returns the first share in the round-robin list that has credit. Each share before it gets
+ * another quantum of credit, and moves to the end of the list. */
 static struct fair_share *first_with_credit(struct list_link *round, int64_t quantum)
 {
     assert(!list_alone(round));

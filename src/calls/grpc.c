@@ -15,7 +15,9 @@
 #define DECODED_BYTES_MAX (64u * 1024 * 1024)
 /* A client's deadline gets this margin, because the clock is coarse and rounded down. */
 #define CLOCK_STEPS_MS 2u
-#define DRIFT_PARTS 1024u /* The clocks of two machines may drift apart by one part in this many. */
+/* A client's deadline is also extended by 1 / DRIFT_PARTS of its timeout, because the clocks of two
+ * machines may drift apart by that much. */
+#define DRIFT_PARTS 1024u
 
 /* Returns the counter grpc_options.spoils, which rises when answers under way may have become
  * invalid. Another thread may raise it. */

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* grpc_counters.h -- the counters that a gRPC server keeps for each method, for its metrics.
  *
- * A call counts as started when its headers are read and its method is known, and as handled once,
- * with its status, when the answer is given; one whose client went away before is CANCELLED. Times
- * are by the coarse clock of the tasks, in milliseconds, so a short one is 0 or 1, which is right on
- * average.
+ * A call counts as started when its headers are read and its method is known. It counts as handled,
+ * with its status, when it is answered. If its client goes away first, the status is CANCELLED.
+ * Durations come from the tasks' coarse clock, in milliseconds. So a short call takes 0 or 1 ms,
+ * which is right on average.
  */
 #ifndef DECREE_CALLS_GRPC_COUNTERS_H
 #define DECREE_CALLS_GRPC_COUNTERS_H
@@ -30,7 +30,7 @@ struct grpc_method_counters {
     struct histogram failed_ms; /* the durations of the calls whose status is not OK */
 };
 
-/* The version of the API that clients say they speak, in the header client-api-version. */
+/* Counts the calls whose header client-api-version names one version of the API. */
 struct grpc_version_counters {
     /* This is "unknown" for clients that name no version, and "other" for the versions that do not
      * fit into the table. */

@@ -31,8 +31,8 @@ struct grpc_local {
     uint32_t refs;
     struct byte_buffer in, out;
     size_t out_taken;                       /* the bytes of `out` that the caller has taken */
-    grpc_local_done *done;                  /* is set for a unary call */
-    const struct grpc_local_events *events; /* set for a stream */
+    grpc_local_done *done;                  /* receives the answer of a unary call */
+    const struct grpc_local_events *events; /* the callbacks of a stream */
     grpc_local_piece *piece;
     /* the bytes that a stream has sent since it last waited for the next turn */
     size_t piece_bytes;
@@ -42,7 +42,7 @@ struct grpc_local {
     enum grpc_status status; /* the status of the answer */
     char text[GRPC_ERROR_TEXT_BYTES_MAX];
     struct channel_peer peer;
-    bool has_said_all; /* The caller of a stream sends nothing more. */
+    bool has_said_all; /* The caller has half-closed the stream. */
     bool waits;        /* A stream waits for its admission, or for room in its handler. */
     bool blocked;      /* the caller has no room for the next answer */
 };

@@ -17,7 +17,9 @@ struct grpc_method {
 struct grpc_methods {
     struct grpc_method *methods;
     size_t count;
-    uint16_t *table; /* open addressing by hash of the path: index into methods plus 1, or 0 */
+    /* A hash table by path, with open addressing. An entry is an index into `methods` plus 1, or 0
+     * if it is free. */
+    uint16_t *table;
     size_t table_mask;
 };
 

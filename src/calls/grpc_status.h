@@ -41,8 +41,8 @@ enum grpc_status grpc_status_of_http(unsigned http_status);
 /* This trailer carries advice about an error. Its value is escaped like the error's text. */
 #define GRPC_HINT_HEADER "decree-hint"
 
-/* When a change runs out of time, its error has the status UNKNOWN, and a text that ends with
- * this. */
+/* When a write times out, its error has the status UNKNOWN, and the error's text ends with these
+ * words. */
 #define GRPC_OUTCOME_UNKNOWN_TEXT "the change may or may not have been performed"
 
 #endif
