@@ -76,8 +76,8 @@ static void count_lease(struct backend *backend, enum command_op op)
     backend->leases_expired += op == COMMAND_LEASE_EXPIRE;
 }
 
-/* Most commands are about keys, and need not be decoded here. The op byte, data[1], identifies
- * them without decoding. */
+/* Most commands are about keys, and concern no hook for leases or users. Their op byte, data[1],
+ * shows that, so they are not decoded. */
 void backend_report_leases(struct backend *backend, const uint8_t *data, size_t size,
                            const struct kv_result *result)
 {

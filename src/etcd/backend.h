@@ -69,7 +69,8 @@ struct backend {
     /* The number and the total size of the applied commands. `pleas` counts those commands that ask
      * the members to slow down greedy clients (write_shares.h). */
     uint64_t commands, command_bytes, pleas;
-    /* These count leases. One that has expired also counts as revoked. */
+    /* The numbers of leases that were granted, revoked and expired. An expired lease also counts as
+     * revoked. */
     uint64_t leases_granted, leases_revoked, leases_expired;
     /* The source from which a snapshot reads the member's ordered log and registers. It is NULL
      * if the member has neither. */
@@ -84,7 +85,7 @@ struct backend {
 };
 
 struct backend_status {
-    uint64_t leader_id; /* 0: none known */
+    uint64_t leader_id; /* 0 if no leader is known */
     /* A leader is known, or the voters have just changed and are electing one. */
     bool expects_leader;
     uint64_t term;          /* the round of the leader's ballot */

@@ -24,7 +24,7 @@
 #include "write_shares.h"
 
 #define LEASE_SECONDS_MIN 2u
-/* This default is etcd's: 5 s plus two election timeouts of one second. */
+/* The default time limit of a request. It is etcd's: 5 s, plus two election timeouts of 1 s. */
 #define REQUEST_TIMEOUT_MS 7000u
 /* After this many election timeouts without a leader, the streams that require one are ended. */
 #define LEADERLESS_ELECTIONS 3u
@@ -32,7 +32,7 @@
 #define LEADERLESS_CHECKS 10u
 /* The lack of a leader is logged at most once in this time. */
 #define LEADERLESS_LOG_MS 60000u
-/* As in etcd, a message may exceed the limit of a request by this much. */
+/* As in etcd, a gRPC message may be this much larger than the size limit of a request. */
 #define MESSAGE_OVERHEAD_BYTES ((size_t)512 * 1024)
 
 struct etcd {

@@ -54,8 +54,9 @@ struct etcd_options {
     /* A connection with more bytes of unfinished writes must wait for its turn; see
      * write_shares_init(). */
     uint32_t light_bytes;
-    size_t watch_fragment_bytes;    /* 0: 2 MiB, as etcd */
-    size_t stream_unsent_bytes_max; /* 0: 1 MiB */
+    /* A watch response is split at about this size. 0 selects 2 MiB, as in etcd. */
+    size_t watch_fragment_bytes;
+    size_t stream_unsent_bytes_max; /* limits the unsent bytes of a stream; 0 selects 1 MiB */
     /* The flags that a new member needs to match this one, each after a space. May be NULL. If the
      * text ends with a slash, the name of the new member completes that path. */
     const char *shared_flags;

@@ -15,7 +15,7 @@
 /* ---- cryptography ---- */
 
 #define SHA256_BYTES 32u
-#define PASSWORD_BYTES_MAX 72u /* bcrypt ignores the rest */
+#define PASSWORD_BYTES_MAX 72u /* bcrypt ignores a password's bytes beyond this many. */
 #define PASSWORD_HASH_BYTES 60u
 
 struct sha256;
@@ -37,7 +37,7 @@ struct password_work {
 };
 
 struct etcd_crypto {
-    struct sha256 *(*sum_new)(void); /* NULL: no memory */
+    struct sha256 *(*sum_new)(void); /* begins a SHA-256; returns NULL when out of memory */
     void (*sum_add)(struct sha256 *sum, const void *data, size_t size);
     /* Finishes a SHA-256, and writes its digest. It may be called only once for each sum. */
     void (*sum_end)(struct sha256 *sum, uint8_t ret_sum[SHA256_BYTES]);
@@ -52,7 +52,7 @@ struct etcd_crypto {
 struct jwt_keys;
 
 struct jwt_claims {
-    uint64_t expires_seconds; /* since 1970 */
+    uint64_t expires_seconds; /* when the token expires, in seconds since 1970 */
     uint64_t revision;
     size_t name_size;
     uint8_t name[AUTH_NAME_BYTES_MAX];

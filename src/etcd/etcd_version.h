@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_version.h -- the version of etcd's API that this server reports. Clients enable features by
- * it, and some split it at the dots and expect numbers. */
+/* etcd_version.h -- the version of etcd's API that this server reports. Clients choose their
+ * features by this version. Some clients split it at the dots, and expect each part to be a
+ * number. */
 #ifndef DECREE_ETCD_ETCD_VERSION_H
 #define DECREE_ETCD_ETCD_VERSION_H
 

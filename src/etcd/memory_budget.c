@@ -15,10 +15,14 @@
 #define LIBRARY_BYTES (48 * MIB)
 #define SHARED_BYTES_MIN (32 * MIB)
 #define STREAM_BYTES 1280u
-#define STREAMS_MIN 8192u /* One connection may open this many streams. */
+/* The least limit for open calls. One connection alone may open this many streams. */
+#define STREAMS_MIN 8192u
 #define STREAMS_MAX 262144u
-#define JOURNAL_FACTOR 4u /* This mirrors OUTBOX_WAITING_FACTOR of the Paxos core. */
-#define WHOLE_ANSWERS 4u  /* This many whole answers are written at a time. */
+/* The budget for votes is this many times the budget for proposals. It mirrors
+ * OUTBOX_WAITING_FACTOR, by which the Paxos core limits the bytes that wait for the journal. */
+#define JOURNAL_FACTOR 4u
+/* The budget has room for this many large answers that are built at the same time. */
+#define WHOLE_ANSWERS 4u
 
 static uint64_t budget_between(uint64_t bytes, uint64_t least, uint64_t most)
 {

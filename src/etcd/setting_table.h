@@ -319,8 +319,7 @@ struct settings {
     SETTING_TABLE(SETTING_FIELD)
 };
 
-/* The default of each setting, for an initializer: struct settings settings =
- * {SETTINGS_DEFAULTS}; */
+/* The defaults of all settings. Use it as in `struct settings settings = {SETTINGS_DEFAULTS};`. */
 #define SETTINGS_DEFAULTS SETTING_TABLE(SETTING_DEFAULT)
 
 #endif

@@ -14,8 +14,8 @@ struct shown {
     char text[SHOWN_BYTES];
 };
 
-/* Formats untrusted bytes. Printable UTF-8 stays. Other bytes, backslashes and all that could end a
- * quotation become \xNN. A text that is too long ends with "...". */
+/* Formats untrusted bytes. Printable UTF-8 is kept. Other bytes, backslashes and characters that
+ * could end a quotation become \xNN. A text that is too long is cut off, and ends with "...". */
 struct shown shown_bytes(const void *data, size_t size);
 struct shown shown_text(const char *text);
 
@@ -25,7 +25,7 @@ struct shown shown_time(uint64_t us);    /* "0.4 ms", "12 s", "3 min" */
 /* Formats a rate, such as "30 times a second" or "once a minute". ms must not be 0. */
 struct shown shown_rate(uint64_t count, uint64_t ms);
 
-/* Copies a sentence as far as it fits, with "?" for what is not printable. */
+/* Copies as much of the text as fits, and replaces unprintable characters with "?". */
 void shown_copy(char *target, size_t target_bytes, const char *text);
 
 #endif

@@ -8,7 +8,7 @@
 #include <decree/error.h>
 
 #define BLOCK_BYTES (((size_t)16 << 10) - sizeof(struct spool_block))
-/* One call sends at most this many blocks. */
+/* One call of spool_send() sends at most this many blocks. */
 #define BLOCKS_PER_CALL 32u
 
 static struct spool_block *spool_add_block(struct spool *spool)

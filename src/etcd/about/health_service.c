@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* health_service.c -- grpc.health.v1: the whole server, whose name is "", is SERVING while it
- * answers. It knows no other names. /health reports more (health.h).
- */
+/* health_service.c -- implements grpc.health.v1. The only service name that it knows is "", which
+ * means the whole server. The status is SERVING whenever the server can answer. The HTTP path
+ * /health gives more detail (health.h). */
 #include <assert.h>
 #include <string.h>
 
@@ -10,7 +10,7 @@
 
 #define STATUS(name) GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__SERVING_STATUS__##name
 
-/* Returns NULL if the request is malformed, and the call is answered. */
+/* Decodes the request. If it is malformed, this fails the call and returns NULL. */
 static const Grpc__Health__V1__HealthCheckRequest *read_request(struct grpc_call *call,
                                                                 const uint8_t *message, size_t size)
 {

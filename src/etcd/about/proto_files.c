@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* proto_files.c -- see proto_files.h. The descriptors are walked for each question: they are few, and
- * questions are rare. */
+/* proto_files.c -- searches the descriptors of decree's .proto files; see proto_files.h. Each
+ * lookup scans the descriptors again, because they are few and lookups are rare. */
 #include "proto_files.h"
 
 #include <assert.h>
@@ -22,7 +22,8 @@ enum declared { NOTHING = 1, FILE_ITSELF, MESSAGE, ENUM, SERVICE, LEAF };
 
 #define FIELDS_MAX 9
 
-/* What the fields of a descriptor declare. */
+/* DECLARED[kind][n] is the kind of symbol that field n of a descriptor of that kind declares, or 0
+ * if the field declares none. */
 static const enum declared DECLARED[][FIELDS_MAX] = {
     [FILE_ITSELF] = {[4] = MESSAGE, [5] = ENUM, [6] = SERVICE, [7] = LEAF},
     [MESSAGE] = {[2] = LEAF, [3] = MESSAGE, [4] = ENUM, [6] = LEAF, [8] = LEAF},
@@ -47,7 +48,8 @@ bool proto_file(unsigned index, struct kv_bytes *ret_file)
     return false;
 }
 
-/* The first field of this number; empty without one. */
+/* Returns the bytes of the descriptor's first field with this number. They are empty if the
+ * descriptor has no such field. */
 static struct kv_bytes field_of(struct kv_bytes descriptor, uint32_t field)
 {
     struct reader reader;
@@ -87,8 +89,8 @@ static bool has_value(struct kv_bytes descriptor, const char *symbol)
     return false;
 }
 
-/* Returns what the symbol is in a descriptor of this kind. The recursion is only as deep as
- * decree's messages are nested. */
+/* Searches a descriptor of this kind for the symbol. Returns the kind of the symbol, or NOTHING.
+ * The recursion is only as deep as decree's messages are nested. */
 static enum declared find_in(struct kv_bytes descriptor, enum declared kind, const char *symbol)
 {
     struct reader reader;
@@ -194,7 +196,8 @@ uint64_t proto_file_imports(unsigned index)
     return all;
 }
 
-/* The descriptor of this name among the fields of this number; empty: there is none. */
+/* Returns the nested descriptor that has this field number and this name. The result is empty if
+ * there is none. */
 static struct kv_bytes child_named(struct kv_bytes descriptor, uint32_t field, struct kv_bytes name)
 {
     struct reader reader;
@@ -211,7 +214,7 @@ static struct kv_bytes child_named(struct kv_bytes descriptor, uint32_t field, s
     return (struct kv_bytes){NULL, 0};
 }
 
-/* name is "Service/Method". */
+/* Returns the descriptor of a method in this file. `name` has the form "Service/Method". */
 static struct kv_bytes method_in(struct kv_bytes file, const char *name)
 {
     size_t size = strcspn(name, "/");

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* proto_files.h -- the .proto files that decree was made of, as a client may ask for them: by name, or
- * by what they declare.
+/* proto_files.h -- looks up decree's .proto files for gRPC reflection, by their names or by the
+ * symbols that they declare.
  *
  *     FileDescriptorSet    1 file
  *     file                 1 name, 2 package, 3 import, 4 message, 5 enum, 6 service, 7 extension
@@ -9,8 +9,8 @@
  *     service              1 name, 2 method
  *     method               1 name, 5 whether the client streams, 6 whether the server does
  *
- * These are the fields of google/protobuf/descriptor.proto that are looked at. A file is known by its
- * place in the set, from 0.
+ * The table shows the fields of google/protobuf/descriptor.proto that are used, with their numbers.
+ * A file is identified by its index in the set, from 0.
  */
 #ifndef DECREE_ETCD_PROTO_FILES_H
 #define DECREE_ETCD_PROTO_FILES_H
@@ -19,7 +19,7 @@
 
 #define PROTO_FILES_MAX 64u /* With this limit, a set of files fits into 64 bits. */
 
-/* The file itself, a FileDescriptorProto; false past the last. */
+/* Gets the FileDescriptorProto of the file with this index. Returns false past the last file. */
 bool proto_file(unsigned index, struct kv_bytes *ret_file);
 
 /* These return the index of the file with this name, and of the file that declares a symbol such as
@@ -27,16 +27,16 @@ bool proto_file(unsigned index, struct kv_bytes *ret_file);
 int proto_file_named(const char *name);
 int proto_file_declaring(const char *symbol);
 
-/* Whether the symbol is a message. */
+/* Returns true if the symbol names a message type. */
 bool proto_is_message(const char *symbol);
 
-/* How many messages a method takes and gives. */
+/* The kinds of methods, by which side sends a stream. */
 enum proto_method { PROTO_UNARY = 1, PROTO_CLIENT_STREAM, PROTO_SERVER_STREAM, PROTO_BIDI_STREAM };
 
-/* Of the method "/package.Service/Method"; UNARY if there is none. */
+/* Returns the kind of the method "/package.Service/Method", or PROTO_UNARY if it is unknown. */
 enum proto_method proto_method_of(const char *path);
 
-/* Returns the file itself and all files that it imports, directly or not, as bits. */
+/* Returns a bit set of the file and all files that it imports, directly or indirectly. */
 uint64_t proto_file_imports(unsigned index);
 
 #endif

@@ -3,10 +3,10 @@
  * messages.
  *
  *     list_services                     the services of this port
- *     file_by_filename                  a file, and what it imports if that was not sent before
- *     file_containing_symbol            likewise, the file that declares the symbol
- *     file_containing_extension         NOT_FOUND: our files extend nothing
- *     all_extension_numbers_of_type     none, if the type is one of ours
+ *     file_by_filename                  the file, and its imports that were not sent before
+ *     file_containing_symbol            the same, for the file that declares the symbol
+ *     file_containing_extension         NOT_FOUND, because decree's files have no extensions
+ *     all_extension_numbers_of_type     an empty list, if the type exists
  *
  * Both versions of the service have the same bytes on the wire, so they have one handler. The
  * stream goes on after a response with NOT_FOUND.
@@ -23,8 +23,9 @@
 #define REQUEST(what) GRPC__REFLECTION__V1__SERVER_REFLECTION_REQUEST__MESSAGE_REQUEST_##what
 #define RESPONSE(what) GRPC__REFLECTION__V1__SERVER_REFLECTION_RESPONSE__MESSAGE_RESPONSE_##what
 
-struct dialogue {  /* in the state of the call */
-    uint64_t sent; /* numbers of the files that the client has, as bits */
+/* The state of a reflection stream, which is kept in call->state. */
+struct dialogue {
+    uint64_t sent; /* a bit for each file that was already sent to the client */
     bool waits;    /* a request waits until the client reads */
 };
 
@@ -72,8 +73,8 @@ static void add_file(struct answer *answer, unsigned index)
     answer->files.n_file_descriptor_proto++;
 }
 
-/* Adds the file, and then those of its imports that were not sent before. Returns the numbers of
- * all, as bits. */
+/* Adds the file to the answer, and then its imports that were not sent before. Returns a bit set of
+ * the file and all its imports. */
 static uint64_t answer_file(struct answer *answer, int index, uint64_t sent)
 {
     uint64_t imports;
@@ -133,8 +134,8 @@ static void answer_services(struct answer *answer, const ProtobufCServiceDescrip
     answer->response.list_services_response = &answer->services;
 }
 
-/* ret_sent: the files that the client has when it has got the answer. Returns false if the request
- * is empty. */
+/* Builds the response to a request. *ret_sent gets a bit set of the requested file and its imports,
+ * or 0 if the response has no file. Returns false if the request is empty. */
 static bool make_answer(struct grpc_call *call, struct answer *answer,
                         Grpc__Reflection__V1__ServerReflectionRequest *request, uint64_t *ret_sent)
 {

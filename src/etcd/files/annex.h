@@ -45,7 +45,7 @@ enum annex_stream { ANNEX_LOG = 0, ANNEX_REGISTERS, ANNEX_STREAMS };
 
 struct annex_source {
     void *context;
-    void *(*open)(void *context); /* NULL: no memory */
+    void *(*open)(void *context); /* begins to read both streams; NULL when out of memory */
     /* Does a slice of work, and copies the stream's next bytes to `data`. There may be none in
      * this call. Returns ANNEX_MORE, ANNEX_WAITS, or 0 after the last bytes. The caller reads
      * each stream twice, and must get the same bytes both times. Errors: NOMEM; CORRUPT: the

@@ -124,10 +124,10 @@ int bolt_open(struct bolt *bolt, struct bolt_file file)
 struct walk {
     struct bolt *bolt;
     const struct bolt_visitor *visitor;
-    uint8_t *seen; /* a bit for each page */
+    uint8_t *seen; /* a bit for each page, set once the walk has visited it */
     struct tree {
         uint8_t last_key[KEY_BYTES_MAX];
-        size_t last_size; /* 0: no key yet */
+        size_t last_size; /* the size of last_key; 0 before the first key */
     } buckets, entries;
 };
 

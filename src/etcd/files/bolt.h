@@ -27,8 +27,8 @@
  * BUCKET
  *      0  8  root page; 0: a leaf follows at byte 16
  *
- * Free pages hold old entries that look valid, so the reader only follows the trees. It needs a bit of memory for each page,
- * and one path from a root to a leaf.
+ * Free pages hold old entries that look valid, so the reader only follows the trees. Its memory is
+ * one bit for each page of the file, and the pages on one path from a root to a leaf.
  */
 #ifndef DECREE_ETCD_BOLT_H
 #define DECREE_ETCD_BOLT_H

@@ -12,8 +12,8 @@
 #define KEY_BYTES_MAX BOLT_WRITTEN_KEY_BYTES_MAX
 #define FIRST_PAGE 3u
 #define FREE_LIST_PAGE 2u
-/* A tree has at most this many levels of branches. Even with the longest keys, 12 children fit into
- * a branch. */
+/* A tree has at most this many levels of branch pages. That is enough, because a branch has room
+ * for 12 children even with the longest keys. */
 #define LEVELS_MAX 10u
 #define CHILDREN_MAX (PAGE_BYTES / (HEAD_BYTES + 1) + 1)
 #define ENTRIES_MAX (BOLT_LEAF_BYTES / (HEAD_BYTES + 1))
@@ -39,7 +39,7 @@ struct level { /* the pages of one tree level that have no parent yet */
 
 struct open_leaf {
     uint32_t count;
-    size_t bytes;  /* the used bytes of the page */
+    size_t bytes;  /* the size of the leaf so far */
     size_t filled; /* the used bytes of `data` */
     uint16_t key_sizes[ENTRIES_MAX];
     uint32_t value_sizes[ENTRIES_MAX];

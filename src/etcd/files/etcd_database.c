@@ -199,8 +199,9 @@ static int take_change(struct reading *reading, struct kv_bytes key, struct kv_b
     reading->last_sub = change.sub;
     if (value.size == 0 && reading->kv != NULL)
         kv_build_keyless(reading->kv, change.pair.mod_revision);
-    if (value.size ==
-        0) /* `restore --bump-revision` leaves a change without a key, and status counts it as one */
+    /* `restore --bump-revision` leaves a change without a key, and etcd's `snapshot status` counts
+     * that change as a key. */
+    if (value.size == 0)
         return reading->kv == NULL && database->version[0] != '\0'
                    ? key_set_note(&reading->keys, value, true)
                    : 0;

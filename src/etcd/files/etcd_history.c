@@ -12,7 +12,7 @@ void etcd_revision_write(uint8_t data[ETCD_REVISION_BYTES], int64_t main, int64_
     big_endian_write(data + 9, (uint64_t)sub);
 }
 
-/* Sets entry->parts[part] to the bytes that `writer` has got since the last call. */
+/* Sets entry->parts[part] to the bytes that were written to `writer` since the last call. */
 static void end_part(struct etcd_entry *entry, size_t part, const struct writer *writer)
 {
     const uint8_t *begin = part == 0 ? entry->own

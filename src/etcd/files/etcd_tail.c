@@ -120,8 +120,8 @@ static enum outcome try_attaching(const struct trial *trial, int64_t id)
     if (!kv_lease(trial->kv, id, &lease))
         return OUTCOME_FAILURE;
     /* The outcome is unknown if the lease in the store may come from a later grant. It is also
-     * unknown if the lease has the longest time: the load makes such a placeholder when keys
-     * name a lease that the database lacks. */
+     * unknown if the lease has the maximum TTL. Such a lease may be a placeholder, which the load
+     * creates when keys name a lease that the database lacks. */
     return (behind != NULL && behind->is_grant) || lease.granted == KV_LEASE_SECONDS_MAX
                ? OUTCOME_UNKNOWN
                : OUTCOME_CHANGE;

@@ -11,7 +11,9 @@
 #include "protobuf_wire.h"
 
 #define WORK_PER_CALL 512u /* One call writes at most this many entries. */
-#define NUMBER_BYTES 8u    /* the size of the keys in all buckets except the small ones and `key` */
+/* The size of a key that is a number. Only the small buckets and the bucket `key` have other
+ * keys. */
+#define NUMBER_BYTES 8u
 /* The ordered log and the registers are stored in chunks of this size, which fill one leaf each. */
 #define CHUNK_BYTES (BOLT_LEAF_BYTES - 2 * BOLT_HEAD_BYTES - NUMBER_BYTES)
 #define CHUNK_WORK 256u
@@ -48,14 +50,15 @@ struct etcd_writer {
 
     /* ---- how far the present pass has come ---- */
     enum stage stage;
-    uint64_t count; /* entries of the stage so far */
+    uint64_t count; /* the number of entries that this stage has added so far */
     struct reader small_place;
     struct etcd_history history;
     size_t lease_place;
     struct etcd_entry entry; /* the entry that is being written, in any stage */
     size_t entry_left;       /* the remaining bytes of its value */
     size_t chunk_filled;
-    uint8_t chunk[NUMBER_BYTES + CHUNK_BYTES]; /* a key, and its value */
+    /* the key of the next entry, followed by its value */
+    uint8_t chunk[NUMBER_BYTES + CHUNK_BYTES];
 };
 
 /* ---- the copy of the leases ---- */

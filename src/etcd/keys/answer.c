@@ -31,9 +31,9 @@
 #define STALLED_MS 200u
 /* Once answer.out has this size, further pairs are kept outside of it, as "parts" (answer.h). */
 #define FRAME_BYTES ((size_t)256 << 10)
-/* An answer larger than budget.whole_answer / STREAMED_PARTS, which is 2 MiB at most, is sent while
- * it is read. It must then be read twice, first to measure it. That costs less than new pages of
- * memory for all its bytes. */
+/* An answer is streamed if it is larger than budget.whole_answer / STREAMED_PARTS, which is 2 MiB
+ * at most. Streaming reads the ranges twice: first to measure the answer, then to send it. That
+ * costs less than allocating fresh pages for the whole answer. */
 #define STREAMED_PARTS 32u
 
 enum { FIELD_PAIRS = 2, FIELD_MORE, FIELD_COUNT, FIELD_DELETED = 3 };
@@ -44,7 +44,7 @@ struct answer_part {
     struct range_request request;
     uint8_t *bytes; /* a copy of the request's keys */
     bool is_deleted;
-    /* If this has bytes, they are the part's encoded pairs, and `reader` is not used. */
+    /* The part's encoded pairs, if they are spooled. `reader` is not used then. */
     struct spool pairs;
     const struct spool_block *next_block;
 };
@@ -512,9 +512,9 @@ static enum deferred_state sending_step(struct deferred_call *deferred, bool sto
     return DEFERRED_DONE;
 }
 
-/* Begins the second pass over an answer. The first pass has
- * only measured the answer, and the second sends it. Meanwhile the answer still pins the store
- * and delays compaction, as a snapshot does. But it no longer makes other answers wait. */
+/* Begins the second pass over an answer. The first pass has only measured the answer, and the
+ * second sends it. Meanwhile the answer still pins the store and delays compaction, as a snapshot
+ * does. But it no longer makes other answers wait. */
 static void begin_second_reading(struct large_answer *large)
 {
     large->size = large->frame.size - GRPC_ROOM_BYTES;
@@ -553,8 +553,11 @@ static void begin_sending(struct large_answer *large)
 
 /* ---- the first pass ---- */
 
-/* While a compaction waits, a streamed answer would only move to a spool. So it is built whole if the
- * memory allows that. */
+/* Does the next slice of the first pass over a large answer. Returns true if there is more.
+ *
+ * An answer that grows too large is only measured, and is streamed in a second pass. But while a
+ * compaction waits, streaming would only move the answer to a spool. So the answer is then built
+ * whole, if the memory budget allows that. */
 static bool read_some(struct large_answer *large)
 {
     const struct grpc_call *call = large->deferred.call;
@@ -677,7 +680,8 @@ static bool has_room(struct grpc_call *call, bool has_parts)
            (!has_parts || answers->is_serving || fair_queue_is_empty(&answers->late));
 }
 
-/* Lets one waiting call start over, if there is room. The clients take turns, answer by answer. */
+/* Restarts one waiting call, if there is room for its answer. The clients are served round-robin,
+ * one answer at a time. */
 static void serve_late_answer(struct task *task)
 {
     struct large_answers *answers = list_owner(task, struct large_answers, serving);

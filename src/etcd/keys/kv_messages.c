@@ -124,7 +124,8 @@ void pair_write(struct byte_buffer *out, uint32_t field, const struct kv_pair *p
     byte_buffer_grew(out, whole);
 }
 
-/* The size takes one byte, as that of most messages does, until it is known to need more. */
+/* Reserves one byte for the message's length, which is enough for most messages. message_end()
+ * makes room if the length needs more. */
 size_t message_begin(struct byte_buffer *out, uint32_t field)
 {
     uint8_t head[] = {(uint8_t)(field << 3 | 2), 0};

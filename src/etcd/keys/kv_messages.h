@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_messages.h -- requests and responses of etcdserverpb.KV as plain structs and bytes, without
- * protobuf-c.
+/* kv_messages.h -- decodes the requests of etcdserverpb.KV into plain structs, and encodes its
+ * responses, without protobuf-c.
  *
  * Field numbers are those of proto/rpc.proto and proto/kv.proto. Bytes in a request are borrowed
  * from its message.
@@ -46,7 +46,7 @@ struct response_header {
     uint64_t term;
 };
 
-/* These return false if the message is malformed. */
+/* These decode a request. They return false if the message is malformed. */
 bool range_request_read(const uint8_t *message, size_t size, struct range_request *ret_request);
 bool put_request_read(const uint8_t *message, size_t size, struct put_request *ret_request);
 bool delete_range_request_read(const uint8_t *message, size_t size,
@@ -55,10 +55,10 @@ bool delete_range_request_read(const uint8_t *message, size_t size,
 bool compaction_request_read(const uint8_t *message, size_t size,
                              struct compaction_request *ret_request);
 
-/* Field 1 of every response. */
+/* Appends the header, which is field 1 of every response. */
 void response_header_write(struct byte_buffer *out, const struct response_header *header);
 
-/* An mvccpb.KeyValue as a field, without its value if keys_only. */
+/* Appends the pair as an mvccpb.KeyValue in this field. With keys_only, the value is left out. */
 void pair_write(struct byte_buffer *out, uint32_t field, const struct kv_pair *pair,
                 bool keys_only);
 size_t pair_written_size(const struct kv_pair *pair, bool keys_only);
@@ -68,10 +68,11 @@ size_t pair_written_size(const struct kv_pair *pair, bool keys_only);
 size_t message_begin(struct byte_buffer *out, uint32_t field);
 void message_end(struct byte_buffer *out, size_t begun);
 
-/* A number as a field numbered 1 to 15. */
+/* Appends a varint field, unless `number` is 0. `field` must be from 1 to 15. */
 void number_write(struct byte_buffer *out, uint32_t field, uint64_t number);
 
-/* What a request must satisfy before anything is done; the checks, their order and their words are etcd's. */
+/* These validate a request before it is executed. The checks, their order and their error texts are
+ * etcd's. */
 enum etcd_error check_range(const struct range_request *request);
 enum etcd_error check_put(const struct put_request *request);
 enum etcd_error check_delete_range(const struct delete_range_request *request);

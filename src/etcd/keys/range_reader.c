@@ -136,8 +136,8 @@ bool range_reader_step(struct range_reader *reader, kv_visit *visit, void *conte
     return !reader->sort.failed && visit_some(reader, visit, context);
 }
 
-/* A step that has written less than BYTES_PER_STEP has stopped at its limit of keys instead. It
- * has used up its time, so the answer is false. Otherwise the size of the whole range is
+/* If the last step has written less than BYTES_PER_STEP, its limit of keys has stopped it. Such a
+ * step has used up its time, so the result is false. Otherwise the size of the whole range is
  * estimated from the average size of the pairs so far. */
 bool range_reader_may_be_short(const struct range_reader *reader, size_t step_bytes, size_t bytes)
 {

@@ -4,8 +4,9 @@
  *
  *     range_sort_begin -> range_sort_add x N -> range_sort_step until it returns false -> items, count
  *
- * Bounds apply first, then the order, then the limit. Equal pairs come by key. Each call does a
- * bounded piece of work. Only the places of pairs are kept, because their bytes may move between two steps.
+ * The bounds are applied first, then the order, then the limit. Pairs that compare equal stay in
+ * key order. Each call does a bounded piece of work. The sort keeps only the pairs' positions in
+ * the store, because their bytes may move between two steps.
  */
 #ifndef DECREE_ETCD_RANGE_SORT_H
 #define DECREE_ETCD_RANGE_SORT_H
@@ -24,7 +25,7 @@ struct range_item {
 struct range_source {
     const void *context;
     struct kv_pair (*pair_at)(const void *context, uint64_t place);
-    const struct allocator *heap; /* for the items; NULL: malloc() */
+    const struct allocator *heap; /* allocates the items; if NULL, malloc() does */
 };
 
 struct range_sort {

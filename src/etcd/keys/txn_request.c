@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* txn_request.c -- reads level by level: count, allocate, fill. */
+/* txn_request.c -- decodes a TxnRequest; see txn_request.h. For each txn, nested or not, it first
+ * counts the compares and ops, then allocates their arrays, and then fills them. */
 #include "txn_request.h"
 
 #include <assert.h>
@@ -24,9 +25,9 @@ enum compare_field {
 
 struct reading {
     struct arena *arena;
-    enum etcd_error error; /* the first that was found */
+    enum etcd_error error; /* the first error that was found */
     bool malformed;
-    size_t ops, tree_ops_max; /* of all levels: so far, and at most */
+    size_t ops, tree_ops_max; /* the ops counted so far in all nested txns, and their limit */
     size_t depth;
 };
 
@@ -54,7 +55,8 @@ static void *allocate(struct reading *reading, size_t count, size_t size)
 
 /* ---- compares ---- */
 
-/* The field of target_union that belongs to a target. */
+/* Returns the number of the field in Compare.target_union that has this target's operand, or 0 for
+ * an unknown target. */
 static uint32_t union_field(uint8_t target)
 {
     switch (target) {
@@ -89,7 +91,7 @@ static void read_compare_item(struct command_compare *compare, const struct wire
         compare->key = item->bytes;
     else if (item->field == COMPARE_FIELD_RANGE_END)
         compare->range_end = item->bytes;
-    /* The last field of a oneof counts. */
+    /* If a oneof has several fields on the wire, the last one wins. */
     else if (item->field >= COMPARE_FIELD_VERSION && item->field <= COMPARE_FIELD_LEASE)
         *set = *item;
 }
@@ -161,7 +163,7 @@ static void read_delete_range(struct reading *reading, struct kv_bytes message,
                                                             request.prev_kv};
 }
 
-/* The last op that the oneof has. */
+/* Returns the op of a RequestOp. If its oneof has several ops on the wire, the last one wins. */
 static struct wire_item find_op(struct reading *reading, struct kv_bytes message)
 {
     struct wire_item item, op = {0};
@@ -196,7 +198,7 @@ static void read_op(struct reading *reading, struct kv_bytes message, size_t ops
         if (op->txn != NULL)
             *command = op->txn->command;
         break;
-    default: /* an op that is nothing */
+    default: /* the RequestOp has no known op */
         note(reading, ETCD_KEY_NOT_FOUND);
     }
 }
@@ -233,7 +235,8 @@ static size_t most(const struct counts *counts)
     return ops > counts->compares ? ops : counts->compares;
 }
 
-/* One kind of items, in order; compares come before ops as in etcd's checks. */
+/* Reads the txn's compares in their order. They are read before the ops, because etcd checks them
+ * first. */
 static void read_compares(struct reading *reading, struct kv_bytes message,
                           struct command_compare *compares)
 {
@@ -301,7 +304,8 @@ static struct txn_request *read_txn(struct reading *reading, struct kv_bytes mes
         .op = COMMAND_TXN,
         .u.txn = {compares, success, failure, counts.compares, counts.success, counts.failure}};
     txn->read_only = true;
-    /* etcd takes a txn of compares alone for serializable; nobody asked for an old answer. */
+    /* etcd treats a txn without ops as serializable. decree does not, because the client has not
+     * asked for a possibly stale answer. */
     txn->serializable = counts.success + counts.failure > 0;
     judge(txn, success, txn->success, counts.success);
     judge(txn, failure, txn->failure, counts.failure);

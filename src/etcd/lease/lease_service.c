@@ -317,7 +317,7 @@ int lease_leases_call(struct grpc_call *call, const uint8_t *message, size_t siz
  * new stream needs a valid token: a short lease could end while its client logs in again.
  */
 
-#define RENEWALS_MAX 1024u /* A stream has at most this many renewals at a time. */
+#define RENEWALS_MAX 1024u /* A keep-alive stream has at most this many unanswered renewals. */
 
 struct keep_alive {
     struct lease_renewal renewal;

@@ -387,7 +387,8 @@ static void on_lease_event(void *context, int64_t id, enum lease_event event)
     case LEASE_ENDED:
         update_entry(lessor, id, entry, event);
         return;
-    /* If the checkpoint does not fit, the asking member will repeat its question. */
+    /* Another member asks for the lease's remaining time, and the leader answers with a checkpoint.
+     * If the next checkpoint command is full, that member will ask again. */
     case LEASE_QUESTIONED:
         if (lessor->state != LESSOR_FOLLOWS && lessor_add_checkpoint(lessor, id))
             lessor_wake(lessor);

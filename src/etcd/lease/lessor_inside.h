@@ -40,7 +40,8 @@ enum lessor_proof { LESSOR_PROOF_NONE, LESSOR_PROOF_ASKED, LESSOR_PROOF_ARRIVED 
 struct lessor {
     struct tasks *tasks;
     struct task turn, tick; /* `turn` is queued while the next turn has work */
-    /* Retries after the backend was too full to take the command for an expired lease. */
+    /* This task retries revoking expired leases, after the backend was too full to take the
+     * command. */
     struct task room;
     struct backend *backend;
     bool has_work;     /* The lessor has work other than new renewals. */
@@ -84,9 +85,9 @@ struct lessor {
 
     /* ---- renewals; each is in one of the first three lists, or in a batch ---- */
     struct list_link new_renewals;
-    /* These wait for the read that proves the leadership. */
+    /* the renewals that wait for the read that proves the leadership */
     struct list_link unproven_renewals;
-    struct list_link log_renewals;    /* These wait for the next command that renews leases. */
+    struct list_link log_renewals;    /* the renewals that wait for the next command */
     bool has_batch;                   /* A command that renews leases is under way. */
     struct list_link renewals_by_age; /* All renewals that have not timed out, oldest first. */
 

@@ -109,7 +109,7 @@ void lessor_propose_renewals(struct lessor *lessor)
         return;
     batch = take_batch(lessor);
     if (batch == NULL)
-        return; /* the next turn tries again, until the renewals are late */
+        return; /* Out of memory. Each turn retries, until the renewals time out. */
     command.u.lease_ids = (struct command_ids){.ids = batch->ids, .id_count = batch->count};
     lessor->has_batch = true;
     error = kv_offer(lessor->backend, &command, on_batch_applied, batch);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* lock_contender.c -- takes a call through the steps of getting a lock; see lock_contender.h.
  *
- *     its task --> contender_run(): the step of its state --> backend --> on_...(): the next state
+ *     task --> contender_run() does a step --> backend --> on_...() sets the next state
  *
  * A contender is never freed while the backend works on an operation of it. When the operation
  * completes, contender_completed() checks whether the caller has left, or the server closes, in the
@@ -20,7 +20,8 @@
 #include "services.h"
 #include "watch_hub.h"
 
-/* A call without a lease is granted one of this time, which is the default of etcd's sessions. */
+/* A call that names no lease gets a new lease with this TTL, which is the default of etcd's
+ * sessions. */
 #define GRANTED_SECONDS 60u
 
 enum contender_state {
@@ -30,7 +31,7 @@ enum contender_state {
      * is. */
     WAITING,
     CONFIRMING,
-    FAILING, /* out of memory */
+    FAILING, /* The contender's watch has run out of memory, so the call fails. */
     LEAVING,
     EVICTING, /* The server deletes the contender's key, because its user lacks the right. */
 };
@@ -43,9 +44,9 @@ struct lock_contender {
     void *context;
     enum contender_state state;
     bool under_way; /* The contender waits for the backend to complete an operation. */
-    bool granted;   /* its lease was granted for this call */
+    bool granted;   /* The contender's lease was granted for this call. */
     bool entered;   /* The contender's key has been written. */
-    bool joined;    /* another call had made the key before */
+    bool joined;    /* Another call had already created the contender's key. */
     bool sets_value;
     bool watching;
     struct caller caller;
@@ -53,7 +54,7 @@ struct lock_contender {
     int64_t lease, made, entry_revision;
     struct lock_prefix prefix;
     struct kv_bytes key, value;
-    uint8_t bytes[]; /* the prefix, the key, the value */
+    uint8_t bytes[]; /* holds the bytes of `prefix`, `key` and `value` */
 };
 
 struct kv_bytes lock_contender_name(const struct lock_contender *contender)

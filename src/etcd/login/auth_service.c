@@ -287,8 +287,8 @@ static bool auth_task_is_awaited(struct auth_job *job)
     return grpc_is_awaited(auth_task_of_job(job)->deferred.call);
 }
 
-/* Queues a job that hashes task->password. The caller has set lane, is_wanted and done of the
- * job. */
+/* Queues a job that hashes task->password. The caller has set the fields `lane`, `is_wanted` and
+ * `done` of task->job. */
 static enum deferred_state auth_task_hash(struct auth_task *task)
 {
     task->job.data = &task->password;

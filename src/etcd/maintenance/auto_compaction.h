@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: MIT */
-/* auto_compaction.h -- decides when to compact, and up to which revision. These are etcd's rules, as
- * pure functions of a time that the caller passes in.
+/* auto_compaction.h -- decides when to compact, and up to which revision. The rules are etcd's. The
+ * caller supplies the time.
  *
- *     periodic   keeps what was read within the last period. The store's revision is noted ten times
- *                a period, and ten times an hour if the period is longer. Once the period is over,
- *                and then every period, or every hour if that is shorter, all before the oldest of
- *                the notes of one period is given up. What failed is tried again at the next note.
- *     revision   keeps the last so many revisions. Looked at every five minutes.
+ *     periodic   Keeps the history of the last period. The store's revision is recorded ten times
+ *                per period, and at least ten times per hour. A compaction goes up to the revision
+ *                that was recorded one period ago. The first compaction comes after one period.
+ *                Later ones come once per period, and at least once per hour. A failed compaction
+ *                is retried when the next revision is recorded.
+ *     revision   Keeps a fixed number of the newest revisions. This is checked every five minutes.
  *
- * Every member takes notes, so that a new leader knows what to do. Only the leader compacts.
+ * Only the leader compacts. But every member records revisions, so that a new leader has them.
  */
 #ifndef DECREE_ETCD_AUTO_COMPACTION_H
 #define DECREE_ETCD_AUTO_COMPACTION_H
@@ -27,25 +28,29 @@ enum auto_compaction_mode {
 
 struct auto_compaction_options {
     enum auto_compaction_mode mode;
-    uint64_t period_ms; /* of AUTO_COMPACTION_PERIODIC; 1 to AUTO_COMPACTION_PERIOD_MS_MAX */
-    int64_t revisions;  /* of AUTO_COMPACTION_REVISION; 1 or more */
+    /* In the mode AUTO_COMPACTION_PERIODIC, the history of this much time is kept. It is from 1 to
+     * AUTO_COMPACTION_PERIOD_MS_MAX. */
+    uint64_t period_ms;
+    /* In the mode AUTO_COMPACTION_REVISION, this many revisions are kept. It is at least 1. */
+    int64_t revisions;
 };
 
 struct auto_compaction {
     struct auto_compaction_options options;
-    int64_t *notes; /* a ring, the oldest at first */
+    int64_t *notes; /* a ring buffer of recorded revisions; the oldest is at note_first */
     size_t note_count, note_first, notes_max;
-    uint64_t done_ms; /* when the last compaction was done, or else the start */
-    uint64_t wait_ms; /* the time from then to the next one */
-    int64_t done;     /* the revision of the last one */
+    uint64_t done_ms; /* the time of the last compaction, or of the start before the first one */
+    uint64_t wait_ms; /* The next compaction is due this long after done_ms. */
+    int64_t done;     /* the revision of the last compaction */
 };
 
-/* Not for AUTO_COMPACTION_OFF. revision: the store's, as of now. Errors: NOMEM. */
+/* Initializes the state. The mode must not be AUTO_COMPACTION_OFF. `revision` is the store's
+ * current revision. Errors: NOMEM. */
 int auto_compaction_init(struct auto_compaction *compaction,
                          const struct auto_compaction_options *options, uint64_t now_ms,
                          int64_t revision);
 
-/* How often auto_compaction_tick() is to be called. */
+/* Returns the interval at which auto_compaction_tick() must be called. */
 uint64_t auto_compaction_interval_ms(const struct auto_compaction *compaction);
 
 /* Notes the store's revision. Returns the revision to compact at, or 0. If that compaction

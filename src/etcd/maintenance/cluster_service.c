@@ -37,7 +37,8 @@ enum peer_urls_verdict {
     PEER_URLS_UNSUPPORTED /* The URL names a Unix socket. */
 };
 
-struct peer_urls { /* the struct points into itself */
+/* A member's peer URLs. The pointers in `list` point into `text`. */
+struct peer_urls {
     size_t count;
     char *list[PEER_URLS_MAX];
     char text[ROSTER_URLS_BYTES];
@@ -188,10 +189,11 @@ static void cluster_listing_init(struct cluster_listing *listing, struct backend
               cluster_listing_compare);
 }
 
-/* After a change of members, the response waits for a leader for at most this many steps of 10
- * ms. */
+/* After a change of members, the response waits for a new leader. It checks every 10 ms, at most
+ * this many times. */
 #define LEADER_STEPS_MAX 30u
-/* A change times out this long before its call, so that the reason still reaches the client. */
+/* A change of members times out this long before the call's deadline, so that the reason for the
+ * failure still reaches the client. */
 #define ANSWER_MARGIN_MS 100u
 
 /* Answers with the list of members. The responses to remove, update and promote have the same

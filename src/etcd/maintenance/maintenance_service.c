@@ -3,7 +3,7 @@
  * and HashKV.
  *
  *     Alarm       GET: backend.read -> the alarms of the store; else: command -> backend.propose
- *     Defragment  does nothing: the store frees what compaction leaves by itself
+ *     Defragment  does nothing, because the store frees compacted history by itself
  */
 #include <inttypes.h>
 #include <stdio.h>

@@ -11,7 +11,8 @@
 
 #define MEMBERS_OBSERVERS_MAX 64u
 
-struct members_observers { /* all zero: none */
+/* The clients that observe a change of members. An all-zero struct has none. */
+struct members_observers {
     struct grpc_call *calls[MEMBERS_OBSERVERS_MAX];
     size_t count;
     uint64_t epoch, sent_ns; /* the roster's epoch in the last report, and when that was sent */

@@ -29,8 +29,8 @@
 #define SNAPSHOT_BLOB_BYTES (32u << 10)
 #define STREAMS_MAX 8u
 #define TIMEOUT_MS (2u * 60 * 1000)
-/* A snapshot's time limit grows by one timeout period whenever its size grows by this many
- * bytes. */
+/* A snapshot's time limit is one timeout, plus another timeout for every BYTES_PER_TIMEOUT of its
+ * size. */
 #define BYTES_PER_TIMEOUT ((uint64_t)8 << 20)
 #define GROWTH_BYTES_MIN ((uint64_t)256 << 20)
 #define CHECK_MS_MAX 1000u
@@ -117,8 +117,8 @@ static uint64_t stream_left(const struct snapshot_stream *stream)
                                   : etcd_writer_left(stream->writer);
 }
 
-/* Reads more of the snapshot into the next message's blob. Returns true when that is full, or is
- * the last one. */
+/* Reads more of the snapshot into the next message's blob. Returns true when the blob is full, or
+ * when the snapshot has no more bytes. */
 static bool fill_blob(struct snapshot_stream *stream)
 {
     uint8_t *room = stream->blob + stream->blob_size;

@@ -7,11 +7,13 @@
 
 #include "checksum.h"
 
-/* Load is measured in "parts", and a round trip has this many. One part stands for one SET
- * request or one KiB, because a round trip can carry up to 256 of either. */
+/* Load is measured in "parts", and one round trip of the registers counts as this many parts. One
+ * part stands for one SET request or one KiB, because a round trip can carry up to 256 of
+ * either. */
 #define ROUND_PARTS 256u
 #define PART_BYTES 1024u
-/* No further request is admitted for a bucket of keys that has this many rounds of work waiting. */
+/* Keys are hashed into buckets. A bucket admits no further request while its waiting work needs
+ * this many round trips. */
 #define KEY_ROUNDS_MAX 32u
 #define LOAD_BYTES_MAX (UINT64_C(32) << 20)
 

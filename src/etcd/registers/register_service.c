@@ -19,14 +19,14 @@
 #include "services.h"
 #include "time_units.h"
 
-/* Bounds the memory for clients that do not read: if too many responses before this one are unread,
- * this one is dropped, and read again when its turn comes. The request's bytes stay until the call
- * is answered. */
+/* The request of a read, kept so that the read can be repeated. If the client has too many unread
+ * responses, the result is dropped, and the read is repeated later. That bounds the memory for
+ * clients that do not read. `message` stays valid until the call is answered. */
 struct read_call {
     grpc_handle *handle;
     const uint8_t *message;
     size_t size;
-    uint64_t rights_version; /* at which the request was judged */
+    uint64_t rights_version; /* rights_version() when the caller's rights were checked */
 };
 
 struct register_state {
@@ -59,7 +59,8 @@ static uint64_t wire_version(uint64_t in_core)
 
 /* ---- asking ---- */
 
-/* A comparison, or a conflict at a named version, reveals something about a value. */
+/* Returns the access that a request needs. A conditional write needs the right to read too, because
+ * its success or failure reveals something about the stored value. */
 static enum auth_access register_access(const struct decree_register_request *request)
 {
     if (request->operation == DECREE_REGISTER_GET || request->operation == DECREE_REGISTER_HISTORY)
@@ -87,7 +88,8 @@ static void register_on_answer(void *argument, const struct decree_register_answ
     state->done(argument, answer);
 }
 
-/* Errors, without a call of done: as ask_register of the backend. */
+/* Sends the request to the registers, with a copy of `value`, which may be NULL. After an error,
+ * `done` is not called. Errors: those of backend_ops.ask_register. */
 static int register_send(struct grpc_call *call, struct decree_register_request *request,
                          const ProtobufCBinaryData *value, decree_register_done *done)
 {
@@ -121,8 +123,8 @@ static struct decree_register_key key_of(ProtobufCBinaryData key)
                                         key.len > UINT32_MAX ? UINT32_MAX : (uint32_t)key.len};
 }
 
-/* Checks the key and the caller's rights, and sends the request to the registers. Returns as a handler does.
- * Sends the request to the registers, with a copy of value, which may be NULL. */
+/* Checks the key, the caller's rights and the free space, and then calls register_send(). Returns
+ * what the handler has to return: 0, or FULL. */
 static int register_ask(struct grpc_call *call, struct decree_register_request *request,
                         const ProtobufCBinaryData *value, decree_register_done *done)
 {
@@ -154,8 +156,9 @@ static void ask_again(struct grpc_call *call)
         register_fail(call, DECREE_FULL, false);
 }
 
-/* For completions of reads. Returns true if the response is to be written now. If rights have changed
- * meanwhile, the request is judged and read again. */
+/* Resumes the call when its read has completed. Returns true if the response is to be written now.
+ * If users or roles have changed meanwhile, the call starts over, with a new check of its
+ * rights. */
 static bool resume_read(struct grpc_call *call, int error)
 {
     if (read_call_of(call)->rights_version != rights_version(call_kv(call))) {

@@ -61,9 +61,9 @@ bool rights_barrier_is_rebuilding(struct backend *backend)
            !barrier_has_arrived(backend->ops->kv(backend), self);
 }
 
-/* Compares this member's progress with that of the others. To count as up to date, it must be
- * level with a prepare quorum, because such a quorum overlaps every quorum that has decided a
- * slot. */
+/* Compares this member's progress with that of the others. The member is up to date if a prepare
+ * quorum of voters has applied no more slots than it has. That is enough, because a prepare quorum
+ * overlaps every quorum that has decided a slot. */
 static struct barrier_view barrier_survey(struct backend *backend)
 {
     const struct roster *roster = backend->ops->roster(backend);

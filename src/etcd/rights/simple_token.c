@@ -76,10 +76,10 @@ bool simple_token_has_form(struct kv_bytes text)
     return simple_token_key(text, &key);
 }
 
-/* Returns true if this text is acceptable as a token that another server has issued. The digest
- * of such a token covers its whole text, while that of decree's own tokens covers only their
- * random part. So that part alone would pass as a foreign token. To prevent this, texts of that
- * length are refused. */
+/* Returns true if this text is acceptable as a token that another server has issued. The digest of
+ * a foreign token covers its whole text, but the digest of a decree token covers only its random
+ * digits. Those digits alone would therefore pass as a foreign token, so texts of their length are
+ * refused. */
 static bool may_be_adopted(struct kv_bytes text)
 {
     return text.size > 0 && text.size != RANDOM_DIGITS;
@@ -131,7 +131,7 @@ void simple_token_note(struct token_table *table, const struct command *login, u
     token = token_table_add(table, record_number(record.data), login->caller.user,
                             SIMPLE_TOKEN_BYTES);
     if (token == NULL)
-        return; /* the client logs in again */
+        return; /* Out of memory. The client will have to log in again. */
     token->revision = login->caller.revision;
     token->expires_ms = uptime_ms + life_ms - age_ms;
     memcpy(token->digest, record.data, TOKEN_DIGEST_BYTES);

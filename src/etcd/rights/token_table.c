@@ -78,8 +78,8 @@ static void token_table_note_size(struct token_table *table, struct user_account
         table->largest = account;
 }
 
-/* Drops the oldest token of the user that has the most tokens. table->largest caches that user.
- * If it has no more than the average by now, all users are searched again. */
+/* Drops the oldest token of the user that has the most tokens. table->largest caches that user. If
+ * the cached user no longer has more tokens than the average, all users are searched again. */
 static void token_table_make_room(struct token_table *table, struct user_account *account)
 {
     if (table->largest->token_count <= table->count / table->account_count) {

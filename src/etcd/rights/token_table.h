@@ -2,8 +2,9 @@
 /* token_table.h -- stores the tokens that a member knows, and an account for each user that is active
  * there.
  *
- * The number of tokens is bounded. In a full table, a new token replaces the least recently used one of the
- * same user, or of a user that has more tokens. So a user that logs in without end harms only itself.
+ * The number of tokens is bounded. In a full table, a new token replaces the least recently used
+ * token of the same user, or of a user that has more tokens. So a user that keeps logging in harms
+ * only itself.
  */
 #ifndef DECREE_ETCD_TOKEN_TABLE_H
 #define DECREE_ETCD_TOKEN_TABLE_H
@@ -30,7 +31,7 @@ struct known_token {
     struct user_account *account;
     uint64_t key;        /* the hash key; evenly spread, and not chosen by clients */
     uint64_t revision;   /* the auth revision at the login */
-    uint64_t expires_ms; /* by the clock that token_table_sweep() is given */
+    uint64_t expires_ms; /* when the token expires, by the clock of token_table_sweep() */
     uint8_t digest[TOKEN_DIGEST_BYTES];
     size_t text_size; /* The size of `text`. It is 0 until this member has verified the token. */
     uint8_t text[];

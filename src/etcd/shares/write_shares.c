@@ -10,8 +10,8 @@
 /* A write's cost is its size, plus this many bytes for each operation. The members need about as
  * long for one operation as for this many bytes of a value. */
 #define OPERATION_BYTES 512u
-/* The default of light_bytes, above which a connection's unfinished writes make it heavy. Writes of
- * this cost delay others by less than one sync of a fast disk. */
+/* The default of light_bytes. A connection counts as heavy when its unfinished writes cost more
+ * than light_bytes. Writes of this cost delay other writes by less than one sync of a fast disk. */
 #define LIGHT_BYTES (UINT64_C(64) << 10)
 /* A connection stays light if it sends at most light_bytes in this time, even if the answers are
  * late. Otherwise one client's flood would make the other clients heavy, because their calls pile
@@ -20,29 +20,30 @@
 /* A connection is always heavy if its unfinished writes exceed this many times light_bytes, however
  * slowly it has sent them. */
 #define PILED_LIGHTS 16u
-/* A client's connections are judged together if more than this many have unfinished writes, and
- * these writes exceed this many times light_bytes. */
+/* A client's connections are judged together if more than CLIENT_LIGHTS of them have unfinished
+ * writes, and those writes cost more than CLIENT_LIGHTS * light_bytes in total. */
 #define CLIENT_LIGHTS 4u
-/* A connection stays heavy for this long, because a greedy client has few open calls just after a
- * batch of answers. */
+/* A connection stays heavy for this long after it last exceeded a limit. Otherwise a greedy client
+ * would look light just after a batch of answers, when it has few open calls. */
 #define HEAVY_MS 250u
 /* The least size of the window while only heavy clients use the log, in multiples of light_bytes.
  * That is enough to keep a fast disk busy. */
 #define WIDE_LIGHTS 32u
 #define WIDE_SLACK_NS UINT64_C(50000000)
 #define NARROW_SLACK_NS UINT64_C(500000)
-/* A narrow window is measured anew at this interval, because the leader or the links may have
- * changed. */
+/* A narrow window forgets its measurements at this interval, because the leader or the links may
+ * have changed. */
 #define RESTART_NS UINT64_C(10000000000)
 /* The log is busy if it applies BUSY_LIGHTS times light_bytes within BUSY_MS. */
 #define BUSY_LIGHTS 8u
 #define BUSY_MS 250u
 /* Pleas (write_shares.h) are at least PLEA_MS apart. A light client keeps the window narrow only if
- * it calls at least every PLEA_MS_MAX. That is long enough for a client that renews a lease of 5
- * s. */
+ * it calls at least every PLEA_MS_MAX. That is long enough for a client that renews a lease of
+ * 5 s. */
 #define PLEA_MS UINT64_C(200)
 #define PLEA_MS_MAX 2000u
-/* The window stays narrow for this long after the log has become busy, so that pleas come in time. */
+/* The window stays narrow for this long after the log has become busy. That gives the first plea
+ * (write_shares.h) time to arrive before the window widens. */
 #define FIRST_PLEA_MS 100u
 /* A write of more than this many times light_bytes is huge. Even one such write at a time can keep a
  * disk busy without a pause. */
@@ -69,9 +70,9 @@ static bool may_serve_a_write(const struct write_shares *shares)
     return !fair_queue_is_empty(&shares->queue) && write_window_is_open(&shares->window);
 }
 
-/* Lets the waiting writes rest after a huge one was slow, if there are neighbours. The window alone
- * keeps the disks saturated. Their background work then piles up, and comes in bursts that stall all
- * writes. There is one rest in a round trip at most. */
+/* Schedules a pause of the queued writes after a huge write was slow, if light clients are active.
+ * The window alone would keep the disks saturated. The disks' background work would then pile up,
+ * and come in bursts that stall all writes. There is at most one pause per round trip. */
 static void plan_rest(struct write_shares *shares, const struct grpc_turn *turn, uint64_t now_ns)
 {
     uint64_t taken_ns = now_ns - turn->began_ns;
@@ -91,8 +92,9 @@ static void serve_writes_soon(struct write_shares *shares)
         tasks_add_first(shares->services->tasks, &shares->serving);
 }
 
-/* Gives waiting calls to their handlers, until the window is full. A call for which the backend has
- * no room stays in the queue. It is charged all the same, so that another client comes next. */
+/* Passes waiting calls to their handlers, until the window is full. If the backend has no room for
+ * a call, the call stays in the queue. Its client is still charged, so that another client comes
+ * next. */
 static void serve_writes(struct task *task)
 {
     struct write_shares *shares = list_owner(task, struct write_shares, serving);
@@ -111,8 +113,9 @@ static void serve_writes(struct task *task)
             return;
         }
         shares->queue.moved_ms = shares_now_ms(shares);
-        if (ticket->waits_in !=
-            NULL) /* The call now waits for something else, such as its rights. */
+        /* A call that is still queued here waits for something else, such as a check of its
+         * rights. */
+        if (ticket->waits_in != NULL)
             fair_ticket_close(ticket, &shares->queue, shares->queue.moved_ms);
         if (!tasks_spend(shares->services->tasks))
             break;
@@ -133,8 +136,9 @@ static void note_burst(const struct write_shares *shares, const struct fair_tick
     share->burst_ms = now_ms;
 }
 
-/* Returns true if a connection is heavy. Among a client's many connections, one with less than half
- * of their mean stays light, because different programs on one host count as one client. */
+/* Returns true if a connection is heavy. When a client's connections are judged together, a
+ * connection with less than half of their mean cost stays light. It may belong to another program,
+ * because all programs on one host count as one client. */
 static bool judge_heavy(const struct write_shares *shares, struct fair_share *share,
                         uint64_t now_ms)
 {
@@ -165,8 +169,8 @@ static uint64_t count_operations(const struct command *commands, size_t count)
     return operations;
 }
 
-/* Returns true for the commands of which floods are made. All others never wait, because probes
- * and the remedies for a flood are among them. */
+/* Returns true for the commands with which a client can flood the log. All other commands skip the
+ * queue, because they include probes and the commands that stop a flood. */
 static bool takes_turns(enum command_op op)
 {
     return op == COMMAND_PUT || op == COMMAND_TXN || op == COMMAND_DELETE_RANGE ||
@@ -271,8 +275,8 @@ static void plead(struct write_shares *shares, uint64_t now_ms)
     tasks_add_first(shares->services->tasks, &shares->pleading);
 }
 
-/* A light write leads to a plea only at its end. At its beginning, the first write of a greedy
- * client looks light too. */
+/* A light write causes a plea only when it completes. When it begins, it cannot be told from the
+ * first write of a greedy client. */
 void write_shares_done(struct grpc_call *call)
 {
     struct write_shares *shares = call_services(call)->write_shares;
@@ -323,8 +327,9 @@ static void narrow_window(struct write_shares *shares, uint64_t until_ms)
     shares->narrow_until_ms = max_u64(shares->narrow_until_ms, until_ms);
 }
 
-/* Narrows the window until the next plea is overdue. So a single call costs a greedy client little,
- * and a neighbour that calls at regular times always finds a narrow window. */
+/* Handles an applied plea: keeps the window narrow for twice the interval between the last two
+ * pleas. So a single light call costs a greedy client little, and a light client that calls
+ * regularly always finds a narrow window. */
 static void follow_plea(struct write_shares *shares, uint64_t now_ms)
 {
     uint64_t gap_ms = now_ms - shares->last_plea_ms;
@@ -349,8 +354,8 @@ static void measure_log(struct write_shares *shares, uint64_t now_ms)
     shares->measured_cost = cost;
 }
 
-/* The window is narrow while the log is not busy, so a flood begins with a narrow one. But a pause
- * of the disk in the middle of a flood does not narrow it. */
+/* The window is kept narrow while the log is not busy, so that a flood begins with a narrow window.
+ * But a pause of the disk in the middle of a flood does not narrow a wide window. */
 void write_shares_turn(struct write_shares *shares)
 {
     uint64_t pleas = shares->services->backend->pleas, now_ms = shares_now_ms(shares);

@@ -2,10 +2,11 @@
 /* write_window.h -- limits the heavy writes that are under way, so that no write waits long
  * for the network or for a journal. The caller supplies the time.
  *
- * No fixed number of bytes suits both a local disk and a link between continents. So the window is measured,
- * as in TCP's BBR. The quickest write shows the time without a queue. The target is twice that time, plus
- * a slack. The window holds as many bytes as the log has lately completed in that time. It therefore grows
- * until the log is saturated, and writes then take about the target.
+ * No fixed number of bytes suits both a local disk and a link between continents. So the window
+ * adapts to measurements, as in TCP's BBR. The quickest write shows the latency without a queue.
+ * The target latency is twice that, plus slack_ns. The window holds as many bytes as the log has
+ * lately completed within the target latency. It therefore grows until the log is saturated, and
+ * writes then take about as long as the target.
  */
 #ifndef DECREE_ETCD_WRITE_WINDOW_H
 #define DECREE_ETCD_WRITE_WINDOW_H

@@ -19,11 +19,11 @@
  * data is live. */
 #define REWRITE_BYTES_MAX (128 * MIB)
 
-/* With less headroom than this many segments, checkpoints come early. */
+/* When the headroom is less than this many journal segments, checkpoints are taken early. */
 #define TIGHT_SEGMENTS 4u
 
-/* With less headroom than this many segments, the journal is trimmed too, and the commands of peers
- * pause for each checkpoint. */
+/* When the headroom is less than this many journal segments, the journal is also trimmed, and
+ * commands from peers pause during each checkpoint. */
 #define SCARCE_SEGMENTS 2u
 
 /* Undecided writes may use only 1/16 of the headroom, because a write may take many times its

@@ -126,9 +126,9 @@ static uint64_t public_id(struct backend *backend, decree_node_id id)
     return member == NULL ? 0 : member->public_id;
 }
 
-/* While commands wait for a repair, lowers status->applied to the last slot that the store has
- * really applied. It clears has_held once no command waits, so that it is not called any more.
- * That matters because getting the engine schedules a turn of the loop. */
+/* While commands wait for a repair, this lowers status->applied to the last slot that the store has
+ * really applied. Once no command waits, it clears has_held, which ends the calls of this function.
+ * Needless calls must be avoided, because backend_engine() schedules a turn of the loop. */
 static void note_held(struct kv_backend *backend, struct backend_status *status)
 {
     const struct engine *engine = backend_engine(&backend->base);

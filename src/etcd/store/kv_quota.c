@@ -37,8 +37,9 @@ static void on_raised(void *argument, int error, decree_slot slot, void *result)
     quota->raising = false;
 }
 
-/* Returns true if the store is fully compacted, but still has the deletions of its newest revision. Only a further put lets a
- * compaction free these (kv_propose.c), and the alarm would refuse that put. */
+/* Returns true if the store is fully compacted, but still has the tombstones of its newest
+ * revision. A compaction can free them only after a further put (kv_propose.c), and the alarm would
+ * refuse that put. */
 static bool needs_further_revision(const struct kv *kv)
 {
     struct kv_stats stats;

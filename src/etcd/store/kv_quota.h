@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_quota.h -- how much the store may hold, and the alarm when it holds more.
+/* kv_quota.h -- limits the size of the store, and raises the NOSPACE alarm above that limit.
  *
- * A write that would not fit is refused before it is ordered, and the member raises the NOSPACE
- * alarm through the log; so it does when a write of another member, which may have more room,
- * passes the quota here. While an alarm rings, every member refuses what takes room. What counts
- * are the bytes of the changes that can still be read, so room is made by a compaction, of keys
- * that were deleted or overwritten, and nothing more; the alarm then rings until it is disarmed.
- */
+ * A write that would not fit is refused before it is proposed, and the member raises the alarm
+ * through the log. Another member may have a larger quota. If its write exceeds this member's
+ * quota, this member raises the alarm too. While the alarm is raised, all members refuse writes
+ * that add data.
+ *
+ * The quota counts the bytes of the changes that can still be read. So to make room, it is enough
+ * to compact after keys were deleted or overwritten. The alarm stays raised until it is
+ * disarmed. */
 #ifndef DECREE_ETCD_KV_QUOTA_H
 #define DECREE_ETCD_KV_QUOTA_H
 
@@ -16,20 +18,25 @@
 
 struct kv_quota {
     struct backend *backend;
-    int64_t bytes;           /* negative: no quota */
-    uint64_t register_bytes; /* count too; the owner keeps them up to date */
-    bool is_disk_low; /* set by the owner: this member refuses what takes room, without an alarm */
-    bool raising;     /* the alarm is on its way through the log */
+    int64_t bytes; /* the quota; a negative number means no limit */
+    /* The size of the registers, which counts against the quota too. The owner keeps it up to
+     * date. */
+    uint64_t register_bytes;
+    /* The owner sets this while the disk is low. This member then refuses writes that add data, but
+     * raises no alarm. */
+    bool is_disk_low;
+    bool raising; /* The command that raises the alarm is proposed, but not completed. */
 };
 
-/* bytes: 0 takes the default. backend is borrowed. */
+/* Initializes the quota. If `bytes` is 0, the default applies. `backend` is borrowed. */
 void kv_quota_init(struct kv_quota *quota, struct backend *backend, int64_t bytes);
 
-/* Do so many bytes more fit? If not, the alarm is raised. Not to be called from a completion. */
+/* Returns true if `size` more bytes may be written. If they would exceed the quota, it raises the
+ * alarm. Do not call it from a completion. */
 bool kv_quota_room(struct kv_quota *quota, size_t size);
 
-/* Raises the alarm if the store holds too much for the quota or for the memory; to be called between turns, when what compaction
- * left was given back. */
+/* Raises the alarm if the store exceeds the quota, or is about to exhaust the memory. Call it
+ * between turns, after the compacted history has been freed. */
 void kv_quota_check(struct kv_quota *quota);
 
 #endif

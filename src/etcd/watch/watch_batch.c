@@ -9,8 +9,9 @@
 
 #define CHANGES_MAX 4096u
 #define HITS_MAX (64u * 1024)
-/* A batch ends after this many bytes of events. But while few watchers get them, it may have as
- * many large events as etcd would send at once. */
+/* A batch may end once it has EVENT_BYTES_MAX of events. But it goes on until it also has
+ * LARGE_EVENTS_MAX events, or HIT_BYTES_MAX to send to all watchers together. So a few watchers get
+ * as many large events at once as etcd would send them. */
 #define EVENT_BYTES_MAX (256u * 1024)
 #define LARGE_EVENTS_MAX 16u
 #define HIT_BYTES_MAX (16u * 1024 * 1024)
@@ -165,7 +166,8 @@ void watch_event_write_whole(struct byte_buffer *out, const struct kv *kv,
         watch_event_write(out, change, NULL);
 }
 
-/* The previous values of one revision can be as large as the store. */
+/* Drops the encoded events if they take too much memory; they are encoded again when needed. The
+ * previous values of a single revision can be as large as the whole store. */
 static void forget_bytes_if_many(struct watch_batch *batch)
 {
     if (batch->bytes.size <= 2 * KEPT_BYTES + 4 * batch->bytes_max)

@@ -11,7 +11,7 @@ static void set_filter(struct watch_request *request, uint64_t filter)
     request->no_delete = request->no_delete || filter == FILTER_NODELETE;
 }
 
-/* One number, or many in a row as bytes: both are allowed. */
+/* Reads the repeated field `filters`. Protobuf allows both a single number and a packed list. */
 static bool read_filters(struct watch_request *request, const struct wire_item *item)
 {
     struct reader reader;
@@ -30,7 +30,8 @@ static bool read_filters(struct watch_request *request, const struct wire_item *
     return !reader.failed;
 }
 
-/* False: the field is not of its type. Of a field that comes twice the last counts. */
+/* Reads one field of a WatchCreateRequest. Returns false if the field has the wrong wire type. If a
+ * field comes twice, the last one wins. */
 static bool read_create_item(struct watch_request *request, const struct wire_item *item)
 {
     bool wants_bytes = item->field <= 2;
@@ -61,7 +62,7 @@ static bool read_create_item(struct watch_request *request, const struct wire_it
     case 8:
         request->fragment = item->number != 0;
         break;
-    default: /* a field of a later version */
+    default: /* an unknown field, from a later version of the API */
         break;
     }
     return true;

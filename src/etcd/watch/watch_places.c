@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: MIT */
-/* watch_places.c -- moves watchers from one place to another; see watch_hub.h.
+/* watch_places.c -- moves watchers between the hub's groups and lists; see watch_hub.h.
  *
- * A set of machines/kv/watch.h cannot fail for want of memory. So the hub allocates the block that the set
- * may need before it adds a watch; if there is no memory, the stream ends.
- */
+ * watch_add() (machines/kv/keys/watch.h) cannot handle a failed allocation. So the hub allocates
+ * the block that the set may need before it adds a watch. If that fails, the stream ends. */
 #include <assert.h>
 #include <stdlib.h>
 
 #include "watch_hub_inside.h"
 
-#define RANGE_BYTES_MAX 256u /* of a range in a set, without its keys */
+/* An upper bound for the size of a node in a watch_set, without the bytes of its keys. */
+#define RANGE_BYTES_MAX 256u
 
 static void *resize_of_sets(void *context, void *memory, size_t size)
 {
@@ -100,11 +100,12 @@ static void enter_group(struct watch_hub *hub, struct watcher *watcher, enum wat
 
     assert(watcher->watch.range == NULL);
     if (group == hub->large.group && watcher->next <= hub->large.revision) {
-        hub_enter_large(hub, watcher); /* some of the changes were visited already */
+        /* The search through a large revision is under way, and has already passed some changes. */
+        hub_enter_large(hub, watcher);
         return;
     }
     if (!take_spare(hub, watcher)) {
-        hub_block(watcher); /* until the stream is closed */
+        hub_block(watcher); /* The watcher stays blocked until the stream is closed. */
         hub_fail_stream(watcher->stream, DECREE_NOMEM);
         return;
     }
