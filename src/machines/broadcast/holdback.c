@@ -110,7 +110,8 @@ bool holdback_take_in(struct holdback *holdback, const uint8_t *command, uint32_
     return true;
 }
 
-/* Takes the early message that has become due off the ring, if there is one. */
+/* Takes the current origin's next message out of its ring of early messages. Returns false if that
+ * message has not arrived yet. */
 static bool next_held(struct holdback *holdback, struct envelope *ret_message)
 {
     struct holdback_origin *origin = &holdback->origins[holdback->current];

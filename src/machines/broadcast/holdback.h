@@ -4,31 +4,32 @@
  *     log:        a1  b1  a3  a4  b2  a2  b3          (a3: the third message of origin a)
  *     delivered:  a1  b1  ..  ..  b2  a2 a3 a4  b3
  *
- * The log has each command once and in one order for all, but the core may decide a message before
- * an earlier one of the same origin: a forwarded proposal was lost and given to the leader again,
- * after later ones had arrived. So a message that comes early is held back until those before it
- * have come. Everybody holds back the same, since what is delivered when is a function of the
- * decided commands alone: total order, agreement, no duplication and no creation are those of the
- * log.
+ * The log has each command once, in the same order for all members. But the core may decide a
+ * message before an earlier one of the same origin. That happens if a forwarded proposal is lost,
+ * and reaches the leader again only after later ones. So an early message is held back until its
+ * predecessors have come. Delivery depends only on the decided commands, so all members hold back
+ * the same messages. The broadcast therefore inherits the log's properties: total order, agreement,
+ * no duplication and no creation.
  *
- * Nobody waits for ever:
+ * No running origin is blocked for ever by a missing message:
  *
  *  - While the origin runs, its core proposes each message again until it is decided, so the hole
  *    is filled.
- *  - When the origin dies, the hole may stay. Only messages of this origin wait behind it; no other
- *    origin is held up. They are not delivered: with the hole in front of them that would break
- *    FIFO, and nobody was told that they were delivered, for delivery at the origin is what
- *    completes a broadcast there.
- *  - When the origin starts again, its incarnation is higher. The first message of the new one that
- *    is decided ends the old one, at the same place in the log for all: what is held of the old one
- *    is dropped, and a later command of the old one, which the core itself no longer performs, would
- *    be too. The new incarnation begins with sequence 1, which its core proposes until it is decided,
- *    and so on as above. Messages of an origin are thus delivered by incarnation, and of each
- *    incarnation a prefix of what was broadcast.
+ *  - If the origin dies, the hole may stay. Only this origin's later messages wait behind it. They
+ *    are never delivered, because that would break FIFO order. No caller was told that they were
+ *    delivered, because a broadcast completes only when it is delivered at its origin.
+ *  - When the origin starts again, its incarnation is higher. The first decided message of the new
+ *    incarnation ends the old incarnation, at the same place in the log for all members. The held
+ *    messages of the old incarnation are dropped. A later command of it would be dropped too,
+ *    though the core no longer performs such commands. The new incarnation begins with sequence 1,
+ *    and its core fills any hole, as in the first case.
  *
- * Memory is bounded: an origin has at most HOLDBACK_WINDOW messages under way (sender.h), so less
- * than that many can be held of it. A sequence past the window is one that no origin makes; it is
- * dropped, by all.
+ * So an origin's messages are delivered incarnation by incarnation. Of each incarnation, a prefix
+ * of its broadcasts is delivered.
+ *
+ * Memory is bounded. An origin has at most HOLDBACK_WINDOW messages under way (sender.h), so fewer
+ * than that many of its messages can be held. No origin makes a sequence number beyond the window,
+ * so all members drop such a message.
  */
 #ifndef DECREE_BROADCAST_HOLDBACK_H
 #define DECREE_BROADCAST_HOLDBACK_H
@@ -81,8 +82,9 @@ bool holdback_next(struct holdback *holdback, struct envelope *ret_message);
 /* Releases one reference. NULL is allowed. */
 void early_message_unref(struct early_message *held);
 
-/* These restore a loaded state. The first sets the sequence that is delivered next of an origin.
- * The second holds a copy of a later message, whose sequence must be in the window after `next`. */
+/* These restore a loaded state. The first sets the sequence number that an origin's next delivered
+ * message must have. The second holds a copy of a later message, whose sequence must be in the
+ * window after `next`. */
 void holdback_restore(struct holdback *holdback, decree_node_id origin, uint64_t incarnation,
                       uint64_t next);
 void holdback_restore_held(struct holdback *holdback, const struct envelope *message);

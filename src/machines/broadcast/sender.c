@@ -41,7 +41,8 @@ bool sender_delivered(struct sender *sender, const struct envelope *message)
     if (message->origin != sender->self || message->incarnation != sender->incarnation ||
         message->sequence != sender->first || sender->first == sender->next)
         return false;
-    /* a start that this node has forgotten used the same sequence number */
+    /* A message that is larger than all those under way comes from an earlier start. This node has
+     * forgotten that start, which used the same sequence number. */
     if (message->size > sender->bytes)
         return false;
     sender->first++;

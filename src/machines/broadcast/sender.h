@@ -6,9 +6,9 @@
  *       v  delivered here         v
  *     ..[#########################]..    sequences of this incarnation
  *
- * A message is under way from its broadcast to its delivery at the origin. Their number stays
- * within the window of everybody's hold-back, and their bytes within a bound: so nobody has more
- * than that to hold.
+ * A message is under way from its broadcast until its delivery at the origin. At most
+ * HOLDBACK_WINDOW messages are under way, and their total size is limited too. So no member ever
+ * has to hold back more than that.
  */
 #ifndef DECREE_BROADCAST_SENDER_H
 #define DECREE_BROADCAST_SENDER_H
@@ -20,12 +20,13 @@
 
 struct sender {
     decree_node_id self;  /* this member's seat in the roster */
-    uint64_t incarnation; /* 0: not known yet, nothing can be sent */
+    uint64_t incarnation; /* 0 while it is unknown; nothing can be sent until then */
     uint64_t first, next; /* the oldest sequence under way, and the first unused one */
     uint64_t bytes;       /* the size of the messages under way */
 };
 
-/* self: the member's id. incarnation: higher than in every earlier start of this node. */
+/* Initializes the sender. `self` is the member's id. `incarnation` must be higher than in every
+ * earlier start of this node. */
 void sender_init(struct sender *sender, decree_node_id self, uint64_t incarnation);
 
 /* Fills in the envelope for the next message, which has `size` bytes. Call sender_sent() once the

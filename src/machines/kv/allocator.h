@@ -14,10 +14,11 @@ struct allocator {
     void *(*resize)(void *context, void *memory, size_t size);
     /* If this is NULL, running out of memory fails an assertion. */
     void (*out_of_memory)(void *context, size_t size);
-    uint64_t bytes; /* allocated now */
+    uint64_t bytes; /* the total size of all blocks that are allocated now */
 };
 
-/* Resizes memory from old_size to new_size bytes. NULL and 0 allocate. Never returns NULL. */
+/* Resizes memory from old_size to new_size bytes. To allocate, pass NULL and an old_size of 0.
+ * Never returns NULL. */
 static inline void *allocator_resize(struct allocator *allocator, void *memory, size_t old_size,
                                      size_t new_size)
 {
@@ -37,7 +38,7 @@ static inline void *allocator_new(struct allocator *allocator, size_t size)
     return allocator_resize(allocator, NULL, 0, size);
 }
 
-/* Doubles the capacity of an array, which counts elements. */
+/* Doubles the capacity of an array. *capacity is a number of elements, not of bytes. */
 static inline void *allocator_grow(struct allocator *allocator, void *array, size_t *capacity,
                                    size_t element_size)
 {

@@ -13,17 +13,18 @@
  *   compact        varint revision
  *   lease_grant    8 bytes id, varint seconds
  *   lease_revoke   8 bytes id
- *   lease_checkpoint   varint stamp, varint leases, for each: 8 bytes id, varint seconds; void for a
- *                  lease that lease_expire with this stamp would not revoke
+ *   lease_checkpoint   varint stamp, varint leases, for each: 8 bytes id, varint seconds.
+ *                  It skips a lease that was granted or renewed after the stamp
  *   alarm          8 bytes member, byte enum alarm_type
- *   lease_renew    8 bytes id; 0: all leases, said by a leader when it begins to time them
- *   lease_expire   8 bytes id, varint stamp: revokes the lease if the log had no grant and no renewal
- *                  of it since, and no renewal of all leases; see kv_lease_stamp()
- *   member         8 bytes id, BYTES name, varint urls, for each: BYTES url; what a member tells of itself
- *                  Without name and urls: the member was removed; deletes its entry and its alarms
- *   lease_renewals  varint leases, for each: 8 bytes id; each renewed, those that are not there passed over
- *   lease_question  varint leases, for each: 8 bytes id; changes nothing: who leads is to write down
- *                  what is left of them, by a lease_checkpoint
+ *   lease_renew    8 bytes id. The id 0 renews all leases; a new leader proposes that first
+ *   lease_expire   8 bytes id, varint stamp. It revokes the lease, unless the lease was granted or
+ *                  renewed after the stamp, alone or with all leases; see kv_lease_stamp()
+ *   member         8 bytes id, BYTES name, varint urls, for each: BYTES url. A member reports its
+ *                  own name and URLs. If both are empty, the member was removed, and the command
+ *                  deletes its entry and its alarms
+ *   lease_renewals  varint leases, for each: 8 bytes id. It renews each of them that exists
+ *   lease_question  varint leases, for each: 8 bytes id. It changes nothing, but asks the leader to
+ *                  record the remaining times of these leases with a lease_checkpoint
  *   auth           byte enum auth_action, BYTES user, BYTES role, BYTES secret, byte no_password (0, 1),
  *                  byte enum auth_access or 0, BYTES key, BYTES range_end; any BYTES may be empty, and an
  *                  action ignores the fields that it does not use
@@ -34,10 +35,10 @@
  *              BYTES value for COMPARE_VALUE, else 8 bytes number
  *   BYTES      varint size, then as many bytes
  *
- * Numbers of 8 bytes are little-endian. A flag is a bit; one that the op does not know makes the
- * command malformed. The lease of a put is there if COMMAND_HAS_LEASE is set, and is then not 0. A
- * key is never empty. Nothing may follow. Numbers of ops and flags are never used again for
- * another meaning: journals keep these bytes.
+ * Numbers of 8 bytes are little-endian. Each flag is one bit, and a flag that does not belong to
+ * the op makes the command malformed. A put has a lease only if COMMAND_HAS_LEASE is set, and that
+ * lease is not 0. A key is never empty. Nothing may follow the command. The numbers of ops and
+ * flags are never reused for another meaning, because journals keep these bytes.
  */
 #ifndef DECREE_KV_COMMAND_H
 #define DECREE_KV_COMMAND_H
@@ -80,7 +81,7 @@ enum command_flag {
     COMMAND_COUNT_ONLY = 0x20,   /* range: without pairs */
     /* alarm: raises the alarm; without this flag, the command disarms it */
     COMMAND_ACTIVATE = 0x40,
-    COMMAND_HAS_CALLER = 0x80 /* any op that is not in a txn */
+    COMMAND_HAS_CALLER = 0x80 /* A CALLER follows. Ops inside a txn never have this flag. */
 };
 
 /* The targets and results of compares have etcd's numbers. A compare with an unknown target or
@@ -102,7 +103,7 @@ struct kv_bytes {
     size_t size;
 };
 
-/* A varint with the size, and then the bytes. */
+/* Writes the size as a varint, and then the bytes. */
 static inline void write_sized_bytes(struct writer *writer, struct kv_bytes bytes)
 {
     write_varint(writer, bytes.size);
@@ -122,12 +123,12 @@ static inline struct kv_bytes read_sized_bytes(struct reader *reader)
 
 struct command_put {
     struct kv_bytes key, value;
-    int64_t lease; /* 0: none */
+    int64_t lease; /* the id of the key's lease, or 0 for none */
     bool prev_kv, ignore_value, ignore_lease;
 };
 
-/* range_end: empty for one key, one zero byte for "from key on", else the first key past the
- * range. */
+/* An empty range_end means `key` alone, and a single zero byte means all keys from `key` on. Any
+ * other range_end is the first key after the range. */
 struct command_delete_range {
     struct kv_bytes key, range_end;
     bool prev_kv;
@@ -135,7 +136,7 @@ struct command_delete_range {
 
 struct command_range {
     struct kv_bytes key, range_end;
-    uint64_t limit;    /* 0: none */
+    uint64_t limit;    /* the most pairs to return; 0 means no limit */
     uint64_t revision; /* the bits of an int64_t; 0 means the current revision */
     bool keys_only, count_only;
 };
@@ -277,12 +278,13 @@ struct command {
     } u;
 };
 
-/* The number of bytes that command_encode() writes. */
+/* Returns the number of bytes that command_encode() writes. */
 size_t command_size(const struct command *command);
 
-/* Writes the command to data, which has room for size == command_size(command) bytes. Keys are not
- * empty; a put with ignore_value has no value, one with ignore_lease no lease; txns are nested no
- * deeper than COMMAND_DEPTH_MAX, and only there are ranges. */
+/* Writes the command to `data`, which has room for size == command_size(command) bytes. The command
+ * must be valid. Its keys are not empty. A put with ignore_value has no value, and a put with
+ * ignore_lease has no lease. Txns are nested at most COMMAND_DEPTH_MAX deep, and ranges occur only
+ * inside txns. */
 void command_encode(const struct command *command, uint8_t *data, size_t size);
 
 /* Decodes a command from untrusted bytes. Returns false if they are malformed. The bytes in
@@ -293,8 +295,8 @@ bool command_decode(const uint8_t *data, size_t size, struct command *ret_comman
  * is empty. This reads no further, so the command may be malformed. */
 struct kv_bytes command_first_key(const uint8_t *data, size_t size);
 
-/* These return the next item of a decoded txn, checkpoint, member or list of ids. reader must be
- * over its `items`. */
+/* These return the next item of a decoded txn, checkpoint, member or list of ids. `reader` must
+ * have been initialized with the field `items` of that struct. */
 struct command_compare command_read_compare(struct reader *reader);
 struct command command_read_op(struct reader *reader);
 struct command_lease_grant command_read_lease(struct reader *reader);

@@ -14,7 +14,9 @@
 #define KEYS_PER_STEP 1024u
 /* A deletion of more keys than this writes its tombstones later, in slices. */
 #define DELETES_AT_ONCE 8192u
-#define RESULTS_KEPT 64u /* larger arrays of results are freed before the next command */
+/* An array of results is kept for the next command if it has room for at most this many elements. A
+ * larger array is freed. */
+#define RESULTS_KEPT 64u
 
 /* One call of kv_free_some() frees at most the following amounts. */
 #define LEAVES_FREED 256u

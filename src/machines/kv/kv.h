@@ -7,9 +7,9 @@
  * The store does no I/O and has no clock and no globals: the same commands give the same state and
  * the same results. One thread at a time may use it.
  *
- * A new store has revision 1. Each command that changes something makes the next revision. All its
- * changes share that; a second number orders them. An overwritten pair can be read at its revision
- * until a compaction removes it.
+ * A new store has revision 1. Each command that changes something makes the next revision. All
+ * changes of a command share that main revision, and a sub revision orders them. An overwritten
+ * pair can be read at its revision until a compaction removes it.
  *
  *     kv            applies commands                                    kv.c, command.c
  *     txn, lease    transactions; leases and their keys                 txn.c, kv_lease.c, lease.c
@@ -91,15 +91,15 @@ struct kv_pair {
     struct kv_bytes key, value;
     int64_t create_revision, mod_revision;
     int64_t version; /* 1 for the put that created the key */
-    int64_t lease;   /* 0: none */
+    int64_t lease;   /* the id of the key's lease, or 0 for none */
 };
 
 struct kv_options { /* members that are NULL or 0 take their defaults */
     void *context;
     /* Acts as realloc(), or as free() if size is 0. Default: libc's. */
     void *(*resize)(void *context, void *memory, size_t size);
-    /* Must end the process without touching the store, not even by kv_free(). Default: an assert
-     * fails. */
+    /* Is called when memory runs out. It must end the process without touching the store, not even
+     * with kv_free(). By default, an assert fails. */
     void (*out_of_memory)(void *context, size_t size);
     /* The folder of the files to which full slabs are written. It is borrowed. By default all slabs
      * stay in memory. */
@@ -154,16 +154,16 @@ struct kv_result {
 struct kv_range_request {
     struct kv_bytes key, range_end; /* as in command_delete_range; key is not empty */
     uint64_t limit;                 /* the most pairs that the visitor gets; 0 means no limit */
-    int64_t revision;               /* 0 or less: the current one */
+    int64_t revision;               /* the revision to read at; 0 or less means the current one */
     /* If this is not 0, the read ignores `revision`, and sees the store as one op of a command saw
      * it. The number comes from that op's kv_op_result.unread. */
     uint64_t moment;
-    bool keys_only;  /* values are empty */
+    bool keys_only;  /* The visitor gets empty values. */
     bool count_only; /* the visitor is not called and may be NULL */
 };
 
 struct kv_range_result {
-    uint64_t count; /* keys in the range, whatever the limit */
+    uint64_t count; /* the number of keys in the range, regardless of the limit */
     bool more;      /* there are more keys than the limit */
 };
 
@@ -191,7 +191,7 @@ typedef void kv_visit(void *context, const struct kv_pair *pair);
 /* One change, for watches. The pair of a deletion has only key and mod_revision. */
 struct kv_change {
     struct kv_pair pair;
-    int64_t sub; /* order within the revision, from 0 */
+    int64_t sub; /* the change's place within its revision, from 0 */
     bool deleted;
 };
 
@@ -201,7 +201,7 @@ typedef bool kv_visit_change(void *context, const struct kv_change *change);
 
 struct kv_lease {
     int64_t id;
-    int64_t granted; /* in seconds */
+    int64_t granted; /* the granted TTL, in seconds */
     /* The remaining seconds that the leader last recorded in the log, or 0 if it has recorded
      * none. */
     int64_t remaining;
@@ -218,7 +218,7 @@ struct kv_alarm {
 struct kv_member {
     uint64_t id;
     struct kv_bytes name;        /* name and urls end in a zero byte, which size does not count */
-    const struct kv_bytes *urls; /* where clients reach it */
+    const struct kv_bytes *urls; /* the URLs at which clients reach the member */
     size_t url_count;
 };
 
@@ -233,7 +233,7 @@ struct kv_stats {
     uint64_t leases;
 };
 
-/* Operations since this process made the store. */
+/* Counts the operations since this process created the store. */
 struct kv_counters {
     /* `puts`, `deletes` and `txns` include the ops inside txns. `ranges` counts only the ranges
      * inside txns. */
@@ -361,9 +361,9 @@ bool kv_changes_some(const struct kv *kv, int64_t revision, uint64_t *place, kv_
  * writes its changes later. Then this returns the revision before the oldest pending deletion. */
 int64_t kv_settled(const struct kv *kv);
 
-/* Hashes all changes up to a revision that can be read, in the order of keys. Replicas that applied
- * the same commands have equal hashes, whatever kv_tidy() has done. Reads the whole store. A
- * revision of 0 or less is the current one. Errors: as kv_range(). */
+/* Hashes all readable changes up to a revision, in the order of keys. Replicas that have applied
+ * the same commands get equal hashes, however far kv_tidy() has come. This reads the whole store. A
+ * revision of 0 or less means the current one. Errors: as kv_range(). */
 enum kv_error kv_hash(const struct kv *kv, int64_t revision, uint64_t *ret_hash);
 
 /* A hasher does what kv_hash() does, in slices. Commands that are applied between them do not

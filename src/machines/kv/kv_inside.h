@@ -77,10 +77,10 @@ struct kv {
     struct store store;
     struct index index;
     struct leases leases;
-    uint64_t lease_stamp;  /* grants and renewals so far */
+    uint64_t lease_stamp;  /* the number of grants and renewals of leases so far */
     uint64_t leases_begun; /* the value of lease_stamp when a new leader last renewed all leases */
     int64_t revision;      /* the main revision of the last command that changed something */
-    int64_t sub;           /* changes made by the current command */
+    int64_t sub;           /* the number of changes that the current command has made */
     int64_t compacted; /* Older revisions cannot be read. This is -1 before the first compaction. */
     /* Compaction may free records up to this revision. It can be below `compacted` while
      * custody.holds_history is set. */
@@ -152,7 +152,7 @@ enum kv_error kv_judge(const struct kv *kv, const struct command *command);
 
 /* ---- txn.c ---- */
 
-/* Performs all of a txn, or on an error nothing. */
+/* Performs a txn. After an error, nothing has changed. */
 enum kv_error kv_txn(struct kv *kv, const struct command_txn_body *body,
                      struct kv_result *ret_result);
 bool kv_txn_has_put(const struct command_txn_body *body);
@@ -188,7 +188,8 @@ void kv_put(struct kv *kv, const struct command_put *put);
 enum kv_error kv_check_lease(const struct kv *kv, const struct command_put *put);
 enum kv_error kv_check_key(const struct kv *kv, const struct command_put *put);
 
-/* Returns the number of deleted keys. *ret_unread is as in kv_op_result. */
+/* Deletes the keys of a range, and returns their number. *ret_unread gets the value for
+ * kv_op_result.unread. */
 uint64_t kv_delete_range(struct kv *kv, const struct command_delete_range *delete_range,
                          uint64_t *ret_unread);
 
@@ -282,7 +283,7 @@ bool kv_settle(const struct kv *kv, int64_t revision);
  * tombstone is not written yet. The put must be its key's last one before the horizon. */
 bool kv_is_deleted_at(const struct kv *kv, uint64_t position, const struct horizon *horizon);
 
-/* Detaches the key from the lease, if that exists and has the key. */
+/* Detaches the key from the lease. Does nothing unless the lease exists and has the key. */
 void kv_leave_lease(struct kv *kv, struct kv_bytes key, int64_t id);
 
 /* ---- range.c ---- */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* member_list.h -- the names of the cluster's members and the addresses where clients reach them,
- * as each member reported them. So every member can list the addresses of all. */
+/* member_list.h -- stores the name and client URLs that each member has reported, so that any
+ * member can list those of all members. */
 #ifndef DECREE_KV_MEMBER_LIST_H
 #define DECREE_KV_MEMBER_LIST_H
 
@@ -19,7 +19,7 @@ void members_release(struct members *members);
 /* Adds the member, or replaces its entry. report comes from command_decode(). */
 void members_set(struct members *members, const struct command_member *report);
 
-/* Does nothing if there is no such member. */
+/* Removes the member's entry, if it has one. */
 void members_remove(struct members *members, uint64_t id);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* log_items.c -- items in blocks and chunks.
+/* log_items.c -- stores the items of the ordered log in blocks, and their bytes in chunks.
  *
  *     blocks:  [*][*][*]            pointers, a growing array; the oldest are freed
  *               |
@@ -9,7 +9,8 @@
  *                 v
  *     chunk:   ... the bytes of the command ...
  *
- * Large commands have chunks of their own, so that they do not keep a chunk of others alive.
+ * A large command gets a chunk of its own, so that it does not keep a chunk of small commands from
+ * being freed.
  */
 #include "log_items.h"
 
@@ -31,7 +32,7 @@ struct log_block {
 
 struct log_chunk {
     struct log_chunk *next;
-    uint64_t last; /* index of its newest item */
+    uint64_t last; /* the index of the newest item that has bytes in this chunk */
     size_t size, used;
     uint8_t bytes[];
 };

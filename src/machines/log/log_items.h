@@ -21,7 +21,7 @@
 
 struct log_item {
     union {
-        const uint8_t *data; /* the command */
+        const uint8_t *data; /* the bytes of the item's command */
         uint64_t request_id; /* replaces the command once log_items_sweep() has freed that */
     } u;
     uint32_t size; /* the size of the command; once that is freed, its checksum */

@@ -283,7 +283,8 @@ uint64_t ordered_log_begin(const struct ordered_log *log)
     uint64_t last = log->items.last;
     uint64_t begin = last < DECREE_LOG_WINDOW ? 1 : last - DECREE_LOG_WINDOW + 1;
 
-    if (begin < log->items.begin) /* the loaded state remembered no earlier items */
+    /* A log that was loaded from a saved state may remember fewer items than the window allows. */
+    if (begin < log->items.begin)
         begin = log->items.begin;
     return begin < log->items.first ? begin : log->items.first;
 }

@@ -60,8 +60,9 @@ struct log_limits ordered_log_limits(const struct ordered_log *log);
  * ordered_log_sweep() frees them. */
 uint64_t ordered_log_readable(const struct ordered_log *log);
 
-/* Returns the item with this index, from the lowest readable one to last, as the command that entered
- * it. The bytes are borrowed from the log. ret_bytes, their number, may be NULL. */
+/* Returns the decoded command of the item with this index, which must be from
+ * ordered_log_readable() to the last item. The bytes are borrowed from the log. If ret_bytes is not
+ * NULL, it gets the size of the command. */
 struct log_command ordered_log_item(const struct ordered_log *log, uint64_t index,
                                     size_t *ret_bytes);
 
@@ -70,8 +71,8 @@ struct log_command ordered_log_item(const struct ordered_log *log, uint64_t inde
 uint64_t ordered_log_find(const struct ordered_log *log, decree_node_id origin,
                           uint64_t request_id);
 
-/* Frees memory of dropped items whose index is below this one. To be called after each command with
- * the lowest index that is still being read, or UINT64_MAX. */
+/* Frees the memory of the dropped items whose index is less than `below`. Call it after each
+ * command. Pass the lowest index that is still being read, or UINT64_MAX if nobody reads. */
 void ordered_log_sweep(struct ordered_log *log, uint64_t below);
 
 void ordered_log_stats(const struct ordered_log *log, struct ordered_log_stats *ret_stats);

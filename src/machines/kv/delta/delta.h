@@ -33,7 +33,7 @@
  *
  *     rest      the next part of a snapshot without records (snapshot.h)
  *     kept      whole runs of revisions, in their order; see RUN
- *     records   whole records (kv_record.h), in their order; none that compaction has given up
+ *     records   whole records (kv_record.h), in their order, without the compacted ones
  *     end       8 bytes: the sum of all records that the sender's store can read
  *
  * RUN, a sequence of successive revisions

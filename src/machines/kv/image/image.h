@@ -11,7 +11,7 @@
  * and builds the tree from left to right without a search.
  *
  * An image shows the store as it is when image_writer_new() returns, whatever commands are applied
- * later. It has no record that a compaction has given up by then. Until the writer is freed,
+ * later. It leaves out the records that are compacted by then. Until the writer is freed,
  * compaction frees no memory.
  *
  * A "list" is a kind of image without records and leaves. Instead it names the slab files (slab_file.h) that have the

@@ -23,7 +23,8 @@
 #define SURVEY_KEYS 512u
 #define SURVEY_REVISIONS 2048u
 
-struct image_marks { /* the revisions of a key that the image has */
+/* The marks (key_index.h) of those revisions of a key that go into the image. */
+struct image_marks {
     const uint64_t *first;
     uint32_t count;
 };
@@ -108,8 +109,8 @@ static struct image_marks find_marks(const struct image_leaves *leaves,
 
 /* ---- the survey ---- */
 
-/* Leaves the key's compacted revisions out of the image, and returns their number. If they exceed
- * the budget, the next call continues with the same key. */
+/* Excludes the key's compacted revisions from the image, at most `budget` of them. Returns how many
+ * it has excluded. If more are left, the next call continues with the same key. */
 static uint32_t leave_out_obsolete(struct image_leaves *leaves, const struct key_index *key_index,
                                    uint32_t budget, struct image_out *out)
 {

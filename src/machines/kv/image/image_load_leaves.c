@@ -38,7 +38,8 @@ static const char *complete_leaf(struct image_index *index)
     return reason;
 }
 
-/* Moves to the next key that lacks its revisions. */
+/* Advances to the leaf's next key that still waits for its list of revisions. If no such key is
+ * left, it completes the leaf. */
 static const char *find_lacking(struct image_index *index)
 {
     const struct key_index *key_indexes = leaf_key_indexes(index->leaf);

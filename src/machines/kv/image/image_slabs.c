@@ -221,7 +221,7 @@ uint64_t image_slabs_mark(const struct image_slabs *slabs, uint64_t mark)
     uint32_t offset = (uint32_t)position, low = 0, high = slab->gap_count;
 
     assert((mark & KEY_INDEX_LIST) == 0);
-    while (low < high) { /* the number of gaps before the offset */
+    while (low < high) { /* Binary search for the number of gaps before the offset. */
         uint32_t middle = low + (high - low) / 2;
 
         if (slab->gaps[middle].end <= offset)

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* index.c -- searches the B+-tree of index.h, walks over it, and splits its nodes.
  *
- * A cursor carries its path from the root, so that nodes need no pointers up or sideways. A full
- * node is split in the middle, but at its end if the new key is the last of all: keys that come in
- * order leave full nodes.
+ * A cursor carries its path from the root, so nodes need no pointers to parents or siblings. A full
+ * node is normally split in the middle. If the new key is the last of the whole index, the node is
+ * split at its end, so that keys inserted in ascending order leave full nodes.
  */
 #include "index.h"
 

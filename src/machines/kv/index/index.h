@@ -55,8 +55,8 @@ void index_narrow(struct index *index, unsigned leaf_keys);
  * only be released. */
 bool index_release_some(struct index *index, unsigned leaves_max);
 
-/* Puts the cursor before the first key that is not less than this one. Returns true if that is this
- * very key. */
+/* Puts the cursor before the first key that is not less than `key`. Returns true if the index has
+ * `key` itself. */
 bool index_seek(const struct index *index, struct kv_bytes key, struct index_cursor *ret_cursor);
 
 /* Puts the cursor before a key that is known to be in the index. This is quicker than
@@ -121,7 +121,7 @@ struct kv_bytes index_separator(const struct index *index, const struct index_cu
  * returns it. */
 void index_append_leaf(struct index *index, struct leaf *leaf, struct kv_bytes separator);
 
-/* The number of keys before the cursor that are alive. */
+/* Returns the number of live keys before the cursor. */
 uint64_t index_alive_before(const struct index *index, const struct index_cursor *cursor);
 
 #endif

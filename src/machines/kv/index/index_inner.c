@@ -66,7 +66,7 @@ static uint64_t hint_of(struct kv_bytes key, uint32_t prefix)
 {
     uint64_t hint = 0;
 
-    if (key.size >= (size_t)prefix + HINT_BYTES) { /* compilers make one load of this */
+    if (key.size >= (size_t)prefix + HINT_BYTES) { /* Compilers turn these shifts into one load. */
         const uint8_t *at = key.data + prefix;
 
         return (uint64_t)at[0] << 56 | (uint64_t)at[1] << 48 | (uint64_t)at[2] << 40 |
@@ -102,8 +102,8 @@ void inner_prefetch(const struct inner *inner)
     }
 }
 
-/* Returns the first separator whose hint is above `hint`. No branch depends on the hints, because
- * it would be mispredicted half of the time. */
+/* Returns the index of the first separator whose hint is above `hint`. The binary search is
+ * branch-free, because a branch on the hints would be mispredicted half of the time. */
 static unsigned first_above(const struct inner *inner, uint64_t hint)
 {
     unsigned below = 0;

@@ -2,10 +2,11 @@
 /* index_inner.h -- an inner node of the index. It has children, separators between them, and the
  * number of live keys under each.
  *
- * Child i holds the keys from separator i on (child 0: from anywhere on) up to before separator i +
- * 1. A separator is the shortest key that does this, in memory of its own; as in leaves, the length
- * of the prefix that all share and a hint, here of eight bytes, answer most comparisons. There is
- * one separator for every 40 or so keys, so the size of these nodes hardly counts.
+ * Child i holds the keys from separator i up to, but not including, separator i + 1. Child 0 has no
+ * lower bound. A separator is the shortest key that divides two children, and has its own
+ * allocation. As in leaves, the node stores the length of the common prefix, and a hint for each
+ * separator. Hints have eight bytes here, and decide most comparisons. There is only one separator
+ * for about 40 keys, so the size of inner nodes hardly matters.
  */
 #ifndef DECREE_KV_INDEX_INNER_H
 #define DECREE_KV_INDEX_INNER_H
@@ -35,7 +36,7 @@ struct separator *separator_new(struct allocator *allocator, struct kv_bytes byt
 /* Makes a node with one child. */
 struct inner *inner_new(struct allocator *allocator, void *child, uint64_t alive);
 
-/* Frees the separators too, but no children. */
+/* Frees the node and its separators, but not its children. */
 void inner_free(struct inner *inner, struct allocator *allocator);
 
 /* Returns the separator before child `at`, which must not be the first. */
@@ -66,7 +67,7 @@ unsigned inner_middle(const struct inner *inner);
 struct inner *inner_split(struct inner *inner, struct allocator *allocator, unsigned at,
                           struct separator **ret_separator);
 
-/* The number of keys alive under the children before end. */
+/* Returns the number of live keys under the first `end` children. */
 uint64_t inner_alive(const struct inner *inner, unsigned end);
 
 #endif

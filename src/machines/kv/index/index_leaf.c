@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* index_leaf.c -- searches by hints, and then by tags and keys. The common prefix shrinks when a key without
- * it is inserted, and is measured again after a split.
+/* index_leaf.c -- searches and changes a leaf of the index; see index_leaf.h. A search compares
+ * hints first, and then tags and keys. The common prefix shrinks when a key without it is inserted,
+ * and is computed again after a split.
  *
- * A leaf is allocated for what it holds, in steps of LEAF_STEP keys: half-full leaves, which splits
- * leave behind, would otherwise cost more than everything else in the index.
- */
+ * A leaf's memory grows in steps of LEAF_STEP keys. With a fixed size, the half-full leaves that
+ * splits leave behind would cost more than everything else in the index. */
 #include "index_leaf.h"
 
 #include <assert.h>
@@ -15,8 +15,8 @@
 
 #define LEAF_STEP 8u
 #define HINT_BYTES 4u
-/* A search among keys with equal hints first tries those with the right tag, for this many rounds.
- * If many tags are equal, binary search is quicker. */
+/* Among keys with equal hints, a search first tries the keys whose tag matches, but at most this
+ * many. It then falls back to binary search, which is quicker if many tags are equal. */
 #define TAGGED_ROUNDS 2u
 #define PREFETCHED_ROUNDS 3u
 #define CACHE_LINE_BYTES 64u
@@ -159,8 +159,8 @@ void leaf_learn(struct leaf *leaf, unsigned at, struct kv_bytes key)
         leaf_tags(leaf)[at] = tag_of(key);
 }
 
-/* Returns the first key whose hint is at least `hint`. As in inner nodes, no branch depends on the
- * hints. */
+/* Returns the place of the first key whose hint is at least `hint`. As in inner nodes, the binary
+ * search is branch-free. */
 static unsigned first_hint(const struct leaf *leaf, uint32_t hint)
 {
     unsigned low = 0;
@@ -172,8 +172,8 @@ static unsigned first_hint(const struct leaf *leaf, uint32_t hint)
     return low + (leaf->hints[low] < hint);
 }
 
-/* Returns the end of the keys with this hint that begin at `low`. That is `low` if no key has the
- * hint. */
+/* Returns the place after the run of keys that begins at `low` and has this hint. Returns `low` if
+ * the key there has another hint. */
 static unsigned run_end(const struct leaf *leaf, unsigned low, uint32_t hint)
 {
     if (low == leaf->count || leaf->hints[low] != hint)
@@ -230,7 +230,8 @@ static int prefix_compare(struct leaf *leaf, const struct store *store, struct k
         return memcmp(key.data + leaf->prefix - size, leaf->tail, size);
     }
     prefix = leaf_key(leaf, store, 0);
-    /* The key is shorter than the prefix only in a corrupt index, which the scrub searches too. */
+    /* The leaf's first key is shorter than leaf->prefix only in a corrupt index. The scrub may
+     * search such an index, so this must not read past the key. */
     if (prefix.size > leaf->prefix)
         prefix.size = leaf->prefix;
     if (key.size > prefix.size)
@@ -238,7 +239,7 @@ static int prefix_compare(struct leaf *leaf, const struct store *store, struct k
     return key_compare(key, prefix);
 }
 
-/* Searches the keys from low to before high, which have equal hints. */
+/* Searches for the key in the places [low, high), which all have the same hint. */
 static unsigned search_run(struct leaf *leaf, const struct store *store, struct kv_bytes key,
                            unsigned low, unsigned high, bool *ret_found)
 {

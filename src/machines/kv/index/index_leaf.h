@@ -104,7 +104,7 @@ struct leaf *leaf_split(struct leaf **leaf, struct allocator *allocator, const s
  * number. */
 unsigned leaf_doom(struct leaf *leaf, unsigned begin, unsigned end);
 
-/* The number of keys, before end, that are alive. */
+/* Returns how many of the leaf's first `end` keys are live. */
 unsigned leaf_alive(struct leaf *leaf, unsigned end);
 
 #endif

@@ -2,9 +2,9 @@
 /* key_index.c -- stores a key's only revision in one word, and several revisions in a list that
  * grows by half.
  *
- * A list holds a mark for each revision: position << 3, plus 2 for a tombstone, which is also the
- * word of a key_index with that revision alone. As positions are ordered by revision, so are marks,
- * and what was there at a revision is found by binary search.
+ * A list holds a "mark" for each revision: position << 3, plus 2 for a tombstone. A key with only
+ * one revision stores its mark directly in the word. Positions are ordered by revision, and so are
+ * marks. So binary search finds the key's state at a given revision.
  */
 #include "key_index.h"
 
@@ -101,8 +101,8 @@ void key_index_doom(struct key_index *key_index)
     key_index->word |= DOOMED;
 }
 
-/* The flags stay as they are if the key was put again, because another deletion may have marked it
- * since. */
+/* If the key was put again after the deletion, its flags stay as they are. A second deletion may
+ * have marked the key as doomed since that put. */
 void key_index_bury_doomed(struct key_index *key_index, struct allocator *allocator,
                            uint64_t position)
 {

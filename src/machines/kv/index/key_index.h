@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /* key_index.h -- the revisions of one key, oldest first, as positions in the store.
  *
- * They fall into generations: one runs from the put that creates the key to the tombstone that
- * deletes it, and a later put begins the next. The records tell create_revision and version; here
- * it is enough to know which revisions are tombstones.
+ * The revisions form generations. A generation runs from the put that creates the key to the
+ * tombstone that deletes it, and a later put begins the next generation. The records store
+ * create_revision and version, so a key_index only has to know which revisions are tombstones.
  *
- * Most keys have one revision, so that a key_index is one word:
+ * Most keys have only one revision, so a key_index is a single word:
  *
  *   bit 0 clear   bits 3..63 the position of the only revision
  *   bit 0 set     with bits 0 to 2 cleared, the address of the list of all revisions
@@ -53,7 +53,7 @@ void key_index_doom(struct key_index *key_index);
 void key_index_bury_doomed(struct key_index *key_index, struct allocator *allocator,
                            uint64_t position);
 
-/* The position of the latest revision, be it a put or a tombstone. */
+/* Returns the position of the latest revision, which may be a put or a tombstone. */
 uint64_t key_index_last(struct key_index key_index);
 
 /* These prefetch what key_index_last() reads: the head of the list of revisions, and the list's

@@ -308,8 +308,9 @@ static inline struct player play(const struct key_merge *merge, struct player *n
     return (struct player){player.code ^ code_change, player.batch ^ batch_change};
 }
 
-/* Builds the tree of losers below a node, and returns the winner. Node n has the children 2n and 2n
- * + 1, and the batches follow the nodes. The first codes are relative to the empty key. */
+/* Builds the tree of losers below a node, and returns the winner. Node n has the children 2n and
+ * 2n + 1. The leaves are the batches, whose numbers follow those of the inner nodes. The first
+ * codes are relative to the empty key. */
 static struct player play_below(struct key_merge *merge, size_t node)
 {
     if (node >= merge->batch_count) {
@@ -344,7 +345,7 @@ const struct merged_record *key_merge_next(struct key_merge *merge)
     merge->tree[0] = player;
     if (player.code == CODE_END)
         return NULL;
-    /* The next call reads this batch's next entry. */
+    /* Prefetch the next entry of the winner's batch, which the next call will read. */
     winner = &merge->batches[player.batch];
     __builtin_prefetch(winner->block->bytes + winner->at);
     return &winner->head;

@@ -8,7 +8,8 @@
 
 #include "kv_inside.h"
 
-/* kv_expect_previous() has its effect for this many revisions. */
+/* After a call of kv_expect_previous(), puts prefetch the values that they replace for this many
+ * revisions. */
 #define EXPECTED_REVISIONS 4096
 
 void kv_keep_pair(struct kv *kv, const struct kv_pair *pair)
@@ -163,7 +164,8 @@ void kv_delete_at(struct kv *kv, struct index_cursor *cursor, struct key_index *
     index_died(&kv->index, cursor);
 }
 
-/* Deletes the first count keys of the span. Returns the bytes of their pairs. */
+/* Deletes the first `count` live keys of the span. Returns the total size of their keys and
+ * values. */
 static uint64_t delete_now(struct kv *kv, struct span *span, uint64_t count, bool prev_kv)
 {
     struct key_index *key_index;

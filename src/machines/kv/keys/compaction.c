@@ -118,7 +118,7 @@ static bool is_older(const struct kv *kv, uint64_t position, int64_t revision)
 uint32_t kv_obsolete_count(const struct kv *kv, struct key_index key_index, int64_t compacted)
 {
     struct horizon horizon = store_horizon(&kv->store, compacted);
-    uint64_t current; /* the record that was current at the compacted revision */
+    uint64_t current; /* the position of the record that was current at `compacted` */
     bool is_tombstone;
     uint32_t count = key_index_count(key_index, &kv->store, &horizon, &current, &is_tombstone);
 
@@ -136,7 +136,7 @@ bool kv_is_needed(const struct kv *kv, struct kv_bytes key, uint64_t position, i
     uint32_t count;
 
     if (kv->trimmed > compacted && !store_may_be_waste(&kv->store, position))
-        return true; /* all records that the compaction has discarded are marked as waste */
+        return true; /* Trimming is done, so a discarded record would be marked as waste. */
     if (!index_seek(&kv->index, key, &cursor))
         return false;
     key_index = index_at(&kv->index, &cursor);
@@ -229,7 +229,9 @@ static void trim_some(struct kv *kv)
         if (record.tombstone || record.version > 1)
             wastes_left -= trim_key(kv, record.key, wastes_left);
     }
-    if (wastes_left > 0) /* else the last key may have more obsolete records */
+    /* If the budget is used up, the last key may have more obsolete records, so the next call
+     * repeats this slice. */
+    if (wastes_left > 0)
         kv->trim_at = next;
 }
 

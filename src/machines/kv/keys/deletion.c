@@ -82,8 +82,8 @@ uint32_t kv_first_gap(const struct kv *kv)
 
 /* ---- beginning ---- */
 
-/* Returns how many tombstones go into one slab. They must fit even if every key is as long as
- * the store's largest slab. */
+/* Returns how many tombstones go into one slab. They must fit even in the worst case. No key is
+ * longer than the store's largest slab, so that size is assumed for each key. */
 static uint32_t slab_records(const struct kv *kv)
 {
     uint64_t longest = 0, count;

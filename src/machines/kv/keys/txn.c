@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* txn.c -- transactions: if all compares hold, the ops of one branch, else those of the other; all
- * at one revision, or none.
+/* txn.c -- applies transactions. If all compares hold, a txn performs its success branch, and
+ * otherwise its failure branch. All its changes get one revision. After an error, it changes
+ * nothing.
  *
- * A txn is walked twice, as in etcd. The first walk checks: it evaluates the compares of all txns,
- * nested ones too, on the state before the txn, notes which branch each takes, and validates the
- * ops of these branches. If no op has an error, the second walk performs them in order. There a
- * range sees the writes of the ops before it.
+ * A txn is walked twice, as in etcd. The first walk evaluates all compares, also those of nested
+ * txns, on the state before the txn. It notes which branches are taken, and validates their ops. If
+ * no op has an error, the second walk performs the ops in order. In that walk, a range sees the
+ * writes of the ops before it.
  */
 #include <assert.h>
 
@@ -18,7 +19,8 @@ static int compare_numbers(int64_t a, int64_t b)
     return (a > b) - (a < b);
 }
 
-/* Compares the pair's target with the operand: less than, equal to or greater than 0. */
+/* Compares the pair's target with the compare's operand. Returns a number below, equal to or above
+ * 0, as memcmp() does. */
 static int order_of(const struct kv_pair *pair, const struct command_compare *compare)
 {
     switch (compare->target) {
@@ -32,7 +34,7 @@ static int order_of(const struct kv_pair *pair, const struct command_compare *co
         return key_compare(pair->value, compare->value);
     case COMPARE_LEASE:
         return compare_numbers(pair->lease, compare->number);
-    default: /* unknown, but clients may send it */
+    default: /* an unknown target, which clients may send */
         return 0;
     }
 }
@@ -70,8 +72,8 @@ static bool compare_found_value(const struct kv *kv, uint64_t position, struct k
     return is_found;
 }
 
-/* Evaluates a compare of a damaged value. The slab's table still has its size and checksum, which
- * decide equality. An order needs the true bytes. */
+/* Evaluates a compare of a damaged value. The slab's table still has the value's size and checksum,
+ * which are enough to test equality. LESS and GREATER need the true bytes. */
 static bool damaged_value_holds(const struct kv *kv, uint64_t position, const struct kv_pair *pair,
                                 const struct command_compare *compare, enum kv_error *error)
 {
@@ -128,9 +130,9 @@ static void note_branch(struct kv *kv, bool succeeded)
     kv->path[kv->path_count++] = succeeded;
 }
 
-/* The first error of a put, and the first of a range. If a txn has both, etcd reports that of the
- * put. (If both key and lease of a put are wrong, it reports the key here, and the lease for a put
- * without a txn.) */
+/* The first error of any put in a txn, and the first error of any range. If a txn has both, etcd
+ * reports the put's error. If both the key and the lease of a put are wrong, etcd reports the key
+ * inside a txn, but the lease outside of one. */
 struct txn_errors {
     enum kv_error put, range;
 };
@@ -138,7 +140,8 @@ struct txn_errors {
 static void check_txn(struct kv *kv, const struct command_txn_body *body,
                       struct txn_errors *errors);
 
-/* As in etcd, a negative revision means the current one only in a range without a txn. */
+/* Checks the revision of a range inside a txn. As in etcd, a negative revision can count as
+ * compacted here. Only outside a txn does it always mean the current revision. */
 static enum kv_error check_range(const struct kv *kv, int64_t revision)
 {
     return revision < 0 && revision < kv->compacted ? KV_COMPACTED

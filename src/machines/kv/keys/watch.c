@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* watch.c -- an interval tree as a treap: ordered by beginning and end, a heap by a hash of them,
- * so that its shape depends on what is in it and not on how it came there. The hash has a seed,
- * because otherwise a client could choose ranges that turn the tree into a chain.
- */
+/* watch.c -- keeps the watched ranges in an interval tree, which is a treap; see watch.h.
+ *
+ * The nodes are ordered by the beginning and end of their ranges. A node's priority is a hash of
+ * its range, so the tree's shape does not depend on the order of insertions. The hash has a seed,
+ * because otherwise a client could choose ranges that turn the tree into a chain. */
 #include "watch.h"
 
 #include <assert.h>
@@ -12,7 +13,7 @@
 #include "checksum.h"
 #include "index_leaf.h"
 
-/* A range ends before its end key, just past it, or never. */
+/* Says whether a range excludes its end key, includes it, or has no end. */
 enum end_kind { END_BEFORE, END_PAST, END_NEVER };
 
 struct end {
@@ -22,7 +23,7 @@ struct end {
 
 struct watch_range {
     struct watch_range *left, *right;
-    /* the range that ends last, among this one and those below it */
+    /* the range that ends last in this node's subtree */
     const struct watch_range *furthest;
     struct watch *watches;
     uint64_t priority;

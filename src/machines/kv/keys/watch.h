@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* watch.h -- finds the watches that a change concerns. Each watch covers a key or a range of keys.
  *
- * Watches of one range share a node, so that a thousand watchers of a key cost one. Nodes are a
- * treap by the beginning of their ranges, and each knows the furthest end below it (an interval
- * tree): the watches of a key are found in a time that grows with their number and the logarithm
- * of all.
+ * All watches of the same range share a node, so a thousand watches of one key cost only one node.
+ * The nodes form an interval tree: a treap ordered by the beginning of the ranges, in which each
+ * node knows the furthest end in its subtree. The time to find a key's watches grows with their
+ * number, and with the logarithm of the number of all ranges.
  */
 #ifndef DECREE_KV_WATCH_H
 #define DECREE_KV_WATCH_H
@@ -39,8 +39,8 @@ void watch_add(struct watch_set *set, struct watch *watch, struct kv_bytes key,
                struct kv_bytes range_end);
 void watch_remove(struct watch_set *set, struct watch *watch);
 
-/* Visits every watch that the key concerns. visit may remove the watch that it is given, and no
- * other; it adds none. */
+/* Visits every watch whose range contains the key. `visit` may remove the watch that it is given.
+ * It must not remove other watches, or add any. */
 void watch_visit(const struct watch_set *set, struct kv_bytes key,
                  void (*visit)(void *context, struct watch *watch), void *context);
 

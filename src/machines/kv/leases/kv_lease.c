@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* kv_lease.c -- the commands on leases, and the queries about them.
  *
- * Grants and renewals are numbered; the number is a stamp. A command that expires a lease, or notes
- * its remaining time, carries the last stamp that its writer had seen. A newer renewal, by a client
- * or by a new leader, makes the command void.
+ * Grants and renewals are numbered, and such a number is called a stamp. A command that expires a
+ * lease, or records its remaining time, carries the last stamp that its proposer had seen. The
+ * command has no effect if a client or a new leader has renewed the lease since.
  */
 #include <assert.h>
 
@@ -68,7 +68,8 @@ enum kv_error kv_lease_revoke(struct kv *kv, int64_t id, uint64_t *ret_deleted)
     return KV_OK;
 }
 
-/* Gives the lease its full time again. 0 renews all leases: a new leader begins with that. */
+/* Gives the lease its full time again. The id 0 renews all leases, which a new leader does
+ * first. */
 enum kv_error kv_lease_renew(struct kv *kv, int64_t id)
 {
     struct lease *lease;

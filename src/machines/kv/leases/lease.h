@@ -22,7 +22,7 @@
 
 struct lease {
     int64_t id;
-    int64_t granted;   /* seconds */
+    int64_t granted;   /* the granted TTL, in seconds */
     int64_t remaining; /* the seconds left at the last lease checkpoint; 0 before the first */
     /* The value of kv_lease_stamp() when the lease was granted, or last renewed through the log. */
     uint64_t stamp;

@@ -55,7 +55,7 @@ static uint32_t find_block(const struct lease_keys *keys, struct kv_bytes key)
     return low > 0 ? low - 1 : 0;
 }
 
-/* Where in the block the key is, or would be. */
+/* Returns the key's index in the block, or the index at which it would be inserted. */
 static uint32_t find_key(const struct lease_block *block, struct kv_bytes key, bool *ret_found)
 {
     uint32_t low = 0, high = block->count;

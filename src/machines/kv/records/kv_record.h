@@ -10,9 +10,10 @@
  *   8 bytes   lease, little-endian             if HAS_LEASE; else it is 0
  *   varint    size of the value, then it       unless TOMBSTONE
  *
- * The first put of a key costs 8 bytes beside key and value, for values of up to 16 KiB and up to
- * 268 million revisions. The key is near the front because most reads of a record are comparisons
- * in the index. Images and slab files contain these bytes, so a change to them needs new versions of both.
+ * The record of a key's first put takes 8 bytes in addition to the key and the value. That holds
+ * for values of up to 16 KiB, and for the first 268 million revisions. The key is near the front,
+ * because most reads of a record only compare its key for the index. Images and slab files contain
+ * these bytes, so a change to them needs new versions of both formats.
  */
 #ifndef DECREE_KV_KV_RECORD_H
 #define DECREE_KV_KV_RECORD_H

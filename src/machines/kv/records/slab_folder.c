@@ -8,20 +8,21 @@
 #include "arithmetic.h"
 #include "array.h"
 
-/* A checkpoint, or punching holes in a file, is worth its cost if it frees more than 1 /
- * FREEABLE_PART of the live bytes. */
+/* A checkpoint, or punching holes in a file, is worth its cost if it frees more than
+ * 1 / FREEABLE_PART of the live bytes. */
 #define FREEABLE_PART 32u
-/* The jobs that free space speed up (see folder_haste()) by this many steps whenever their backlog
- * grows by the size of one file. */
+/* Sets how quickly the jobs that free space speed up as their backlog grows. Each file's worth of
+ * backlog adds this many steps. A step shortens the jobs' pauses or, once they no longer pause,
+ * lets one more job run at a time. */
 #define HASTE_PER_FILE 2u
-/* Writers are slowed down when the space that waits to be freed exceeds both OWED_SLACKS *
- * limits.slack, and the live bytes divided by OWED_PART. */
+/* Writers are throttled when the space that waits to be freed exceeds two limits:
+ * OWED_SLACKS * limits.slack, and 1 / OWED_PART of the live bytes. */
 #define OWED_SLACKS 10u
 #define OWED_PART 16u
-/* Writers that are slowed down may at first write this many times limits.slack in a second. */
+/* When throttling begins, writers may write SLACKS_PER_SECOND * limits.slack bytes a second. */
 #define SLACKS_PER_SECOND 2u
-/* On a disk that is short of space, freeing limits.slack divided by this is already worth a
- * checkpoint. */
+/* On a disk that is short of space, a checkpoint is already worthwhile if it frees
+ * limits.slack / TIGHT_SLACK_PART bytes. */
 #define TIGHT_SLACK_PART 64u
 /* The write rate halves at most this many times, as more space waits to be freed. */
 #define HALVINGS_MAX 5u
@@ -257,8 +258,8 @@ static uint32_t folder_chores_max(const struct slab_folder *folder)
     return (uint32_t)min_u64(1 + haste - SLAB_RESTS_MAX, SLAB_CHORES_MAX - 1);
 }
 
-/* The limit halves for each further quarter of `allowed` that waits to be freed. So writers end
- * up as fast as the disk frees space. */
+/* Throttling begins when more than `allowed` bytes wait to be freed. The rate halves for each
+ * further quarter of `allowed`. So writers settle at the rate at which the disk frees space. */
 uint64_t slab_folder_write_rate(const struct slab_folder *folder, uint64_t memory_bytes)
 {
     uint64_t allowed = max_u64(OWED_SLACKS * folder->limits.slack, folder->live_bytes / OWED_PART);

@@ -34,7 +34,7 @@ struct slab_limits { /* all limits are in bytes */
     uint64_t held;
     /* If slabs take more memory than this, the store waits for the disk. With 0, it never waits. */
     uint64_t most;
-    uint64_t file; /* about the size of the records in one file */
+    uint64_t file; /* the usual size of the records in one file */
     /* A store without files writes its records into the checkpoint itself, up to this size. */
     uint64_t small;
     /* Freeing less space than this is not worth a checkpoint, or a costly rewrite. */

@@ -17,7 +17,8 @@
 
 #define SLAB_BYTES_MIN (UINT32_C(64) << 10)
 #define SLAB_RECORDS 8192u /* A slab is sized for at most this many records of the average size. */
-/* A slab is worth a copy when more than 1 / WASTE_ALLOWED of it is waste. */
+/* A slab is rewritten without its discarded records when they take more than 1 / WASTE_ALLOWED of
+ * it. */
 #define WASTE_ALLOWED 4u
 /* Freeing one slab in memory takes as long as freeing this many slabs in files. */
 #define FILED_PER_SLAB 256u

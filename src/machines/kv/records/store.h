@@ -114,7 +114,8 @@ void store_release(struct store *store);
  * store can only be released. */
 bool store_release_some(struct store *store, uint32_t slabs_max);
 
-/* Copies the record to the end; its revision is above all others. Returns its position. */
+/* Appends a copy of the record, and returns its position. The record's revision must be above those
+ * of all other records. */
 uint64_t store_append(struct store *store, const struct record *record);
 
 /* Returns the position after the last record. All later records get this position or a higher
@@ -209,8 +210,8 @@ struct horizon store_horizon(const struct store *store, int64_t revision);
 /* Returns true if the record existed at the moment that `horizon` describes. */
 bool store_visible(const struct store *store, const struct horizon *horizon, uint64_t position);
 
-/* Returns the position of the first record whose main revision is at least this one, or that of the
- * end. */
+/* Returns the position of the first record whose main revision is at least `revision`. If there is
+ * no such record, it returns the position after the last record. */
 uint64_t store_seek(const struct store *store, int64_t revision);
 
 /* Marks the record as waste, because it is not needed any more. */

@@ -10,8 +10,8 @@
 #include "arithmetic.h"
 #include "store_files.h"
 
-/* Smaller values than this are not prefetched one by one. The kernel's read-ahead around such a
- * value covers so many others that some of them are needed soon anyway. */
+/* Values below this size are not prefetched one by one. The kernel's read-ahead around a small
+ * value covers so many other values that some of them will be needed soon anyway. */
 #define EXPECTED_VALUE_BYTES_MIN 1024u
 /* A prefetch may cover this many bytes, because a disk reads them nearly as fast as one page. */
 #define EXPECTED_BYTES 32768u
@@ -96,9 +96,9 @@ static bool next_damaged(const struct filed_slab *filed, uint32_t *at, struct kv
     return false;
 }
 
-/* Call this when the record `dead` has been discarded. If it had the slab's last damaged value,
- * the slab no longer counts as damaged. Otherwise the slab would still be reported, and its file
- * would be kept. */
+/* Call this when the record `dead` has been discarded. If that record had the slab's last damaged
+ * value, this clears the slab's damage. Without this step, the slab would still be reported as
+ * damaged, and its file would be kept. */
 static void forget_dead_damage(const struct store *store, const struct slab *slab,
                                const struct slab_item *dead)
 {
@@ -158,8 +158,8 @@ static void set_read_error(struct slab_folder *folder, struct filed_slab *filed,
     folder->unread_slabs += filed->read_error != 0;
 }
 
-/* A slab that is damaged already may get a read error in addition. The end of that read error
- * does not end the earlier damage. */
+/* A slab that is already damaged may also get a read error. When the disk can read the slab again,
+ * the earlier damage must still be recorded. */
 void store_note_fault(const struct store *store, const struct slab *slab, enum slab_damage damage,
                       int read_error)
 {
@@ -312,8 +312,9 @@ bool store_filed_next(const struct store *store, const struct slab *slab, uint32
     return is_found;
 }
 
-/* `bytes` is a piece of the slab, and begins at the slab's offset `begin`. This copies the part
- * of it from the slab's offset *offset on, as far as `out` has room, and advances *offset. */
+/* Copies the slab's bytes from *offset on to `out`, and advances *offset. The source is `bytes`, a
+ * piece of the slab that begins at the offset `begin`. The copy stops at the end of that piece, or
+ * when `out` is full. */
 static void copy_part(struct kv_bytes bytes, uint32_t begin, uint32_t *offset, struct writer *out)
 {
     size_t skipped = *offset - begin, part;

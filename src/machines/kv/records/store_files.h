@@ -63,7 +63,8 @@ void store_detach(struct store *store, struct slab *slab);
  * slab. */
 void store_kill(struct store *store, struct slab *slab, uint32_t at, const struct slab_item *item);
 
-/* Records damage, which a reader may do on a const store. SLAB_UNDAMAGED clears it. */
+/* Records that the slab is damaged, or clears the damage with SLAB_UNDAMAGED. Readers may call this
+ * although their store is const. */
 void store_note_damage(const struct store *store, const struct slab *slab, enum slab_damage damage);
 
 /* Works like store_note_damage(), and also records the cause. read_error is the errno if the disk
@@ -81,8 +82,8 @@ uint32_t store_filed_item(const struct store *store, const struct slab *slab, ui
 bool store_filed_next(const struct store *store, const struct slab *slab, uint32_t name,
                       struct slab_item *ret_item);
 
-/* Prefetches one value for a reader that does not want its neighbours. It does so only if the files
- * are not in the page cache. */
+/* Prefetches a single value, for a reader that will not read the values next to it. Does nothing
+ * while the files are in the page cache. */
 void store_filed_expect(const struct store *store, const struct slab *slab, uint32_t name);
 
 /* Checks the item's value, and returns true if it is intact. A damaged one is counted in

@@ -7,12 +7,14 @@
 #include "member_event.h"
 #include "store_files.h"
 
-/* A file is rewritten if at most 1 / SPARSE_PART of it is alive, because that is cheap. */
+/* A file is rewritten if at most 1 / SPARSE_PART of it is alive. Such a rewrite is cheap: it adds
+ * only 0.2 written bytes for each byte that clients put. */
 #define SPARSE_PART 6u
 /* If all files take more than this many times their live bytes, the sparsest one is rewritten,
  * whatever that costs. */
 #define SPACE_FACTOR 2u
-#define SMALL_PART 8u /* A file counts as small below the usual size divided by SMALL_PART. */
+/* A file counts as small if it has less than 1 / SMALL_PART of the usual size. */
+#define SMALL_PART 8u
 /* A file also counts as small if it has less than 1 / FILES_WANTED of the store's live bytes.
  * That limits the number of mapped files. */
 #define FILES_WANTED 4096u
@@ -20,13 +22,15 @@
 /* The files should take at most SPACE_FACTOR times their live bytes. If the excess is more than
  * this many files of the usual size, the rewrites count as lagging. */
 #define BEHIND_FILES 4u
-/* On a disk that is short of space, one file may get the slabs of this many usual files. */
+/* After a failed write, a checkpoint's slabs go into one file of up to this many times the usual
+ * size; see store_begin_flush(). */
 #define TIGHT_FILES 16u
-/* A file's tables are read in advance only if they take at most 1 / WARM_PART of it. */
+/* A file's tables are read into the page cache in advance only if they take at most 1 / WARM_PART
+ * of the file. */
 #define WARM_PART 4u
 
-/* On a disk that is short of space, a file is worth a rewrite if its dead bytes exceed its live
- * bytes divided by this. */
+/* On a disk that is short of space, a file is worth a rewrite if its dead bytes exceed
+ * 1 / TIGHT_WASTE_PART of its live bytes. */
 #define TIGHT_WASTE_PART 8u
 
 /* ---- the end of a job that writes ---- */

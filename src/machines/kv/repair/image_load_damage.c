@@ -35,7 +35,8 @@ struct search {
     bool is_found;
 };
 
-/* A candidate need not be trusted, because the checksum decides. */
+/* Accepts the candidate as the value if its size and checksum match. So its source need not be
+ * trusted. */
 static void search_try(struct search *search, struct kv_bytes candidate)
 {
     const struct slab_item *wanted = search->wanted;
@@ -66,8 +67,9 @@ static void search_on_pair(void *context, const struct kv_pair *pair)
     search_try(context, pair->value);
 }
 
-/* A put with ignore_value repeats the value that its key had before. So the present store may have
- * the value of a record that is newer than that store. */
+/* Tries the key's current value in the store that is being replaced. Even a record that is newer
+ * than that store may have this value, because a put with ignore_value repeats the key's previous
+ * value. */
 static void search_same_key(struct search *search, const struct kv *present)
 {
     const struct record *record = &search->wanted->record;
@@ -78,8 +80,8 @@ static void search_same_key(struct search *search, const struct kv *present)
                        search, &ignored);
 }
 
-/* Looks for the value in all that the new store will replace, because the last good copy may be
- * there. Returns true if the value is repaired. */
+/* Looks for the value in the unapplied commands and in the store that is being replaced, because
+ * the last intact copy may be there. Returns true if the value is repaired. */
 static bool search_all(struct search *search, const struct image_damage *damage)
 {
     const uint8_t *spare = damage->spares == NULL

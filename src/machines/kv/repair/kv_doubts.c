@@ -22,8 +22,8 @@ static bool doubts_have_revision(const struct kv_doubts *doubts, int64_t revisio
     return doubts->sure_revision != 0 && revision > doubts->sure_revision;
 }
 
-/* Returns true if the lease may exist only because of a loss. A put with it has then failed
- * originally. */
+/* Returns true if the lease may exist only because the loss of a record has revived it. A put with
+ * that lease may then succeed in the replay, although it failed originally. */
 static bool doubts_have_lease(const struct kv_doubts *doubts, const struct kv *kv, int64_t id)
 {
     struct kv_lease lease;

@@ -338,7 +338,8 @@ static void build_store(struct rebuilding *rebuilding)
                                                                        : revision;
     if (header->revision != 0 || salvage->lacks_list)
         note_missing_revisions(records, header->compacted, revision);
-    /* If nothing is left, the records that have outlived a compaction are lost too. */
+    /* If the list of files is lost and no record was found, report all revisions as lost. That
+     * includes the old records that had survived a compaction. */
     if (header->revision != 1 && salvage->lacks_list && records->count == 0)
         salvaged_records_note_loss(records, 1, INT64_MAX);
     if (records->last_lost != 0)

@@ -15,7 +15,8 @@ struct spare_value {
 
 static bool add_op(struct spare_values *spares, const struct command *op);
 
-/* Both branches count, because only the sender of the state knows which one was taken. */
+/* Adds the values of both branches of a txn, because this member does not know which branch was
+ * taken. */
 static bool add_txn(struct spare_values *spares, const struct command_txn_body *txn)
 {
     struct reader reader;

@@ -94,7 +94,8 @@ static bool grow(struct key_states *states)
     return true;
 }
 
-/* Applies the oldest waiting step. Returns false if it does not fit, or the table is full. */
+/* Applies the oldest waiting step. Returns false if the key's state is not the one that the step
+ * expects, or if the table is full. */
 static bool take_step(struct key_states *states)
 {
     const struct waiting_step *step = &states->waiting[states->taken++ % WAITING_STEPS];

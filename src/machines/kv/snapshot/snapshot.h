@@ -22,7 +22,7 @@
  *     24  8  revision
  *     32  8  compacted: the oldest revision that can be read; -1 if there was no compaction
  *     40  8  grants and renewals of leases so far, see kv_lease_stamp()
- *     48  8  of these, the last renewal of all leases
+ *     48  8  the stamp at which all leases were last renewed together
  *     56  8  number of members
  *     64  8  number of alarms
  *     72  8  number of leases
@@ -36,13 +36,13 @@
  *     commit 34131389 the first that reads version 3.
  *
  * CHUNK, one after the other until the end. A chunk is closed when it has SNAPSHOT_CHUNK_BYTES or
- * more, or when its kind is over; a kind without entries has none.
+ * more, or after the last entry of its kind. A kind without entries has no chunk.
  *      0  4  bytes of its entries
  *      4  4  number of entries, at least 1
  *      8  1  kind: 0 auth, 1 members, 2 alarms, 3 leases, 4 records, 5 the end; in this order
  *      9  7  zero
- *     16  8  checksum of bytes 0 to 15 and of the entries; seeded with that of the chunk before, of
- *            the first with the header's: so no chunk can be lost, or come twice
+ *     16  8  checksum of bytes 0 to 15 and of the entries. Its seed is the checksum of the previous
+ *            chunk, or of the header for the first chunk. So a lost or repeated chunk is detected
  *     24     the entries, without gaps
  *
  * ENTRIES
@@ -60,7 +60,7 @@
  *              varint   version                       if 4; else it is 1
  *              8 bytes  lease                         if 8
  *              varint   size of the value, then it    unless 1
- *              by revision; none that compaction has given up
+ *              Records are sorted by revision. Compacted records are left out
  *     the end  one entry: zeros, up to the next multiple of 512
  *
  * LATER. Kinds can be added with another version of the form.

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* snapshot_format.h -- the pieces of a snapshot and their bytes, as snapshot.h defines them; for the
- * files of the snapshot only. */
+/* snapshot_format.h -- encodes and decodes the pieces of a snapshot, as snapshot.h defines them.
+ * Images, deltas and the backup reuse some of these pieces. */
 #ifndef DECREE_KV_SNAPSHOT_FORMAT_H
 #define DECREE_KV_SNAPSHOT_FORMAT_H
 
@@ -58,7 +58,7 @@ void snapshot_lease_write(struct writer *writer, const struct snapshot_lease *le
 struct snapshot_lease snapshot_lease_read(struct reader *reader);
 
 struct snapshot_auth { /* all auth entries of a store */
-    uint8_t *data;     /* for free() */
+    uint8_t *data;     /* the encoded entries; the owner frees them with free() */
     size_t size;
     uint64_t count;
 };

@@ -2,9 +2,10 @@
 /* snapshot_write.c -- writes a snapshot. It walks over the records twice, the first time only to
  * measure the size.
  *
- * Both walks make the same chunks; the first adds their sizes up, the second fills them in, one at a
- * time. Whether a record of before the compaction is needed is a question to the index. Each
- * walk asks it, because waste may vanish between the two, when a slab moves to a file.
+ * Both walks make the same chunks. The first adds up their sizes, and the second fills them, one at
+ * a time. Only the index shows whether a record from before the compaction is still needed. Each
+ * walk looks that up again, because discarded records may vanish between the walks, when a slab
+ * moves to a file.
  */
 #include <stdlib.h>
 
@@ -95,7 +96,8 @@ static bool copy_leases(struct snapshot_writer *writer)
     return true;
 }
 
-/* Does a slice of the work of making the leases a heap, while the snapshot is measured. */
+/* Does a slice of the work of arranging the copied leases as a binary heap. This happens while the
+ * snapshot is measured. */
 static void heap_some(struct snapshot_writer *writer, uint32_t *visits)
 {
     for (; writer->leases_unheaped > 0 && *visits > 0; --*visits)

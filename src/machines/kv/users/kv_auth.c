@@ -188,8 +188,8 @@ static bool may_perform(const struct applicant *applicant, const struct command 
 
 /* ---- callers ---- */
 
-/* The result of checking who the caller is. Either it is final, or the permissions of the caller's
- * user decide. */
+/* The result of looking up the caller. Either the verdict is already final, or it depends on the
+ * permissions of `user`. */
 struct standing {
     enum kv_error verdict;      /* the result, unless the user's permissions allow the access */
     const struct account *user; /* NULL: the verdict is final */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* name_table.h -- a sorted array of names, each with a pointer. The table owns neither. */
+/* name_table.h -- a sorted array that maps names to pointers. The table owns neither the names'
+ * bytes nor what the pointers refer to. */
 #ifndef DECREE_KV_NAME_TABLE_H
 #define DECREE_KV_NAME_TABLE_H
 
@@ -14,14 +15,14 @@ struct name_table { /* all zero: empty */
 
 bool name_table_has(const struct name_table *table, struct kv_bytes name);
 
-/* Returns NULL if the name is missing. */
+/* Returns the pointer that belongs to the name, or NULL if the name is missing. */
 void *name_table_get(const struct name_table *table, struct kv_bytes name);
 
 /* Adds a name. The name must be new. Its bytes are borrowed until it is removed. */
 void name_table_add(struct name_table *table, struct allocator *allocator, struct kv_bytes name,
                     void *value);
 
-/* Returns false if the name is missing. */
+/* Removes a name. Returns false if it is missing. */
 bool name_table_remove(struct name_table *table, struct kv_bytes name);
 
 void name_table_release(struct name_table *table, struct allocator *allocator);
