@@ -54,8 +54,8 @@ void hash_table_insert(struct hash_table *table, struct hash_entry *entry)
     table->count++;
 }
 
-/* Moves back the entries after the hole that would otherwise not be found: those whose own slot is
- * the hole or before it. */
+/* Closes the gap that a removal leaves in a probe sequence. A later entry moves into the hole if
+ * its home slot is at or before the hole, because a lookup would not find that entry otherwise. */
 static void hash_table_close_hole(struct hash_table *table, size_t hole)
 {
     size_t mask = table->slot_count - 1;

@@ -31,8 +31,8 @@ static uint64_t acceptor_epoch(const struct acceptor *acceptor, const struct out
     return outbox->epoch + (acceptor->log->end != 0 ? 1 : 0);
 }
 
-/* The sender does not know the present configuration and must catch up. A promise would only disturb the
- * leader. */
+/* Refuses a p1a whose sender does not know the present configuration. That sender must catch up
+ * first. A promise to it would only disturb the leader. */
 static void acceptor_refuse_epoch(const struct acceptor *acceptor, decree_node_id to,
                                   struct outbox *outbox)
 {
@@ -70,8 +70,8 @@ static void acceptor_accept(struct acceptor *acceptor, const struct decree_pvalu
     outbox_record(outbox, DECREE_RECORD_ACCEPT, pvalue);
 }
 
-/* Accepts the run's slots up to the first that does not fit into the log. Returns how many of them
- * have this node's vote. */
+/* Votes for the message's run of slots, and stops at the first slot that does not fit into the log.
+ * Returns how many slots of the run have this node's vote. */
 static uint32_t acceptor_accept_run(struct acceptor *acceptor, const struct decree_message *message,
                                     struct outbox *outbox)
 {
@@ -94,7 +94,7 @@ static uint32_t acceptor_accept_run(struct acceptor *acceptor, const struct decr
     return message->pvalue_count;
 }
 
-/* Invariant A2: when the run is accepted, its ballot is the promised one. */
+/* Keeps invariant A2: the acceptor votes only in the ballot that it has promised. */
 void acceptor_on_p2a(struct acceptor *acceptor, const struct decree_message *message,
                      struct outbox *outbox)
 {
@@ -179,10 +179,12 @@ bool acceptor_answer(const struct acceptor *acceptor, const struct held *held,
     if (held->type == DECREE_P2B) {
         answer.count = held->count;
         if (held->count > 0)
-            answer.ballot = held->ballot; /* a vote counts, whatever was promised since */
+            /* The vote stays valid even if a higher ballot was promised since. */
+            answer.ballot = held->ballot;
     } else if (ballot_compare(acceptor->durable, held->ballot) > 0) {
-        answer.slot = 0; /* a refusal: the same scout may use its ballot later, and must not take it
-                          * for a promise then */
+        /* Slot 0 marks a refusal. The scout may later run the very ballot that this refusal names,
+         * and must not mistake the refusal for a promise then. */
+        answer.slot = 0;
     } else if (ballot_equal(acceptor->promised, held->ballot)) {
         answer.again = held->count > 0;
         acceptor_fill_p1b(acceptor, outbox, &answer);

@@ -102,7 +102,7 @@ void catchup_on_progress(struct catchup *catchup, bool answered, struct outbox *
         catchup_on_unasked(catchup, outbox);
     } else if (catchup->reached >= catchup->asked) {
         catchup_set_grace(catchup, catchup->grace_ns / 2, outbox);
-        /* Asks the same peer again, because it has just answered. */
+        /* Step back in the rotation, so that the peer that has just answered is asked again. */
         catchup->turn += outbox->members.count - 1;
         catchup_ask_and_wait(catchup, outbox);
     }

@@ -161,7 +161,7 @@ static void commander_announce(struct commander *commander, struct outbox *outbo
     commander->origins = 0;
 }
 
-/* Skips the slots that were dropped from the log. They are decided, and need no p2a. */
+/* Skips the slots that were dropped from the log. These slots are decided, and need no p2a. */
 static void commander_skip_decided(struct commander *commander)
 {
     if (commander->sent < commander->log->first - 1)

@@ -86,8 +86,8 @@ static void election_lose_leader(struct election *election, struct outbox *outbo
     election_scout_after(yield_ns, outbox);
 }
 
-/* Stops following a leader that has resigned, or whose process is gone. If other members still
- * report that leader from before this time, their reports are ignored. */
+/* Stops following a leader that has resigned, or whose process is gone. Other members may still
+ * report that leader. Their reports are ignored if they date from before this call. */
 static void election_give_up_leader(struct election *election, struct outbox *outbox)
 {
     election->lost = election->leader;
@@ -278,8 +278,9 @@ void election_wait(struct election *election, struct outbox *outbox)
         election_scout_after(outbox->config->heartbeat_every_ns, outbox);
 }
 
-/* The timer is postponed to the end of the wait, plus the random offset that it had before.
- * Without the offset, all nodes that wait for the same candidate would start phase 1 together. */
+/* The timer that starts this node's phase 1 is postponed to the end of the wait, plus the random
+ * offset that it had before. Without the offset, all nodes that wait for the same candidate would
+ * start phase 1 together. */
 void election_yield(struct election *election, struct outbox *outbox)
 {
     uint64_t heartbeat_ns = outbox->config->heartbeat_every_ns;

@@ -29,9 +29,9 @@
 #define REST_ELECTIONS 60u
 #define DOUBLINGS_MAX 5u
 
-/* A member's rest is the time for which it lets others lead (REST_ELECTIONS). When this many
- * times its last rest has passed, its earlier resignations are forgotten, and the next rest is
- * short again. */
+/* After a resignation, a member lets others lead for a time, called its rest (REST_ELECTIONS). Its
+ * earlier resignations are forgotten after this multiple of its last rest has passed. The next rest
+ * is then short again. */
 #define FORGIVEN_RESTS 10u
 
 /* ---- after giving way ---- */
@@ -141,9 +141,9 @@ static uint64_t give_way_transit_ns(const struct decree_paxos *paxos, uint64_t b
     return bytes * (paxos->outbox.members.count - 1) * (SECOND_NS / SLOW_BYTES_PER_SECOND);
 }
 
-/* Notes that this node sends commands of this size, and returns how long they may take to arrive
- * on a slow network. The result includes the wait behind earlier commands, because a large one
- * may still be repeated. */
+/* Notes that this node sends commands of this size, and returns how long they may take to arrive on
+ * a slow network. The result includes the wait behind earlier commands, because a large earlier
+ * command may still be resent. */
 static uint64_t give_way_note_sent(struct decree_paxos *paxos, uint64_t bytes)
 {
     struct give_way *give_way = &paxos->give_way;
@@ -299,9 +299,9 @@ static bool give_way_is_due(const struct decree_paxos *paxos)
                give_way_patience_ns(paxos, may_arrive ? give_way->transit_ns : 0);
 }
 
-/* Returns a score for how well a member suits as the next leader. The criteria, most important
- * first: it is not the member that was asked last; it has not given way itself; it has all
- * decisions; it has shown that it receives commands (is_witness). */
+/* Returns a score for how well a member is suited to lead next. These criteria count, most
+ * important first: the member is not the one that was asked last; it has not resigned for lack of
+ * progress; it has all decisions; it has shown that it receives commands (is_witness). */
 static uint32_t give_way_merit(const struct decree_paxos *paxos, uint32_t member)
 {
     const struct give_way_peer *peer = &paxos->give_way.peers[member];

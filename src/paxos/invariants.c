@@ -105,7 +105,8 @@ static const char *invariants_check_pair(const struct log *a, const struct log *
     return NULL;
 }
 
-/* The members, as this core knows them, whose logs hold the slot in the pvalue's ballot. */
+/* Returns the set of members whose logs have the pvalue's slot with the pvalue's ballot. The set
+ * uses the member indexes of the core `paxos`. */
 static uint32_t invariants_votes(const struct decree_paxos *const *cores, uint32_t count,
                                  const struct decree_paxos *paxos,
                                  const struct decree_pvalue *pvalue)
@@ -119,7 +120,7 @@ static uint32_t invariants_votes(const struct decree_paxos *const *cores, uint32
     return votes;
 }
 
-/* The pvalue is chosen. No core may hold another command for the slot in a higher ballot. */
+/* Checks that no core has another command for the chosen pvalue's slot in a higher ballot. */
 static const char *invariants_check_chosen(const struct decree_paxos *const *cores, uint32_t count,
                                            const struct decree_pvalue *chosen)
 {

@@ -39,8 +39,9 @@ static bool leader_has_room(const struct leader *leader, const struct outbox *ou
            log_fits(leader->acceptor->log, slot) && outbox_has_room(outbox, 1);
 }
 
-/* Gives the next slot to the command: sends a p2a to the leader's own acceptor. The commander sends
- * it to the others. A slot gets one command in a ballot (invariant C1), since next only grows. */
+/* Assigns the next slot to the command, and sends the p2a to the leader's own acceptor. The
+ * commander later sends the p2a to the other members. commander.next only grows, so a slot gets
+ * only one command in a ballot (invariant C1). */
 static void leader_propose_next(struct leader *leader, const struct decree_command *command,
                                 struct outbox *outbox)
 {
@@ -65,8 +66,9 @@ static void leader_propose_next(struct leader *leader, const struct decree_comma
         requests_mark(&leader->proposed, origin, command);
 }
 
-/* The paper's update: the commands that the scout found go to their slots, before any new command.
- * So if a command was chosen in a lower ballot, this ballot proposes the same (invariant C2). */
+/* This is "update" in the paper. Before any new command, the leader proposes the commands that the
+ * scout found, each in its old slot. So if a command was chosen in a lower ballot, this ballot
+ * proposes the same command (invariant C2). */
 bool leader_inherit(struct leader *leader, struct outbox *outbox)
 {
     static const struct decree_command noop = {0};

@@ -87,7 +87,8 @@ void leadership_succeed(struct decree_paxos *paxos, struct decree_ballot last)
 
     paxos->succession = (struct succession){last, paxos->log.decided,
                                             outbox->now_ns + paxos->config.suspect_after_ns};
-    leadership_heartbeat(paxos); /* a scout needs a quorum that answers */
+    /* Phase 1 starts only after a quorum has answered a heartbeat. */
+    leadership_heartbeat(paxos);
     outbox_timer(outbox, TIMER_SCOUT, outbox->now_ns);
 }
 
@@ -103,7 +104,7 @@ void leadership_check_preempted(struct decree_paxos *paxos, struct decree_ballot
     }
 }
 
-/* Returns true if this node has a vote, enough members would answer, and the journal keeps up. */
+/* Returns true if this node is a voter, enough members would answer, and the journal keeps up. */
 static bool leadership_can_scout(const struct decree_paxos *paxos)
 {
     const struct outbox *outbox = &paxos->outbox;
@@ -127,7 +128,8 @@ bool leadership_may_scout(const struct decree_paxos *paxos)
            leadership_wants_to_scout(paxos) && leadership_can_scout(paxos);
 }
 
-/* Phase 1 begins at this node's own acceptor: its durable promise is the claim to the ballot. */
+/* Sends the first p1a of phase 1 to this node's own acceptor. Its durable promise keeps the node
+ * from using the same ballot again after a crash. */
 static void leadership_claim_ballot(struct decree_paxos *paxos)
 {
     const struct outbox *outbox = &paxos->outbox;
@@ -148,7 +150,8 @@ void leadership_scout(struct decree_paxos *paxos)
 
     if (ballot.round < paxos->election.highest_round)
         ballot.round = paxos->election.highest_round;
-    if (ballot.round < paxos->configured_ballot.round) /* a snapshot raises no promise */
+    /* Loading a snapshot does not raise the promise, so configured_ballot may be higher. */
+    if (ballot.round < paxos->configured_ballot.round)
         ballot.round = paxos->configured_ballot.round;
     ballot.round++;
     ballot.round += paxos->numbers.ballot_leap;

@@ -9,11 +9,12 @@
 #include "configuration.h"
 #include "value.h"
 
-/* These are the first sizes of the ring after log_shrink() and after log_keep_recent(). */
+/* The ring of slots starts with SMALL_RING_SLOTS after log_shrink(), and with RECENT_RING_SLOTS
+ * after log_keep_recent(). */
 #define SMALL_RING_SLOTS 32u
 #define RECENT_RING_SLOTS 512u
 #define RECENT_SHIFT 6u
-/* The log prefetches the value of the slot that is this far ahead. */
+/* The log prefetches a slot's value this many slots before it needs that value. */
 #define AHEAD_SLOTS 12u
 
 static uint32_t log_value_size(const struct decree_pvalue *pvalue)

@@ -31,8 +31,8 @@ const char *decree_trace_name(enum decree_trace_type type)
     return trace_names[index < sizeof(trace_names) / sizeof(trace_names[0]) ? index : 0];
 }
 
-/* The size of a command is not checked here: only the limit of the node that first took the command
- * applies. */
+/* The size of an ordinary command is not checked here. The node at which the command was proposed
+ * has checked it against its own limit, and only that limit applies. */
 static bool message_command_is_sane(const struct decree_command *command)
 {
     if (command->origin == 0)
@@ -41,8 +41,8 @@ static bool message_command_is_sane(const struct decree_command *command)
            (!configuration_is(command) || command->value->size <= CONFIGURATION_BYTES_MAX);
 }
 
-/* Returns true if the pvalues are for successive slots and have valid commands, and if with_ballots
- * valid ballots. */
+/* Returns true if the pvalues are for successive slots and have valid commands. If with_ballots is
+ * set, their ballots must be valid too. */
 static bool message_run_is_sane(const struct decree_message *message, uint32_t window,
                                 bool with_ballots)
 {

@@ -109,7 +109,7 @@ static size_t core_list_tables(struct decree_paxos *paxos, struct table ret_tabl
     TABLE(paxos->replica.proposals, config->proposals_max, false);
     TABLE(paxos->leader.commander.votes, config->log_slots_max, false);
     TABLE(paxos->reads.ring, config->reads_max, false);
-    /* This table comes last, so a core that has it has all tables. */
+    /* This table comes last. So if outbox->held is set, all tables are allocated. */
     TABLE(outbox->held, OUTBOX_HELD_MAX, true);
 #undef TABLE
     assert(count == TABLES);
@@ -276,8 +276,8 @@ int decree_paxos_open_guest(struct decree_paxos **ret_paxos, const struct decree
 static void core_drop_values(struct decree_paxos *paxos)
 {
     decree_value_unref(paxos->configuration);
-    /* A core without tables has no values to release. It has none if opening it has failed, or
-     * if paxos_rest() has freed them. */
+    /* A core without tables has no values to release. The tables are missing if opening the core
+     * has failed, or if paxos_rest() has freed them. */
     if (paxos->outbox.held == NULL)
         return;
     outbox_release(&paxos->outbox);
@@ -309,8 +309,8 @@ bool paxos_is_calm(const struct decree_paxos *paxos)
     const struct log *log = &paxos->log;
     struct decree_status status;
 
-    /* Only a leader must have no unsettled slots. A follower may keep votes of an old ballot
-     * indefinitely, for slots that the present leader has not used yet. */
+    /* A leader is not calm while it has unsettled slots, but a follower may be. A follower can keep
+     * votes of an old ballot indefinitely, for slots that the present leader has not used yet. */
     decree_paxos_status(paxos, &status);
     if (status.leading && log->last != log->settled)
         return false;

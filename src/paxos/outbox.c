@@ -101,7 +101,8 @@ static struct held *outbox_held_at(const struct outbox *outbox, uint64_t positio
     return &outbox->held[position & (OUTBOX_HELD_MAX - 1)];
 }
 
-/* Joins a vote to the last held one, if that is of the same turn and for the slots just before. */
+/* Merges a vote into the last held reply, if that reply is a vote of the same turn for the slots
+ * just before. Returns true if it has merged them. */
 static bool outbox_join_held(struct outbox *outbox, const struct held *held)
 {
     struct held *last = outbox_held_at(outbox, outbox->held_end - 1);
@@ -123,7 +124,8 @@ void outbox_hold(struct outbox *outbox, const struct held *held)
     assert(outbox->held_end - outbox->held_first < OUTBOX_HELD_MAX);
     if (outbox_join_held(outbox, held))
         return;
-    /* Earlier records may be old, but nobody has asked the journal to sync them. */
+    /* If no other reply is waiting, the wait for the journal begins now. Earlier records do not
+     * count as overdue, because nobody has asked the journal to sync them. */
     if (outbox->held_released == outbox->held_end)
         outbox->moved_at_ns = outbox->now_ns;
     last = outbox_held_at(outbox, outbox->held_end++);
@@ -166,7 +168,8 @@ const struct held *outbox_next_leaving(struct outbox *outbox)
         if (next->to != outbox->config->self)
             return next;
     }
-    /* Restarting at 0 saves memory, as the ring is seldom full. */
+    /* An empty ring restarts at index 0. The ring is seldom full, so its later entries then stay
+     * untouched and take no memory. */
     if (outbox->held_first == outbox->held_end)
         outbox->held_first = outbox->held_released = outbox->held_end = 0;
     return NULL;

@@ -107,8 +107,8 @@ void core_settle(struct decree_paxos *paxos)
     }
 }
 
-/* Returns the largest number of pvalues that a message can add to the journal. Proposals need no
- * bound: the leader takes as many as fit. */
+/* Returns the largest number of pvalues that a message can add to the journal. A proposal counts as
+ * 0, because the leader takes only as many of its commands as fit. */
 static uint32_t core_records_of(const struct decree_message *message)
 {
     return message->type == DECREE_P2A || message->type == DECREE_DECISION ? message->pvalue_count

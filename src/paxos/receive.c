@@ -62,9 +62,9 @@ static void receive_p2b(struct decree_paxos *paxos, const struct decree_message 
         (void)commander_on_p2b(&paxos->leader.commander, message, &paxos->outbox);
 }
 
-/* Learns from a leader's message which slots are decided. Each message of a leader has the last
- * slot that is decided, and this node's votes in the leader's ballot are then decided up to that
- * slot. */
+/* Learns from a leader's message which slots are decided. Each such message names the leader's last
+ * decided slot. Up to that slot, this node's votes in the leader's ballot are for decided
+ * commands. */
 static void receive_hint(struct decree_paxos *paxos, const struct decree_message *message)
 {
     if (message->from != message->ballot.node || ballot_is_bottom(message->ballot))

@@ -84,7 +84,7 @@ static void reconfigure_live(struct decree_paxos *paxos, const struct membership
 
     if (paxos->leader.active && outbox_has_messages(outbox, DECREE_MEMBERS_MAX))
         commander_announce_all(&paxos->leader.commander,
-                               outbox); /* This also reaches the members that leave. */
+                               outbox); /* The members that leave get this announcement too. */
     if (reconfigure_keeps_ballot(paxos, next)) {
         reconfigure(paxos, next, epoch, value);
         paxos->leader.closed = false;

@@ -13,7 +13,8 @@ static int core_restore_decide(struct decree_paxos *paxos, decree_slot slot)
             return DECREE_CORRUPT;
     while (log->decided < slot) {
         if (log->end != 0)
-            return DECREE_FULL; /* a take delivers the next configuration */
+            /* The caller must first take the effects, which switches to the next configuration. */
+            return DECREE_FULL;
         log_decide(log, paxos->outbox.epoch);
     }
     log->recorded = log->settled = paxos->traced = log->decided;
@@ -36,7 +37,8 @@ int core_restore(struct decree_paxos *paxos, const struct decree_record *record)
     case DECREE_RECORD_BOOT:
         if (record->pvalue.command.incarnation >= NUMBER_MAX)
             return DECREE_CORRUPT;
-        /* An equal incarnation is allowed, because a cut of the journal repeats the record. */
+        /* An equal incarnation is allowed, because each checkpoint appends the BOOT record
+         * again. */
         if (record->pvalue.command.incarnation < paxos->replica.incarnation)
             return DECREE_CORRUPT;
         paxos->replica.incarnation = record->pvalue.command.incarnation;

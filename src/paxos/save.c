@@ -169,8 +169,8 @@ bool decree_paxos_is_open(const struct decree_paxos *paxos, uint64_t sequence)
     return replica_is_open(&paxos->replica, sequence);
 }
 
-/* If the snapshot has commands of this node with sequences that this start has not used, they come
- * from a start that the journal does not know. */
+/* The snapshot may have commands of this node with sequence numbers that this start has not used.
+ * Such commands come from a start that the journal does not know, called a twin (numbers.h). */
 void paxos_look_for_twin(struct decree_paxos *paxos, const uint8_t *data, size_t size)
 {
     struct replica *replica = &paxos->replica;

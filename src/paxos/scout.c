@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* scout.c -- collects promises; see scout.h, also for where "preempted" is. */
+/* scout.c -- collects the promises of phase 1. See scout.h, which also says where the paper's
+ * "preempted" is handled. */
 #include "scout.h"
 
 #include <assert.h>
@@ -61,8 +62,8 @@ static void scout_send_p1a(struct scout *scout, uint32_t member, bool again, str
     message->count = again;
 }
 
-/* Sends p1a to the members whose answers are missing. A retry is sent to all members, because a
- * member that has answered yields to this scout only while it hears from it. */
+/* Sends p1a to the members whose answers are missing. A retry goes to all members, because a member
+ * that has answered holds back its own phase 1 only while it keeps hearing from this scout. */
 static void scout_ask_missing(struct scout *scout, bool again, struct outbox *outbox)
 {
     outbox_timer(outbox, TIMER_PREPARE, outbox->now_ns + outbox->config->heartbeat_every_ns);
@@ -79,8 +80,8 @@ void scout_on_timer(struct scout *scout, struct outbox *outbox)
         scout_ask_missing(scout, true, outbox);
 }
 
-/* PMMC's pmax, one pvalue at a time: of all pvalues for a slot, the one with the highest ballot
- * stays. */
+/* Keeps the pvalue if it has the highest ballot so far for its slot. This computes the paper's
+ * pmax, one pvalue at a time. */
 static void scout_pmax(struct scout *scout, const struct decree_pvalue *pvalue)
 {
     struct decree_pvalue *best = scout_pvalue_at(scout, pvalue->slot);
@@ -99,7 +100,8 @@ static void scout_pmax(struct scout *scout, const struct decree_pvalue *pvalue)
     scout->holding = true;
 }
 
-/* Returns true if the page is the one asked for, and pvalues has room for its slots. */
+/* Returns true if this is the page of the p1b that the scout has asked for, and scout->pvalues has
+ * room for its slots. */
 static bool scout_page_fits(const struct scout *scout, const struct decree_message *message,
                             uint32_t member)
 {
@@ -113,8 +115,8 @@ static bool scout_page_fits(const struct scout *scout, const struct decree_messa
     return top <= base + scout->window;
 }
 
-/* Keeps the page's pvalues. Returns true if the member has now reported all that it has
- * accepted. */
+/* Stores the pvalues of one page of a p1b. Returns true if the member has now reported all its
+ * votes. */
 static bool scout_take_page(struct scout *scout, const struct decree_message *message,
                             uint32_t member)
 {

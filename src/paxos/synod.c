@@ -79,7 +79,8 @@ static void synod_on_accept(struct decree_synod *synod, uint32_t from, struct de
     }
     synod_owe(synod, from, DECREE_SYNOD_ACCEPTED, ballot);
     if (synod->retry_at_ns == UINT64_MAX)
-        synod_try_later(synod); /* a later ballot finds out the outcome */
+        /* If no decision arrives, this node starts a ballot to find out the outcome. */
+        synod_try_later(synod);
 }
 
 /* --- learner --- */

@@ -22,7 +22,8 @@ static bool core_pump_proposals(struct decree_paxos *paxos)
                replica_forward(&paxos->replica, route, &paxos->outbox);
     }
     if (!leader_inherit(leader, &paxos->outbox))
-        return true; /* continues when decisions have made room in the log */
+        /* The log is full. The leader continues when decisions have made room. */
+        return true;
     if (paxos->numbers.holds_proposals)
         return true;
     while ((next = replica_next_proposal(&paxos->replica)) != NULL) {
@@ -33,9 +34,10 @@ static bool core_pump_proposals(struct decree_paxos *paxos)
     return true;
 }
 
-/* Sends the open batch of reads: as a round of heartbeats if this node leads, otherwise to the
- * leader. The batch is numbered by the incarnation, which must be durable first: an answer to the
- * same number of an earlier start would confirm the new reads at an old slot. */
+/* Sends the open batch of reads. A leader sends a round of heartbeats for it, and any other node
+ * sends it to the leader. The batch's number contains the incarnation, which must be durable first.
+ * Otherwise an earlier start may have used the same number, and an answer to that start would
+ * confirm the new reads at an old slot. */
 static void core_pump_reads(struct decree_paxos *paxos)
 {
     struct outbox *outbox = &paxos->outbox;
@@ -80,7 +82,8 @@ static void core_record_decided(struct decree_paxos *paxos)
     }
 }
 
-/* Writes the released replies for peers. Returns false if there was no room for all. */
+/* Adds the replies whose records are durable to the outgoing messages. Returns false if there was
+ * no room for all of them. */
 static bool core_put_replies(struct decree_paxos *paxos)
 {
     struct outbox *outbox = &paxos->outbox;
@@ -114,7 +117,8 @@ static decree_lsn core_sync_lsn(const struct decree_paxos *paxos)
 
     if (outbox_waiting_bytes(outbox) > paxos->config.log_bytes_max ||
         outbox_waiting_bytes(outbox) > paxos->config.proposal_bytes_max)
-        return outbox->appended; /* the values take memory until they are durable */
+        /* Sync now, because the records' values take memory until they are durable. */
+        return outbox->appended;
     if (paxos->numbers.recorded_lsn > outbox->persisted)
         return outbox->appended;
     if (outbox->held_released < outbox->held_end)
@@ -132,8 +136,8 @@ static uint64_t core_next_wake(const struct outbox *outbox, bool done)
     return wake_at_ns;
 }
 
-/* Delivers decisions. Where a configuration ends, the next one may decide more slots. Returns false if
- * there was no room for all. */
+/* Delivers the decided slots. After a change of configuration, more slots may become decided, and
+ * these are delivered too. Returns false if there was no room for all decisions. */
 static bool core_deliver(struct decree_paxos *paxos)
 {
     while (replica_deliver(&paxos->replica, &paxos->outbox)) {

@@ -218,8 +218,9 @@ static void append_begin(struct decree_registers *registers, struct operation *o
         operation->step = STEP_PEEK;
         round_query(registers, cell, &operation->round, 0);
     } else {
-        /* Get a new promise. If the append does not fit the latest version that this node knows,
-         * another node may have set the expected one since. */
+        /* Get a new promise. Even if the append expects another version than the latest that this
+         * node knows, it must not fail yet: another node may have set the expected version
+         * since. */
         append_hold_key(registers, operation);
     }
 }
@@ -328,8 +329,8 @@ static void append_go_on(struct decree_registers *registers, struct operation *f
         operation_begin_in_turn(registers, cell->appends.head);
 }
 
-/* Continues after a prepare quorum has promised the ballot for the whole key. The round has
- * completed the latest version, if there is one. */
+/* Continues after a prepare quorum has promised the ballot for the whole key. If the key has a
+ * version, the round has made sure that the latest one is chosen. */
 static void append_on_held(struct decree_registers *registers, struct operation *operation)
 {
     struct cell *cell = operation->cell;

@@ -255,8 +255,8 @@ static struct decree_value *note_with_number(enum catch_up_note_type type, uint6
     return decree_value_copy(bytes, (uint32_t)(writer.at - bytes));
 }
 
-/* Returns a message of the exchange that catch_up_ask() begins, or NULL if none is due. The
- * message is either the answer to the peer's question, or this node's own question. A node that
+/* Returns the message that is due because of catch_up_ask(), or NULL if none is due. The message is
+ * either this node's request for a confirmation, or its answer to the peer's request. A node that
  * may have lost records does not answer. */
 static struct decree_value *note_of_confirmation(const struct decree_registers *registers,
                                                  struct catch_up_peer *peer)

@@ -71,8 +71,8 @@ bool cell_is_empty(const struct cell *cell)
            cell->cursors == 0;
 }
 
-/* Returns how many entries are below `version`. In a history without holes the first guess is
- * right. */
+/* Returns how many entries of the cell are below `version`. The search first guesses the position
+ * that the version has if no version is missing. */
 static uint32_t cell_rank(const struct cell *cell, uint64_t version)
 {
     const struct cell_version *versions;
@@ -127,8 +127,8 @@ const struct cell_version *cell_below(const struct cell *cell, uint64_t version)
     return rank == 0 ? NULL : cell->versions + cell->start + rank - 1;
 }
 
-/* Makes room for one more entry behind the last. The entries move to the front if half of the array
- * is unused. */
+/* Makes room for one more entry at the end of cell->versions. If half of the array is unused, the
+ * entries move to its front. Returns false if memory runs out. */
 static bool cell_make_room(struct cell *cell)
 {
     if (cell->start + cell->count < cell->room)

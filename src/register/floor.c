@@ -31,8 +31,8 @@ void floor_apply(struct decree_registers *registers, struct cell *cell,
 
     if (floor == NULL)
         return;
-    /* Apply the floor, but no round from FLOOR_ROUNDS on. FLOOR_KEY has such a high promise only
-     * if a client uses it as an ordinary register. */
+    /* Apply the floor's promise, but keep its round below FLOOR_ROUNDS. FLOOR_KEY has a higher
+     * promise only if a client uses that key as an ordinary register. */
     cell_promise(cell, NULL, true,
                  floor->promised.round < FLOOR_ROUNDS ? floor->promised : highest);
     if (floor->record > cell->record)
@@ -86,7 +86,8 @@ void floor_sweep(struct decree_registers *registers)
             highest = cell->promised;
     }
     if (count < FLOOR_CELLS_MIN || !floor_raise(registers, highest))
-        return; /* most of the counted cells have got a vote since */
+        /* Too few of the counted cells are still without a vote, or memory has run out. */
+        return;
     for (struct cell *cell = registers->newest_cell, *next; cell != NULL; cell = next) {
         next = cell->next;
         if (!floor_can_replace(cell))

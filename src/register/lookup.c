@@ -95,8 +95,8 @@ static bool history_add(struct operation *operation, uint64_t version, struct de
 }
 
 /* Advances a history to `version`, past versions that are compacted or empty. It never skips the
- * latest version. That one was found at the beginning, and belongs to the history even if it has
- * been dropped since. */
+ * latest version. The latest version was found at the beginning, and belongs to the history even if
+ * it has been dropped since. */
 static void history_skip_to(struct operation *operation, uint64_t version)
 {
     uint64_t last = operation->seen.version;

@@ -89,9 +89,9 @@ static uint64_t register_append(const struct register_acceptor *acceptor,
 
 /* --- promises and votes --- */
 
-/* Returns true if a promise for this version counts for every version of the key. A promise for
- * an old version does not, so that a proposer that completes it does not disturb one that sets
- * new versions; see cell.h. */
+/* Returns true if a promise for this version counts for every version of the key. A promise for an
+ * old version does not, so that a proposer that completes the old version does not disturb a
+ * proposer that sets new versions; see cell.h. */
 static bool register_counts_for_all(const struct cell *cell, uint64_t version)
 {
     return version == 0 || version >= cell->chosen;
@@ -167,10 +167,10 @@ static bool register_same_bytes(const struct decree_value *a, const struct decre
     return a->size == b->size && (a->size == 0 || memcmp(a->data, b->data, a->size) == 0);
 }
 
-/* Answers an accept for a version that has a vote in this ballot, or is decided. If the version
- * is decided, a member gets the decided value. A proposer outside the cluster understands only
- * "accepted" and "refused". It may have sent any value, so it is refused unless its value equals
- * the stored one. */
+/* Answers an accept for a version that has a vote in this ballot, or is decided. If the version is
+ * decided, a member gets the decided value. A proposer outside the cluster understands only
+ * "accepted" and "refused". Such a proposer may have sent any value, so it is refused unless its
+ * value equals the stored value. */
 static void register_confirm(const struct register_acceptor *acceptor, const struct cell *cell,
                              const struct cell_version *version,
                              const struct decree_register_message *message)
@@ -241,8 +241,8 @@ static int register_learn_value(const struct register_acceptor *acceptor, struct
 }
 
 /* Handles a message that the version was chosen in the message's ballot. If this node's vote has
- * that ballot or a higher one, it is for the chosen value. No reply has to wait for the records
- * that are appended here, so cell->record does not change. */
+ * that ballot or a higher one, the vote is for the chosen value. No reply has to wait for the
+ * records that are appended here, so cell->record does not change. */
 static int register_on_decided(const struct register_acceptor *acceptor, struct cell *cell,
                                const struct decree_register_message *message)
 {

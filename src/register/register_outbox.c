@@ -10,8 +10,8 @@
 #include "array.h"
 
 #define ROOM_MIN 16u
-/* One message or timer adds at most this much to the outbox: an outcome that is sent to all
- * members, and two new rounds. */
+/* Handling one message or timer adds at most this many items to the outbox. The worst case is an
+ * outcome that is sent to all members, plus two new rounds. */
 #define UNIT_MESSAGES (4u * DECREE_MEMBERS_MAX)
 #define UNIT_QUEUED 8u
 #define UNIT_RECORDS 4u

@@ -96,7 +96,7 @@ static void register_record_read_fields(struct reader *reader, struct register_r
         return;
     register_record_read_key(reader, &record->key);
     record->version = read_varint(reader);
-    /* No request leads to such a version, and the one after it might not exist. */
+    /* No request can create such a high version, and the next version's number could overflow. */
     if (record->version > INT64_MAX)
         reader->failed = true;
     if (register_record_has_ballot(record->kind)) {

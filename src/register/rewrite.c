@@ -62,7 +62,7 @@ static bool rewrite_version(struct decree_registers *registers, const struct cel
 
 /* Appends the records about the key as a whole: its promise, its latest chosen version, and its
  * compaction. The chosen version is needed because a compaction is valid only below a chosen
- * one. */
+ * version. */
 static bool rewrite_cell(struct decree_registers *registers, const struct cell *cell)
 {
     struct register_record promise = register_record_of(cell, REGISTER_PROMISE, 0, cell->promised);
@@ -93,7 +93,8 @@ static bool rewrite_next(struct decree_registers *registers)
         if (!rewrite_cell(registers, cell))
             return false;
         if (cell->forgotten !=
-            cell->first) /* no answer may report the compaction before it is durable */
+            /* No answer may report the compaction before its record is durable. */
+            cell->first)
             cell->record = registers->outbox.appended;
         cell->forgotten = cell->first;
         rewrite->chosen = cell->chosen;
@@ -150,9 +151,9 @@ bool decree_registers_is_rewriting(const struct decree_registers *registers)
     return registers->rewrite.cell != NULL;
 }
 
-/* The salvaged state reaches the new journal through a rewrite. START begins that rewrite, and a
- * later REWRITE may replace it. When the rewrite has ended, this notes its last record in
- * registers->salvaged. */
+/* The salvaged state reaches the new journal through a rewrite. The START event begins that
+ * rewrite, and a later REWRITE event may replace it. When the rewrite has ended, this function
+ * stores the number of its last record in registers->salvaged. */
 void registers_sync_salvaged(struct decree_registers *registers)
 {
     if (!registers->acceptor.in_doubt || !registers->started || registers->salvaged != 0)

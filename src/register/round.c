@@ -140,7 +140,7 @@ static struct decree_register_message round_decision(const struct round_vote *vo
                                             .value = vote->value};
 }
 
-/* Sends the question for each version of the run that is still open. */
+/* Sends a prepare for each version of the run that still needs answers. */
 static void round_send_run_prepares(struct decree_registers *registers, const struct cell *cell,
                                     const struct round *round,
                                     struct decree_register_message *message)
@@ -155,8 +155,8 @@ static void round_send_run_prepares(struct decree_registers *registers, const st
     }
 }
 
-/* Sends an accept for each version of the run. Only the last has the round's number, so only that
- * one is answered. */
+/* Sends an accept for each version of the run. Only the last accept carries the round's number, so
+ * the acceptors answer only that accept. */
 static void round_send_run_accepts(struct decree_registers *registers, const struct cell *cell,
                                    const struct round *round, uint32_t members,
                                    struct decree_register_message *message)
@@ -173,7 +173,7 @@ static void round_send_run_accepts(struct decree_registers *registers, const str
     }
 }
 
-/* Sends the prepares or the accepts for a run. If memory runs out, they are lost, as on a
+/* Sends the prepares or the accepts for a run. If memory runs out, the messages are lost, as on a
  * network. */
 static void round_send_run(struct decree_registers *registers, const struct cell *cell,
                            const struct round *round, uint32_t members,
@@ -187,9 +187,9 @@ static void round_send_run(struct decree_registers *registers, const struct cell
         round_send_run_accepts(registers, cell, round, members, message);
 }
 
-/* Sends the round's question to the members that have not answered. In a compact round, they
- * first get the decision in round->best, because an acceptor drops versions only below one that
- * it knows to be chosen. */
+/* Sends the round's question to the members that have not answered. In a round that compacts the
+ * key, these members first get the decision in round->best. An acceptor drops versions only below a
+ * version that it knows to be chosen. */
 static void round_ask(struct decree_registers *registers, const struct cell *cell,
                       struct round *round)
 {
@@ -277,8 +277,8 @@ void round_query(struct decree_registers *registers, struct cell *cell, struct r
 }
 
 /* Returns a ballot that was never used before. It differs from earlier ballots of this start,
- * because the key's counter only grows. It differs from those of other starts by the
- * incarnation, which is durable before a start sends anything. It differs from those of other
+ * because the key's counter only grows. It differs from the ballots of other starts by the
+ * incarnation, which is durable before a start sends anything. It differs from the ballots of other
  * proposers by the node's id. The ids of proposers outside the cluster have a bit set that no
  * node's id has. */
 static struct decree_ballot round_new_ballot(const struct decree_registers *registers,
@@ -592,7 +592,8 @@ static enum round_outcome round_conclude_run(struct decree_registers *registers,
         return round_end(registers, round, ROUND_COMPACTED);
     if (round->version != 0 && mark_is_blank(versions[last].vote.mark))
         round_vote_set(&round->best, &versions[last].vote);
-    /* a run begins above a chosen version, so unless it begins at 1, the key cannot be empty */
+    /* A run begins directly above a chosen version. So the key can be empty only if the run begins
+     * at version 1. */
     if (!round_vote_is_filled(&versions[last].vote))
         return round_end(registers, round,
                          round->version != 0 || run->first == 1 ? ROUND_NOTHING : ROUND_REFUSED);
@@ -640,7 +641,8 @@ static enum round_outcome round_conclude(struct decree_registers *registers, str
     if (!round_vote_is_filled(best))
         return round_end(registers, round, ROUND_NOTHING);
     if (!best->decided && mark_follows(best->mark)) {
-        /* Reported votes inside a run do not count; see SUPPORT in run.h. */
+        /* For a version inside a run, votes that members merely report do not count towards a
+         * quorum; see SUPPORT in run.h. */
         round->agreed = 0;
         if (round->phase == ROUND_PREPARE)
             return round_prepare_run(registers, cell, round);
@@ -743,7 +745,8 @@ static enum round_outcome round_on_refused(struct decree_registers *registers, s
         return round_gather(registers, cell, round, bit, message);
     if (round->version != 0 && message->version == round->version && vote.decided &&
         vote.value != NULL) {
-        round_vote_set(&round->best, &vote); /* whatever the ballots, this value is chosen */
+        /* The member knows that this value is chosen, so the ballots do not matter. */
+        round_vote_set(&round->best, &vote);
         return round_choose(registers, cell, round);
     }
     if (round->phase == ROUND_ACCEPT && mark_follows(round->best.mark) &&

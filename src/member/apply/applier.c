@@ -114,8 +114,8 @@ static struct apply_item applier_pop(struct applier *applier)
     return item;
 }
 
-/* The member's own commands get only half of the queue, so they cannot keep out those of its
- * peers. */
+/* The member's own commands get only half of the queue, so they cannot crowd out the peers'
+ * commands. */
 bool applier_has_room(const struct applier *applier, bool is_own)
 {
     return !applier->lacks_state &&
@@ -183,8 +183,7 @@ static void applier_end_apply(struct applier *applier)
             applier_complete_read(applier, item);
             continue;
         }
-        /* Skip this if no proposal is open, because the table of open proposals may not exist
-         * then. */
+        /* The table of open proposals may not be allocated while no proposal is open. */
         if (applier->log->proposals_open > 0)
             log_core_complete(applier->log, &decision, 0, entry->result);
         entry++;
@@ -433,7 +432,7 @@ void applier_drain(struct applier *applier)
 
 /* ---- commands and reads ---- */
 
-/* Tells the machine which version its opened state has. Fails if the program cannot run that
+/* Tells the machine the version of the state in its files. Fails if the program cannot run that
  * version. */
 static void applier_enter(struct applier *applier, uint32_t version)
 {
@@ -531,8 +530,8 @@ void applier_on_checkpoint(struct applier *applier, struct decree_position posit
 
 /* ---- digests ---- */
 
-/* Returns the machine's digest if it is known for the last command. Otherwise it queues a job to
- * compute it, and the comparison gets the digest later. */
+/* Returns the machine's digest if it is known for the last command. Otherwise queues a job that
+ * computes the digest, and the comparison gets the result later. */
 static uint64_t applier_digest(void *context)
 {
     struct applier *applier = context;

@@ -20,7 +20,7 @@ static void head_write(struct decree_position position, uint8_t *head)
 }
 
 /* Decodes the machine's position from the first bytes of a saved state. Errors: VERSION, if a
- * machine of another kind has saved it. */
+ * machine of another kind has saved the state. */
 static int head_read(const uint8_t *head, size_t size, struct decree_position *ret_position)
 {
     struct reader reader;
@@ -192,8 +192,8 @@ static void take_lend(struct applier *applier)
     stream->is_lent = stream->size > 0;
 }
 
-/* Buffers the next bytes of a peer's state. If the stream begins with an invalid header, none of it
- * reaches the machine. */
+/* Buffers the next bytes of a peer's state. If the stream begins with an invalid header, no byte of
+ * the stream reaches the machine. */
 static int take_next(void *context, void *take, const uint8_t *data, size_t size, size_t *ret_taken)
 {
     struct applier_stream *stream = take;

@@ -9,10 +9,11 @@
 #define FOUNDERS_ELECTIONS 3u
 /* At most this many requests for changes may wait. */
 #define REQUESTS_MAX 64u
-/* A member that has just started is heard within this many heartbeats. */
+/* A member that has just started is expected to send its first message within this many
+ * heartbeats. */
 #define HEALTH_HEARTBEATS 3u
-/* After a voter is removed, the answer to that request waits until the remaining voters have
- * copied the voter's data, but at most this long. That is less than the timeouts of clients. */
+/* A request that removes a voter is answered when the remaining voters have copied that voter's
+ * data, or after this time at the latest. The limit is below the timeouts of clients. */
 #define HANDOVER_NS UINT64_C(1500000000)
 /* A request waits in the queue for at most this long. That is longer than HANDOVER_NS, which the
  * request ahead of it may take. */
@@ -26,7 +27,8 @@ struct change_request {
     bool is_proposed, is_reading, has_read;
     /* The request has reached the head of the queue. No work is done on a request before that. */
     bool was_first;
-    bool hands_over; /* The request has removed a voter, from which the others still copy. */
+    /* The request has removed a voter, and the other voters are still copying that voter's data. */
+    bool hands_over;
     struct roster_outcome outcome;
     struct roster_change change;
 };
@@ -162,9 +164,9 @@ bool steward_holds_commands(struct steward *steward)
                                           steward_may_be_first(steward));
 }
 
-/* Returns true if enough voters have copied the log and the registers after a change of voters.
- * A voter that runs without registers normally does not count, because it has no copy of them.
- * It counts only if too few voters have registers for these to work at all. */
+/* Returns true if enough voters have copied the log and the registers after a change of voters. A
+ * voter that runs without registers normally does not count, because it has no copy of them. It
+ * counts only if so few voters have registers that the registers cannot work at all. */
 static bool steward_has_moved(const struct steward *steward)
 {
     const struct roster *roster = &steward->view->standing.roster;
@@ -189,7 +191,7 @@ static bool steward_has_moved(const struct steward *steward)
 }
 
 /* Drafts a roster with the same voters and a new era, if a member that has lost records has asked
- * for it. That lets the member vote again; see RENEWAL in member_repair.h. */
+ * for a new era. The new era lets the member vote again; see RENEWAL in member_repair.h. */
 static bool steward_renew(struct steward *steward)
 {
     struct roster *next = &steward->next;
@@ -255,8 +257,8 @@ static void change_finish(struct change_request **link, int error)
     free(request);
 }
 
-/* Completes a request whose roster has taken effect. If it has removed a voter, the answer is
- * delayed until the other voters have copied that voter's data. Operators switch a member off as
+/* Completes a request whose roster has taken effect. If the request has removed a voter, the answer
+ * is delayed until the other voters have copied that voter's data. Operators switch a member off as
  * soon as they have the answer. */
 static void change_on_effect(struct steward *steward, struct change_request *request)
 {

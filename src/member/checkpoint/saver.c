@@ -33,8 +33,8 @@ static bool saving_new_piece(struct saving *saving)
 
 /* ---- begin ---- */
 
-/* After a start, saved_bytes is unknown. The first measurement is taken for it, because the
- * state is then still about as large as the checkpoint that was loaded. */
+/* After a start, saved_bytes is unknown, so the first measurement sets it. The state is then still
+ * about as large as the checkpoint that was loaded. */
 bool saver_measure(struct saver *saver, uint64_t *ret_bytes)
 {
     uint64_t bytes = saver->machine->save_size(saver->machine->context);
@@ -103,9 +103,9 @@ void saver_copy_head(struct saver *saver, const struct loader *loader)
                 loader->slot);
 }
 
-/* command_ns should reflect only new commands. During a checkpoint the registers append old
- * records again, which look the same as new ones. So meanwhile no record of the registers
- * updates command_ns. */
+/* command_ns should be the time of the last new command. During a checkpoint the registers append
+ * their old records again, and these look like new records. So records of the registers do not
+ * update command_ns during that phase. */
 void saver_count(struct saver *saver, const struct decree_value *value, bool is_of_register)
 {
     bool appends_again = saver->saving.appends_again;

@@ -193,7 +193,7 @@ static const struct sample *verdict_match(const struct compare *compare, uint32_
 }
 
 /* Finds out which members agree with this node on one checksum of a sample, and which differ. To
- * find a majority against this node, it also trusts peers that report having one. A peer may
+ * find a majority against this node, it also trusts peers that report such a majority. A peer may
  * reach members that this node does not. */
 static struct tally verdict_tally(const struct compare *compare, const struct sample *own,
                                   enum sample_part part)
@@ -226,8 +226,8 @@ static struct tally verdict_tally(const struct compare *compare, const struct sa
 }
 
 /* Returns a bit for each checksum of this node's sample on which the receiver of the message is
- * outvoted. That means that the receiver has reported another value, while a majority shares
- * this node's. */
+ * outvoted. The receiver is outvoted if it has reported a different checksum, and a majority has
+ * the same checksum as this node. */
 static uint32_t verdict_backed_parts(const struct compare *compare, const struct sample *sample,
                                      const struct samples_note *receiver)
 {
@@ -243,10 +243,9 @@ static uint32_t verdict_backed_parts(const struct compare *compare, const struct
 
 /* ---- sums of commands that begin at different slots ---- */
 
-/* The members' sums of commands may begin at different slots, their bases. This finds the sum
- * with the oldest base, among the members' samples for the slot of `own`. Returns true if all
- * members have sent a sample for that slot, and all those with the oldest base have the same
- * sum. */
+/* Finds the sum of commands with the oldest base, among the members' samples for the slot of `own`.
+ * A sum's base is the slot after which it begins. Returns true if all members have sent a sample
+ * for the slot, and all samples with the oldest base have the same sum. */
 static bool verdict_oldest_sum(const struct compare *compare, const struct sample *own,
                                struct command_sum *ret_sum)
 {
@@ -302,8 +301,8 @@ static uint64_t verdict_latest_doubt(const struct compare *compare,
                                                                   : member->renewed;
 }
 
-/* Records which voters differ at this slot. A voter that now agrees with this node loses its
- * entry. */
+/* Records in compare->objections which voters differ from this node at this slot. The entry of a
+ * voter that now agrees is cleared. */
 static void verdict_note_objections(struct compare *compare, struct tally tally, decree_slot slot,
                                     enum sample_part part)
 {
@@ -525,8 +524,8 @@ static void compare_send(struct compare *compare, const struct peer *peer)
         effects_send(compare->out, note_pack(peer->id, bytes));
 }
 
-/* If these are the first samples from a peer that has just started, this node sends its own at
- * once. So the peer need not wait for its first comparison. */
+/* If these are the first samples from a peer that has just started, this node sends its own samples
+ * at once. So the peer need not wait for its first comparison. */
 void compare_on_note(struct compare *compare, decree_node_id from, const struct samples_note *note)
 {
     const struct peer *peer = peers_find(compare->peers, from);

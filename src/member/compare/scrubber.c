@@ -9,9 +9,10 @@
 #define WORK_PER_MS 8192u
 #define WORK_PER_COMMAND 8u
 #define WORK_PER_SLICE_MAX (UINT64_C(8) << 20)
-/* A node counts as quiet, and scrubs at full speed, with up to this many commands in a second. */
+/* Up to this many commands per second, a node counts as quiet and scrubs at full speed. */
 #define QUIET_COMMANDS 25u
-/* At least this many election timeouts lie between the beginnings of two passes. */
+/* A pass of the scrub begins at least this many election timeouts after the previous pass began,
+ * unless engine_checks.pass_ns is shorter. */
 #define REST_ELECTIONS 2u
 #define SLICE_MS_MAX 200u
 #define RATE_MS 2000u /* The rate of commands is smoothed over this time. */
@@ -44,7 +45,7 @@ static uint64_t scrub_allowance(const struct scrubber *scrubber, uint64_t ms, ui
     return work < WORK_PER_SLICE_MAX ? work : WORK_PER_SLICE_MAX;
 }
 
-/* Begins a pass of the scrub. Returns false if it is too early for the next one. */
+/* Begins a pass of the scrub. Returns false if it is too early for another pass. */
 static bool scrub_begin_pass(struct scrubber *scrubber)
 {
     uint64_t rest_ns = REST_ELECTIONS * scrubber->view->election_ns;

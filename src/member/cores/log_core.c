@@ -83,9 +83,9 @@ bool log_core_has_room(const struct log_core *log, const struct decree_message *
 
 /* ---- requests ---- */
 
-/* Refuses a request, and returns `error`. The first of a series of refusals makes the next turn
- * take the core's effects, which frees room. Later refusals do not. Otherwise a caller that
- * retries after each turn would keep the loop spinning. */
+/* Refuses a request, and returns `error`. The first refusal in a row makes the next turn take the
+ * core's effects, which frees room. Later refusals do not, because a caller that retries after each
+ * turn would then keep the loop spinning. */
 static int log_core_refuse(struct log_core *log, int error)
 {
     if (!log->full_reported)

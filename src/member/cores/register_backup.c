@@ -31,7 +31,7 @@ struct register_backup {
     struct element *elements;
     size_t count, room;
     /* The key that is being copied. The pointer stays valid, because the key has a vote, and the
-     * core frees no key that has one. */
+     * core frees no key with a vote. */
     const struct cell *cell;
     size_t key_place; /* the index of that key's element */
     uint64_t version; /* the next version to copy; 0: the key is not copied yet */
@@ -84,8 +84,8 @@ static enum tag tag_of(struct decree_register_mark mark)
     return mark_is(mark, MARK_DELETION) ? TAG_DELETION : TAG_LOSS;
 }
 
-/* Returns true if the version belongs in the backup. An undecided vote is left out if it depends
- * on the previous version and that one is empty. Such a vote can never be chosen (run.h). */
+/* Returns true if the version belongs in the backup. An undecided vote is left out if it depends on
+ * a previous version that is empty. Such a vote can never be chosen (run.h). */
 static bool backup_takes(const struct register_backup *backup, const struct cell_version *version)
 {
     const struct element *last = &backup->elements[backup->count - 1];

@@ -39,8 +39,8 @@ int register_core_step(struct register_core *registers, struct decree_register_e
     registers_allow_runs(registers->core, registers->view->level >= FEATURES_0_2);
     registers_set_upgraded(registers->core, registers->view->level >= FEATURES_0_3);
     error = decree_registers_step(registers->core, event);
-    /* After the first of a series of FULL errors, have the next turn take the core's effects
-     * too, because that makes room in the core. */
+    /* The next turn must take the core's effects after a successful step. It must also do so after
+     * the first FULL error in a row, because taking the effects makes room in the core. */
     if (error == 0 || (error == DECREE_FULL && !registers->full_reported))
         registers->stepped = true;
     registers->full_reported = error == DECREE_FULL;

@@ -24,8 +24,8 @@
 
 /* A turn takes the cores' effects at most this often, so that the loop can serve its sockets. */
 #define TAKES_PER_TURN_MAX 64u
-/* If a message has more commands than this, it goes to all peers before the leader's own write;
- * see engine_early_messages(). */
+/* If a message has more commands than this, the leader sends it to all peers before it writes to
+ * its own journal; see engine_early_messages(). */
 #define EARLY_COMMANDS_MAX 8u
 /* The registers' records go to the journal in batches of this size. */
 #define RECORDS_AT_ONCE 64u
@@ -150,7 +150,7 @@ static void engine_send_own(struct engine *engine, struct decree_message own)
     if (own.type == DECREE_P2B && engine_vote_is_late(engine, &own))
         return;
     if (own.type == DECREE_CATCH_UP && engine_gets_state(engine))
-        return; /* these slots come with the checkpoint */
+        return; /* The checkpoint that is being received includes these slots. */
     if (own.type == DECREE_CATCH_UP &&
         (engine_refuses_commands(engine, false) || engine_is_paused(engine)))
         return;
@@ -221,8 +221,8 @@ static void engine_apply_one(struct engine *engine, const struct decree_pvalue *
         applier_on_command(engine->applier, decision); /* the applier completes the proposal */
     else if (is_for_machine)
         is_loaded = !engine_offer_command(engine, decision,
-                                          /* A command that must wait has no result, so it counts
-                                           * as loaded. */
+                                          /* The command may have to wait for a repair. Its proposal
+                                           * then has no result, and completes with LOST. */
                                           &result);
     if (engine->log.proposals_open > 0 && (!is_for_machine || engine->applier == NULL))
         log_core_complete(&engine->log, decision, is_loaded ? DECREE_LOST : 0, result);

@@ -155,8 +155,8 @@ void engine_offer_checkpoint(struct engine *engine, decree_node_id to)
     }
 }
 
-/* Offers a checkpoint to a peer that lacks the restored state with which the cluster began. This
- * node first writes one if it has none. */
+/* Offers a checkpoint to a peer that lacks the restored state with which the cluster began. If this
+ * node has no checkpoint, it writes one first. */
 void engine_offer_base(struct engine *engine, decree_node_id to)
 {
     if (engine->saver.has_checkpoint || (engine->view.applied > 0 && engine_saves_locally(engine)))
@@ -193,8 +193,8 @@ static void engine_on_piece(struct engine *engine, decree_node_id from,
             return;
         }
         saver_abandon(&engine->saver);
-        /* The peer has written a checkpoint, which it does only if all members can load one. So
-         * this node may write checkpoints too. */
+        /* The peer has written a checkpoint, which it does only if all members can load
+         * checkpoints. So this node may write checkpoints too. */
         engine->journal->ops->permit_checkpoints(engine->journal);
         transfer_begin(&engine->transfer, from, piece);
         if (engine->hooks.on_transfer_begin != NULL)
@@ -283,9 +283,9 @@ static void engine_on_offer(struct engine *engine, decree_node_id from, decree_s
     taker_begin(&engine->taker, from, TAKER_NEEDS_SLOTS);
 }
 
-/* Passes a message of a state transfer to the sender (giver.h) or the receiver (taker.h). A
- * member whose state may be wrong refuses requests for all of that state. It still answers a
- * request for a part (is_part), because the receiver verifies a part with its own checksums. */
+/* Passes a message of a state transfer to the sender (giver.h) or the receiver (taker.h). A member
+ * whose state may be wrong refuses requests for its whole state. It still answers a request for a
+ * part (is_part), because the receiver verifies a part with its own checksums. */
 static void engine_on_stream_message(struct engine *engine, decree_node_id from,
                                      const struct stream_message *message,
                                      struct decree_value *bytes)

@@ -55,8 +55,8 @@ int engine_copy_versions(struct engine_versions *ret_versions,
     return 0;
 }
 
-/* If a start meets damage, it opens a second engine, and passes on the first one's machine_slot.
- * A machine on disk is opened anew by that second engine, so machine_slot is reset here. */
+/* A start that meets damage opens a second engine, which inherits the first engine's machine_slot.
+ * But the second engine opens a machine on disk anew, so machine_slot is reset here. */
 int engine_open_applier(struct engine *engine, const struct engine_config *config)
 {
     struct applier *applier = malloc(sizeof(*applier));

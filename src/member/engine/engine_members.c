@@ -41,8 +41,7 @@ static bool members_is_blank(const struct engine *engine)
 
 /* ---- rosters ---- */
 
-/* Takes note of a decided roster. It becomes the latest one, unless a later one is known
- * already. */
+/* Makes a decided roster this node's latest roster, unless the node already knows a later one. */
 static void members_learn(struct engine *engine, const struct roster *roster)
 {
     struct roster *latest = &engine->view.standing.roster;
@@ -55,8 +54,8 @@ static void members_learn(struct engine *engine, const struct roster *roster)
     engine->out.wants |= WANT_TURN | WANT_GREETINGS | WANT_SAVE;
 }
 
-/* Takes over a decided configuration and its roster. Returns the version of the machine that is in
- * force with it. */
+/* Installs a decided configuration and its roster. Returns the version of the machine that is in
+ * force in that configuration. */
 static uint32_t members_apply(struct engine *engine, const struct decree_members *configuration)
 {
     int error = configuration_check(configuration, engine->view.self, &engine->view.configured);
@@ -138,7 +137,7 @@ static void members_update_level(struct engine *engine)
     engine->view.level = peers_level(&engine->peers, &member);
 }
 
-/* Passes the latest roster on to all that depend on it. */
+/* Passes the latest roster to the parts of the member that depend on it. */
 static void members_spread_roster(struct engine *engine)
 {
     const struct roster *roster = &engine->view.standing.roster;
@@ -163,9 +162,9 @@ static void members_spread_roster(struct engine *engine)
                                                : ENGINE_FATE_FOREIGN});
 }
 
-/* Checks whether this voter has copied all data after a change of voters. It must have the log up
- * to the change and the registers, both durably. The former voters leave when enough voters have
- * done so. */
+/* Checks whether this voter has copied all data after a change of voters. It must have stored the
+ * registers, and the log up to the change, durably. The former voters leave when enough voters have
+ * completed their copies. */
 static void members_check_moved(struct engine *engine)
 {
     const struct roster *roster = &engine->view.standing.roster;

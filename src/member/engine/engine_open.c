@@ -169,7 +169,8 @@ void engine_close(struct engine *engine)
     saver_abandon(&engine->saver);
     transfer_abandon(&engine->transfer);
     giver_release(&engine->giver);
-    /* The transport is closed, so no STREAM_STOP must be sent. */
+    /* The transport is closed. Clearing the sender keeps taker_abandon() from sending
+     * STREAM_STOP. */
     engine->taker.taking.from = 0;
     taker_abandon(&engine->taker);
     loader_drop(&engine->loader, &engine->machine);
@@ -401,10 +402,10 @@ void engine_counters(const struct engine *engine, struct engine_counters *ret_co
 
 /* ---- engine_calls.h ---- */
 
-/* The calls under way show in two counts: the slots that are voted for but not decided, and this
- * node's own open requests. The result is the larger count, because their sum would count some
- * calls twice. An own proposal is in both. And a follower may learn of a decision only with the
- * next write, when the client of that slot has long gone on to a read. */
+/* Two counts show the calls under way: the slots with a vote but no decision, and this node's own
+ * open requests. The result is the larger count, because the sum would count some calls twice. For
+ * example, a proposal of this node is in both counts. Also, a follower may learn of a slot's
+ * decision only with the next write, while that slot's client already waits for a read. */
 struct engine_calls engine_calls(const struct engine *engine)
 {
     const struct log_core *log = &engine->log;

@@ -15,7 +15,7 @@ void abilities_on_heartbeat(struct abilities *abilities, const struct decree_mes
     uint32_t bit = roster_seat_bit(heartbeat->from);
 
     abilities->unable &=
-        abilities->view->seats; /* a later member may get the seat of one that has left */
+        abilities->view->seats; /* Forget members that have left, because their seats are reused. */
     abilities->without_registers &= abilities->view->seats;
     if (peer == NULL || peer->state != PEER_RECOGNISED || peer->greeting.has_registers) {
         abilities->without_registers &= ~bit;

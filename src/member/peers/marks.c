@@ -57,8 +57,8 @@ static void marks_read_peers(struct marks *marks, struct reader *reader)
     }
 }
 
-/* Appends a record with the lineage or the peers' marks. Returns its lsn in the core's numbers, or
- * 0 if there is no room now. */
+/* Appends a record with the lineage or the peers' marks. Returns the record's lsn in the Paxos
+ * core's numbering, or 0 if there is no room now. */
 static decree_lsn marks_append(struct marks *marks, enum memo_kind kind)
 {
     struct decree_status status;
@@ -214,8 +214,8 @@ static void marks_note_change(struct marks *marks)
     marks_plan(marks);
 }
 
-/* Several members may have the same seat one after the other. The later one has the higher id, and
- * replaces the entry. */
+/* A seat is reused after its member has left. The later member has the higher id, and its mark
+ * replaces the seat's entry. */
 void marks_witness(struct marks *marks, struct peer_mark seen)
 {
     struct peer_mark *kept = &marks->peers[roster_seat(seen.id)];

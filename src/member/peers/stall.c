@@ -27,9 +27,9 @@ static uint64_t stall_completed(const struct stall *stall)
     return stall->log->proposals_made - stall->log->proposals_open;
 }
 
-/* Returns true if this node has voted for the next slot, and waits for its decision. A vote for
- * an earlier leader does not count. The present leader may have proposed nothing for that slot,
- * so no decision need be due. */
+/* Returns true if this node has voted for the next slot, and waits for its decision. A vote for an
+ * earlier leader does not count, because the present leader may have proposed nothing for that
+ * slot. */
 static bool stall_has_open_vote(const struct stall *stall, const struct decree_status *status)
 {
     const struct decree_pvalue *vote = paxos_vote(stall->log->paxos, status->decided + 1);

@@ -14,9 +14,9 @@
 /* An unanswered question to the peers is repeated after a growing pause. The pause doubles at
  * most this many times. */
 #define DOUBLINGS_MAX 3u
-/* A damaged node first tries to collect the votes of all members, because that is cheaper for them.
- * Only after this many election timeouts does it ask the leader for a new era; see RENEWAL in
- * member_repair.h. */
+/* A damaged node first tries to collect the votes of all members, because that costs the members
+ * less than a new era. Only after this many election timeouts does it ask the leader for a new era;
+ * see RENEWAL in member_repair.h. */
 #define RENEWAL_ELECTIONS 2u
 /* An unfinished repair is reported at most once in this many election timeouts. */
 #define REPORT_ELECTIONS 5u
@@ -307,9 +307,9 @@ struct survey_answer repair_answer(const struct repair *repair, struct survey_as
 
 /* ---- answers ---- */
 
-/* Merges a member's answer about how far its promises, decisions and votes go. A node votes at
- * most `window` slots ahead of the decided ones. So its last vote also proves that the slots up
- * to `window` before it are decided. */
+/* Merges a member's answer about how far its promises, decisions and votes go. A node votes at most
+ * `window` slots ahead of the decided slots. So a vote in slot s also proves that all slots up to s
+ * - window are decided. */
 static void survey_merge_bounds(struct repair *repair, const struct survey_answer *answer,
                                 uint32_t member)
 {
@@ -415,7 +415,7 @@ static void survey_put_question(struct repair *repair, struct survey *survey, de
 
 /* ---- taking over the peers' votes ---- */
 
-/* Returns true if a slot without any vote may have been decided all the same. */
+/* Returns true if the slot may have been decided, although no member has reported a vote for it. */
 static bool survey_may_be_lost(const struct repair *repair, const struct survey *survey,
                                decree_slot slot)
 {

@@ -17,7 +17,8 @@
 #define HTTP "http://"
 #define HTTPS "https://"
 
-/* Controls, blanks, quotes, dashes and marks of direction would make different names look alike. */
+/* Returns true if this UTF-8 character may be part of a name. Control characters, blanks, quotes,
+ * dashes and marks of text direction could make different names look alike. */
 static bool is_name_character(const uint8_t *bytes, size_t size)
 {
     uint32_t code = bytes[0] & (0x7fu >> size);
@@ -53,7 +54,7 @@ static bool is_host(const char *text, size_t size, bool bracketed)
     return true;
 }
 
-/* A decimal number up to 65535, or -1. */
+/* Parses a decimal port number up to 65535. Returns -1 if the text is not such a number. */
 static int32_t parse_port(const char *text)
 {
     int32_t port = 0;
@@ -172,7 +173,7 @@ static int parse_member(struct cluster_member *member, const char *entry, bool a
     return cluster_member_parse_address(member, entry + name_size + 1, sentence);
 }
 
-/* The newest member must differ from those before it. */
+/* Checks that the last member in `spec` does not duplicate an earlier member. */
 static int check_member(const struct cluster_spec *spec, char *sentence)
 {
     const struct cluster_member *member = &spec->members[spec->count - 1];

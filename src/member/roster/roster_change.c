@@ -17,7 +17,7 @@ struct edit {
     struct roster_health health;
     struct prng *prng;
     struct roster_outcome *outcome;
-    uint32_t seats; /* the seats that were taken before the edit, or during it */
+    uint32_t seats; /* the set of seats that were occupied before the edit or during it */
 };
 
 bool roster_refuse(struct roster_outcome *outcome, enum roster_refusal refusal)

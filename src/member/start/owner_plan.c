@@ -70,7 +70,9 @@ static enum owner_verdict plan_inherited(struct owner_plan *plan, const struct o
     take_folder_members(plan, flags, known);
     if (cluster_spec_find(&plan->cluster, known->cluster.members[known->self - 1].name) !=
         known->self) {
-        plan->cluster = known->cluster; /* etcd allows two members of one name */
+        /* The new name belongs to another member too, which etcd allows. So keep the stored names,
+         * and show the new name only to clients. */
+        plan->cluster = known->cluster;
         plan->public_name = flags->name;
     }
     plan->prefers_advertised = known->cluster.count == 1;
@@ -101,9 +103,9 @@ static enum owner_verdict plan_restored_alone(struct owner_plan *plan,
     return OWNER_IS_KNOWN;
 }
 
-/* Plans the start on a data directory that may have been restored. The members that the restore
- * has named take precedence over etcd's flags. Those flags count only at the first start, and
- * the restore was that start. But if the flags list the same names as the restore, their list is
+/* Plans the start on a data directory that may have been restored. The members that the restore has
+ * named take precedence over etcd's flags. The flags count only at the first start, and the restore
+ * was that start. But if the flags list the same names as the restore, the list in the flags is
  * used, because it may have newer addresses. */
 static enum owner_verdict plan_restored(struct owner_plan *plan, const struct owner_flags *flags,
                                         const struct owner_folder *folder,
@@ -126,9 +128,9 @@ static enum owner_verdict plan_restored(struct owner_plan *plan, const struct ow
 /* ---- a folder that knows its members ---- */
 
 /* Returns true if the start takes the members from the data directory instead of the flags. With
- * etcd's flags it usually does, because they count only at the first start. With decree's own
- * options it does so only after the members have changed. Until then the options are checked
- * against the directory, so that a start with the wrong directory is noticed. */
+ * etcd's flags that is the usual case, because these flags count only at the first start. With
+ * decree's own options it happens only after the members have changed. Until then the options are
+ * checked against the directory, so that a start with the wrong directory is noticed. */
 static bool is_trusted(const struct owner_flags *flags, const struct owner_folder *folder)
 {
     const struct folder_members *known = &folder->known;
@@ -141,10 +143,9 @@ static bool is_trusted(const struct owner_flags *flags, const struct owner_folde
            (known->cluster.count == 1 && folder->is_nested);
 }
 
-/* Plans a start with the members that the data directory knows. It sets `join`, because the
- * settings of a member that joins are not checked against its directory. If the flags have a
- * usable list of members, that list is still used, because it may have new addresses of the
- * founders. */
+/* Plans a start with the members that the data directory knows. It sets `join`, so that the
+ * settings are not checked against the directory. If the flags have a usable list of members, that
+ * list is still used, because it may have new addresses of the founders. */
 static enum owner_verdict plan_known(struct owner_plan *plan, const struct owner_flags *flags,
                                      const struct folder_members *known)
 {

@@ -21,7 +21,8 @@ static int replica_expand(const char *pattern, uint32_t number, struct cluster_m
     size_t size = 0;
     int error;
 
-    /* The number is not longer than the placeholder REPLICA_MARK that it replaces. */
+    /* `text` is large enough, because the replica's number is not longer than the placeholder
+     * REPLICA_MARK that it replaces. */
     assert(strlen(pattern) < sizeof(text));
     for (const char *at = pattern; *at != '\0';) {
         if (strncmp(at, REPLICA_MARK, strlen(REPLICA_MARK)) == 0) {
@@ -145,7 +146,7 @@ static uint32_t replicas_below(const struct replicas *replicas, uint32_t end)
 }
 
 /* `decree recover` leaves a roster without ROSTER_PINNED members. Only a running cluster pins
- * members, so such a roster has never started. */
+ * members, so a recovered cluster without pinned members has never started. */
 bool replica_round_has_new_store(const struct replica_round *round)
 {
     const struct roster *own = round->own;
@@ -172,7 +173,7 @@ uint32_t replica_round_awaited(const struct replica_round *round)
     return 32u - (uint32_t)__builtin_clz(round_everyone(round) | round->known);
 }
 
-/* Returns this replica and those in its roster. */
+/* Returns the set that consists of this replica and the replicas that its roster lists. */
 static uint32_t round_own_replicas(const struct replica_round *round)
 {
     uint32_t listed = 1u << round->self;
@@ -192,7 +193,7 @@ static bool round_has_majority(const struct replica_round *round)
            2 * membership_size(round_own_replicas(round) & everyone) > membership_size(everyone);
 }
 
-/* Returns the replicas whose answers this one waits for. */
+/* Returns the set of replicas whose answers this replica waits for. */
 static uint32_t round_needed(const struct replica_round *round)
 {
     bool asks_first = round->needs_request && round->self != 0 && round->own != NULL &&
@@ -244,8 +245,8 @@ void replica_round_miss(struct replica_round *round, uint32_t number, const char
 }
 
 /* Returns true if the roster in round->answer is that of this replica's own cluster. A founder that
- * has stopped early may not have stored the cluster's identity. It is then recognized by its
- * folder's number. */
+ * has stopped early may not have stored the cluster's identity. Such a founder recognizes its
+ * cluster's roster because that roster lists the id of the founder's data directory. */
 static bool round_answer_is_own(const struct replica_round *round)
 {
     for (uint32_t i = 0; round->own->identity == 0 && i < round->answer.count; i++)
@@ -254,8 +255,8 @@ static bool round_answer_is_own(const struct replica_round *round)
     return round->answer.identity == round->own->identity;
 }
 
-/* Records a replica's answer. That is checked first, because an outdated host name may lead to any
- * program, also to another replica or to a member of another cluster. */
+/* Checks a replica's answer, and records it. The check is needed because an outdated host name may
+ * lead to any program, even to another replica or to a member of another cluster. */
 void replica_round_hear(struct replica_round *round, uint32_t number, const uint8_t *data,
                         size_t size)
 {
@@ -336,9 +337,9 @@ static enum replica_step round_without_cluster(const struct replica_round *round
     return REPLICA_WAIT;
 }
 
-/* Returns true if a quorum of the voters has answered. A minority may have an outdated roster,
- * which offers a member id that this replica has used before it lost its data. Voters that are not
- * replicas cannot be asked. */
+/* Returns true if a quorum of the voters has answered. A minority is not enough, because its roster
+ * may be outdated. That roster could offer a member id that this replica used before it lost its
+ * data. Voters that are not replicas cannot be asked. */
 static bool round_hears_quorum(const struct replica_round *round, char *reason)
 {
     const struct roster *roster = &round->peers.latest;
@@ -398,8 +399,9 @@ static enum replica_step round_with_data(const struct replica_round *round, char
         reason);
 }
 
-/* Decides the next step of the program that requests a founding. It ends only once the cluster has
- * an identity, because a founder that stops before that may have to found it again. */
+/* Decides the next step of the program that asks a replica to found the cluster. The program ends
+ * only once the cluster has an identity, because a founder that stops earlier may have to found the
+ * cluster again. */
 static enum replica_step round_of_requester(const struct replica_round *round, char *reason)
 {
     uint32_t silent = round_needed(round) & ~(round->empty | round->members);

@@ -113,7 +113,7 @@ static int find_files(struct start *start)
     struct start_facts *facts = &start->facts;
     int error = find_standing(start);
 
-    if (error == DECREE_INVALID) /* the path has no room for the names of files */
+    if (error == DECREE_INVALID) /* The directory's path is too long to add a file name. */
         return 0;
     facts->identity_error.code = identity_read(start->files.fs, start->settings.folder,
                                                &facts->identity, &facts->identity_error);
@@ -288,9 +288,9 @@ static int keep_members(struct start *start, const struct journal_members *membe
     return check_file(start, error);
 }
 
-/* Writes the plan's standing to the file "members". A recovery that this start has only asked
- * for is left out, because it is not yet known to be possible. As long as no recovery is
- * recorded, the peers can still repair the member. */
+/* Writes the plan's standing to the file "members". If this start asks for a recovery, that request
+ * is not stored yet, because the recovery may turn out to be impossible. As long as no recovery is
+ * stored, the peers can still repair the member. */
 static int keep_standing(struct start *start)
 {
     struct standing *standing = &start->plan.standing;

@@ -103,8 +103,8 @@ int start_refuse_machine(struct start_refusal *refusal, const struct machine_tro
                                                                     : REFUSAL_MACHINE_FORKED);
 }
 
-/* Refuses a start whose identity or standing cannot be read. Without them, a member cannot ask for
- * its own repair. */
+/* Refuses a start whose identity or standing cannot be read. Without these two files, a member
+ * cannot ask for its own repair. */
 static int refuse_unreadable(struct start_refusal *refusal, const struct store_error *error)
 {
     int code = start_refuse_file(refusal, error);
@@ -467,9 +467,9 @@ bool start_roster_is_guess(const struct roster *roster)
 }
 
 /* Plans the start on a data directory that has an identity, but no standing and no records. A
- * member that joins erases the directory, and begins anew. A founder keeps the directory, and so
- * does a restored one: the restore has written the identity, which shows that the restored state
- * is complete. */
+ * member that joins erases the directory, and begins anew. A founder keeps the directory, also
+ * after a restore. The restore has written the identity, which shows that the restored state is
+ * complete. */
 static int plan_unused(const struct start_settings *settings, const struct identity *identity,
                        struct start_plan *plan)
 {
@@ -492,8 +492,8 @@ static bool settings_are_outdated(const struct start_settings *settings,
 }
 
 /* Plans a start from the stored standing. As long as the founders' settings still apply, it
- * computes the token and the id from the settings. The data directory is later checked against
- * these two. */
+ * computes the token and the id from the settings. The data directory is later checked against that
+ * token and id. */
 static int plan_stored(const struct start_settings *settings, const struct start_facts *facts,
                        struct start_plan *plan)
 {

@@ -78,7 +78,8 @@ const char *start_replace_command(enum refusal_wording wording)
     return WORDS[wording].replace;
 }
 
-/* Writes the text for the placeholder at the beginning of `mark`, and returns as snprintf(). */
+/* Writes the text for the placeholder at the beginning of `mark`, and returns the result of
+ * snprintf(). */
 static int write_mark(const struct start_refusal *refusal, const struct words *words,
                       const char *mark, char *ret_text, size_t size)
 {

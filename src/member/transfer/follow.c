@@ -26,8 +26,8 @@ static bool follow_can_ask(const struct follow *follow, const struct peer *peer)
            peers_progress(follow->peers, peer->id).heard;
 }
 
-/* Chooses the peer to ask for slots. It stays with the same peer as long as that answers. Returns
- * NULL if no peer is ahead. */
+/* Chooses the peer to ask for slots. The choice stays the same as long as that peer answers.
+ * Returns NULL if no peer is ahead. */
 static const struct peer *follow_choose(struct follow *follow, bool repeats)
 {
     for (uint32_t i = 0; i < follow->peers->count; i++) {

@@ -154,7 +154,8 @@ void giver_on_message(struct giver *giver, decree_node_id from,
     } else if (message->kind == STREAM_ASK) {
         giver_on_ask(giver, giving, message);
     } else {
-        giving->sent = giving->confirmed; /* the peer has got no piece */
+        /* The request is a repetition, so the peer has received no piece. */
+        giving->sent = giving->confirmed;
         giving->heard_ns = giving->next_ns = giver->view->now_ns;
     }
 }
@@ -212,9 +213,9 @@ static void giver_begin(struct giver *giver, struct giving *giving, const struct
     giver_keep(giver, giving, piece, size);
 }
 
-/* Asks the machine for the next piece of its state. Returns true if the machine may be asked
- * again in this turn. A piece that is less than half full shows that the machine has used up its
- * time, so false is returned then. */
+/* Asks the machine for the next piece of its state. Returns true if the machine may be asked again
+ * in this turn. It may not if the piece is less than half full, which shows that the machine has
+ * used up its time. */
 static bool giver_make(struct giver *giver, struct giving *giving)
 {
     struct decree_value *piece = value_new(PIECE_BYTES);

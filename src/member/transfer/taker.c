@@ -8,7 +8,7 @@
 #include "array.h"
 #include "repair.h"
 
-/* When the sender is silent for this long, another peer may take over. */
+/* When the sender is silent for this long, another peer may become the sender. */
 #define MOVING_NS UINT64_C(3000000000)
 /* When the sender is silent for this long, the stream is abandoned. */
 #define GIVE_UP_NS UINT64_C(60000000000)
@@ -121,7 +121,7 @@ void taker_abandon(struct taker *taker)
 }
 
 /* Ends the stream, and reports its outcome. A stream that only mends a part of the state is not
- * reported here, because the machine does that itself. */
+ * reported here, because the machine reports such a repair itself. */
 static void taker_end(struct taker *taker, int error)
 {
     const struct taking *taking = &taker->taking;
@@ -314,9 +314,10 @@ static bool taker_lend_spare(struct taker *taker, struct decree_value *command)
                                        command->size);
 }
 
-/* Shows the machine the commands that the new state replaces: those that wait for a repair, and
- * this member's votes. Later votes do not matter, because a quorum had voted for each command before
- * the sender applied it. Returns false when out of memory. */
+/* Shows the machine the commands that the new state replaces. These are the commands that wait for
+ * a repair, and the commands that this member has voted for. Later votes do not matter, because a
+ * quorum had voted for each command before the sender applied it. Returns false when out of
+ * memory. */
 static bool taker_lend_spares(struct taker *taker)
 {
     const struct holder *holder = taker->holder;

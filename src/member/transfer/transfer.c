@@ -122,12 +122,15 @@ void transfer_on_piece(struct transfer *transfer, decree_node_id from,
     if (!transfer_knows(transfer, piece))
         return;
     if (from != transfer->from && !transfer_is_moving(transfer)) {
-        transfer->from = from; /* the sender is silent, and this peer has the same bytes */
+        /* The old sender is silent, and this peer has the same checkpoint. */
+        transfer->from = from;
         transfer->asked = transfer->received;
         transfer_ask(transfer);
     }
     if (piece->offset != transfer->received || transfer->queue_count == TRANSFER_PIECES_MAX)
-        return;            /* out of order, a duplicate, or no room: it is requested again */
+        /* The piece is out of order, is a duplicate, or finds the queue full. A missing piece is
+         * requested again. */
+        return;
     transfer->from = from; /* Any peer with an equal checkpoint may send the pieces. */
     transfer_take(transfer, piece->value);
 }
@@ -169,7 +172,8 @@ void transfer_on_written(struct transfer *transfer, uint64_t bytes, int error)
 {
     transfer->moved_ns = transfer->view->now_ns;
     if (error != 0)
-        transfer_abandon(transfer); /* the disk may be full; a peer will offer it again */
+        /* The disk may be full. A peer will offer its checkpoint again. */
+        transfer_abandon(transfer);
     else if (transfer->accepted && bytes > 0)
         transfer->durable = true;
 }
