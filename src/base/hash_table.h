@@ -36,7 +36,8 @@ bool hash_table_reserve(struct hash_table *table, size_t count);
 void hash_table_insert(struct hash_table *table, struct hash_entry *entry);
 void hash_table_remove(struct hash_table *table, struct hash_entry *entry);
 
-/* The first slot where an entry of this hash may be, for hash_table_next(). */
+/* Begins a search for the entries with this hash. Returns the first `place` for
+ * hash_table_next(). */
 size_t hash_table_begin(const struct hash_table *table, uint64_t hash);
 
 /* Returns the next entry with this hash, or NULL, and advances place. */

@@ -137,7 +137,8 @@ struct engine_versions { /* see versions.h; all zero: the machine has only versi
 struct engine_switch { /* how far a switch to some version has come */
     bool is_done, is_under_way;
     decree_node_id obstacle; /* a member that delays the switch; 0: none */
-    /* The versions that the member `obstacle` can run. They are all zero if it is silent. */
+    /* The versions that the member `obstacle` can run. They are all zero if that member is
+     * silent. */
     struct version_range range;
 };
 
@@ -185,7 +186,9 @@ struct engine_progress {
 
 struct engine_recovery {
     decree_slot decided; /* the node knew all slots up to this one as decided */
-    uint64_t kept;       /* The number of commands after `decided` that the node had voted for. */
+    /* The number of commands after `decided` that the recovery has kept, because the node had voted
+     * for them. */
+    uint64_t kept;
     /* The number of slots between the kept commands for which the node has no vote. They stay
      * empty. */
     uint64_t missing;

@@ -78,7 +78,7 @@
 
 struct packed { /* a message for a peer; it can be copied until packed_seal() */
     struct decree_message message;
-    /* carries the message's bytes, if any, and has a reference on them */
+    /* This pvalue carries the message's bytes, if it has any, and holds a reference on them. */
     struct decree_pvalue carrier;
 };
 
@@ -173,8 +173,8 @@ const struct decree_value *note_unpack(const struct decree_message *message);
 
 struct heartbeat_extra {
     bool greets; /* the sender's release has greetings */
-    /* The sender can load a checkpoint, and has one itself. An earlier release that receives
-     * has_checkpoint reads it only as can_load. */
+    /* can_load says that the sender can load a checkpoint. has_checkpoint says that it also has a
+     * checkpoint of its own. An earlier release reads has_checkpoint only as can_load. */
     bool can_load, has_checkpoint;
 };
 
@@ -198,9 +198,9 @@ struct stamp {
     uint64_t run; /* only the bits of STAMP_RUN_MASK */
 };
 
-/* Returns true if messages of this type carry a struct stamp. These are the messages that reveal
- * a vote of their sender. That includes the leader's announcements of decisions, because its own
- * vote counts in these. */
+/* Returns true if messages of this type carry a struct stamp. These are the messages that reveal a
+ * vote of their sender. The leader's announcements of decisions are among them, because a decision
+ * may rest on the leader's own vote. */
 static inline bool stamp_travels_with(enum decree_message_type type)
 {
     return type == DECREE_P2A || type == DECREE_P2B || type == DECREE_DECISION;
@@ -254,7 +254,7 @@ bool piece_unpack(const struct decree_message *message, struct journal_piece *pi
 #define STREAM_PIECES_MAX 32u /* At most this many pieces are under way, or wait for the machine. */
 
 enum stream_kind {
-    /* The receiver of the state sends these three. */
+    /* The receiver of the state sends the first three kinds. */
     /* Asks for a state. `index` is the lowest slot that is of use, and `number` is the slot that
      * the receiver's machine has. The body describes what that machine has already (struct
      * exchange_hint). */

@@ -23,7 +23,7 @@ struct catchup {
     /* The first slot that each member has asked this node for, or 0. */
     decree_slot wanted[DECREE_MEMBERS_MAX];
     decree_slot wanted_last[DECREE_MEMBERS_MAX];
-    /* The member has asked for the same slots before. */
+    /* For each member, whether it has asked for the same slots before. */
     bool wanted_again[DECREE_MEMBERS_MAX];
     /* The first slot that this node has asked a peer for and still awaits, or 0. */
     decree_slot asked;

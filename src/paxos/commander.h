@@ -42,7 +42,7 @@ struct commander {
     uint64_t proposed_ns; /* when the last batch of proposals was sent */
     /* The slots up to this one were already waiting for votes at the last retry. */
     decree_slot overdue;
-    /* The next commander_flush() must repeat the p2a of overdue slots. They are not built
+    /* The next commander_flush() must repeat the p2a of overdue slots. These messages are not built
      * earlier, because the log may still change. */
     bool retry;
     decree_slot reached; /* log.decided at the last retry */
@@ -80,7 +80,7 @@ void commander_on_announce_timer(struct commander *commander, struct outbox *out
 bool commander_flush(struct commander *commander, struct outbox *outbox);
 
 /* Makes the next commander_flush() repeat the p2a of slots that have waited since the last retry.
- * It goes to the members whose votes are missing. */
+ * The p2a goes to the members whose votes are missing. */
 void commander_on_timer(struct commander *commander, struct outbox *outbox);
 
 #endif

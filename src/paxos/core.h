@@ -44,7 +44,7 @@ struct decree_paxos {
     struct decree_ballot configured_ballot;
     /* The command that has set the present members, or NULL if they come from `config`. */
     struct decree_value *configuration;
-    /* The first slot that the present members decide, as far as is known. */
+    /* The first slot that belongs to the present configuration, as far as this node knows. */
     decree_slot configured;
     decree_lsn decide_lsn;   /* the lsn of a DECIDE record that is not durable yet, or 0 */
     decree_slot decide_slot; /* the slot of the record at decide_lsn */

@@ -44,8 +44,8 @@ struct election {
     uint64_t acked_round[DECREE_MEMBERS_MAX];
     uint64_t acked_ns[DECREE_MEMBERS_MAX];
     /* A member's answer can arrive before its heartbeat, and only the heartbeat names a leader. If
-     * such an answer gives this node its quorum back, the node does not scout until that member's
-     * heartbeat arrives, or until this time. */
+     * such an answer gives this node its quorum back, `awaited` is that member. The node then
+     * starts no phase 1 until the member's heartbeat arrives, or until awaited_until_ns. */
     decree_node_id awaited;
     uint64_t awaited_until_ns;
     /* The wait before this node next tries to become leader. It grows with each lost ballot. */
@@ -56,8 +56,8 @@ struct election {
     /* Another node is running phase 1, and has until this time to become leader. It is 0 if this
      * node waits for no other. */
     uint64_t yield_until_ns;
-    /* Another node that runs phase 1 gets this much time to become leader. The time grows when it
-     * has proved too short. */
+    /* Another node that runs phase 1 gets this much time to become leader. The time grows whenever
+     * it turns out to be too short. */
     uint64_t yield_ns;
     /* The last leader that has resigned, or whose process the host reported as gone. */
     struct decree_ballot lost;

@@ -62,7 +62,8 @@ struct relayed_command {
     /* Identifies the origin's present start. If the origin restarts, it forgets the command, and
      * this number no longer matches. */
     uint64_t origin_start;
-    uint64_t transit_ns; /* how long its message may take on a slow line */
+    /* How long the command may take to reach the leader on a slow network. */
+    uint64_t transit_ns;
     uint64_t waited_ns;
 };
 
@@ -82,7 +83,8 @@ struct give_way {
 
     /* These describe the last time that this node has resigned for lack of progress. */
 
-    /* How many times this node has resigned for that reason. 0 means never, or only long ago. */
+    /* How many times this node has resigned for lack of progress. 0 means never, or only long
+     * ago. */
     uint32_t times;
     uint64_t given_ns;
     /* The sequence of this node's oldest open command when it resigned, or 0. */

@@ -14,8 +14,9 @@ struct decree_ballot leadership_ballot(const struct decree_paxos *paxos)
     return (struct decree_ballot){0};
 }
 
-/* The ballot that this node's heartbeats name as its own. A later decision or a promise to another node shows that
- * the succession has failed. */
+/* Returns the ballot in which this node's heartbeats claim to lead. While a leader repeats phase 1
+ * after a change of members, that is its old ballot (leadership_succeed()). That claim ends early
+ * when a later slot is decided, or when this node promises another node's ballot. */
 static struct decree_ballot leadership_named(const struct decree_paxos *paxos)
 {
     const struct succession *succession = &paxos->succession;

@@ -63,8 +63,8 @@ void log_release(struct log *log);
  * it has room for at least as many old slots as there are slots under way. */
 void log_shrink(struct log *log);
 
-/* Works like log_shrink(), but the ring keeps 63 times as many old slots as there are slots under
- * way. */
+/* Works like log_shrink(), but the ring has room for 63 times as many old slots as there are slots
+ * under way. */
 void log_keep_recent(struct log *log);
 
 /* Returns the pvalue of a slot in [first, first + ring). */

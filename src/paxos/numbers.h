@@ -36,8 +36,8 @@ struct numbers {
 /* ---- for the core ---- */
 
 /* Returns the incarnation for this start. It is above all incarnations that the journal has
- * recorded, and above those in this node's own restored commands. The two can differ if the
- * journal is an old copy (paxos_twin()). */
+ * recorded, and above the incarnations in this node's own restored commands. These commands can
+ * have higher incarnations if the journal is an old copy (paxos_twin()). */
 uint64_t numbers_next_incarnation(const struct decree_paxos *paxos);
 
 /* Sets the range of numbers that this start uses for heartbeats and reads. Call it after the BOOT

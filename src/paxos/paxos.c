@@ -187,8 +187,8 @@ static int core_step_configure(struct decree_paxos *paxos, struct decree_value *
  * be read back from the journal.
  *
  * Two records are checked. One is an earlier record (decide_lsn), because under load the latest
- * one is never durable yet. The other is the latest record (recorded_lsn). It cannot be left
- * until the next decision, because that decision may need the vote of a peer that is waiting for
+ * record is never durable yet. The other is the latest record (recorded_lsn). Its check cannot wait
+ * for the next decision, because that decision may need the vote of a peer that is waiting for
  * these slots.
  */
 static void core_settle_decided(struct decree_paxos *paxos)

@@ -30,8 +30,7 @@
 #define READ_ROUNDS_MAX 64u
 /* The wait before reads are sent again doubles at most this many times. */
 #define READS_DOUBLINGS_MAX 8u
-/* This replaces read.node for a peer's read that will not be answered, because that peer will ask
- * again. */
+/* read.node gets this value when a peer's read will not be answered. That peer will ask again. */
 #define READS_NOBODY UINT32_MAX
 
 struct read {

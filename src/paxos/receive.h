@@ -5,10 +5,11 @@
 
 #include "core.h"
 
-/* A message of a peer that has passed message_is_sane(). */
+/* Handles a peer's message, which must have passed message_is_sane(). */
 void receive_message(struct decree_paxos *paxos, const struct decree_message *message);
 
-/* A p1b or p2b of this node's acceptor, for its own scout or commander. Its record is durable. */
+/* Passes a p1b or p2b of this node's acceptor to its own scout or commander. The reply's record
+ * must be durable. */
 void receive_own(struct decree_paxos *paxos, const struct decree_message *reply);
 
 #endif

@@ -39,8 +39,8 @@ void paxos_rest(struct decree_paxos *paxos);
  * if memory runs out. */
 bool paxos_rise(struct decree_paxos *paxos);
 
-/* Returns the pages that contain only zeros to the system, both in the core's struct and in the
- * bitmaps that follow it; see pages.h. */
+/* Gives the memory pages that contain only zeros back to the system. This covers the core's struct
+ * and the bitmaps that follow it; see pages.h. */
 void paxos_trim(struct decree_paxos *paxos);
 
 #endif

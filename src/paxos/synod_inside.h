@@ -42,7 +42,9 @@ struct decree_synod {
     uint64_t highest_round;      /* the highest round of any ballot that this node has seen */
 
     uint32_t known; /* other members that have stored the decision, as a set */
-    /* For each kind of message, the set of members that must still get one. */
+    /* The sets of members that must still get a message: a prepare, an accept, the decided value
+     * (to_tell), the news that this node has stored it (to_inform), or a request for it
+     * (to_ask). */
     uint32_t to_prepare, to_accept, to_tell, to_inform, to_ask;
     struct decree_synod_record record;
     struct decree_synod_message messages[MESSAGES_PER_MEMBER * DECREE_MEMBERS_MAX];

@@ -8,7 +8,7 @@
 /* Runs every timer that has expired. */
 void timers_wake(struct decree_paxos *paxos);
 
-/* Reads were sent: sets the timer that sends them again if they are not confirmed. */
+/* Sets the timer that sends unconfirmed reads again. Call this after reads were sent. */
 void timers_watch_reads(struct decree_paxos *paxos);
 
 #endif

@@ -67,8 +67,8 @@ struct cell {
     /* an array of `room` entries, of which [start, start + count) are in use */
     struct cell_version *versions;
     uint32_t start, count, room;
-    /* The number of iterations over all cells that are now at this cell. They keep it from being
-     * freed. */
+    /* The number of scans over all cells that are positioned at this cell. The cell is not freed
+     * while this is above 0. */
     uint32_t cursors;
     uint64_t record; /* the last journal record that replies about this key must wait for */
 
@@ -80,10 +80,12 @@ struct cell {
      * has appended it since. */
     uint64_t hold_latest;
     struct decree_ballot hold_chosen; /* the ballot in which hold_latest was chosen */
-    /* The highest value of the field `named` among the members that have promised `hold`. */
+    /* The highest cell->named that any member has reported with its promise of `hold`. */
     uint64_t hold_named;
     bool hold_deleted; /* The latest version is a deletion. */
-    bool holds;        /* No other proposer has been seen to compete since `hold` was promised. */
+    /* `hold` can still be used, because no competing proposer has been seen since it was
+     * promised. */
+    bool holds;
     /* The operations on this key. `appends` has those that write the next version. The first of
      * them is under way, together with any that share its proposal. */
     struct operation_list appends, others;

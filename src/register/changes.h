@@ -11,7 +11,7 @@
 #include "cell.h"
 
 struct change {
-    struct decree_value *name; /* a reference on the key */
+    struct decree_value *name; /* the key; the change holds a reference on it */
     uint64_t version;
 };
 

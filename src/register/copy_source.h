@@ -23,7 +23,8 @@ struct copy_source {
     struct copy_stream stream;  /* bytes for later pages */
     struct cell *cell;          /* the key that the stream has reached */
     uint64_t version;           /* the next version of that key; 0 if the key has not begun */
-    /* The cell's first, chosen and last version when the stream reached it. */
+    /* The key's first uncompacted, latest chosen and last version, at the time when the stream
+     * reached that key. */
     uint64_t first, chosen, last;
 };
 

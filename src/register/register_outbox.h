@@ -23,7 +23,7 @@
 
 /* The outbox counts as full when one turn has this many messages, or this many replies are held. */
 #define REGISTER_OUTBOX_MESSAGES_MAX 65536u
-/* It also counts as full when the records that are not durable yet have this size. */
+/* The outbox also counts as full when the records that are not durable yet have this size. */
 #define REGISTER_OUTBOX_WAITING_BYTES_MAX (UINT64_C(64) * 1024 * 1024)
 
 struct queued_message { /* holds references on its key and value */
@@ -40,8 +40,8 @@ struct message_queue { /* first in, first out */
 
 struct register_outbox_answer {
     struct decree_register_version one;
-    /* The versions of an answer that has several, from malloc(). If this is not NULL, it replaces
-     * `one`. */
+    /* If the answer has several versions, this array from malloc() holds them, and `one` is unused.
+     * Otherwise it is NULL. */
     struct decree_register_version *many;
 };
 
@@ -93,7 +93,8 @@ uint64_t register_outbox_record(struct register_outbox *outbox, struct decree_va
 void register_outbox_send(struct register_outbox *outbox, struct decree_value *name,
                           const struct decree_register_message *message);
 
-/* Sends an answer of this node's acceptor as soon as the record is durable; at once if it is 0. */
+/* Sends an answer of this node's acceptor as soon as `record` is durable. If `record` is 0, the
+ * answer is sent at once. */
 void register_outbox_reply(struct register_outbox *outbox, struct decree_value *name,
                            const struct decree_register_message *message, uint64_t record);
 

@@ -52,7 +52,8 @@ bool register_record_has_key(enum register_record_kind kind);
 /* Returns the record's bytes, or NULL if memory runs out. */
 struct decree_value *register_record_encode(const struct register_record *record);
 
-/* Returns false if the bytes are no record. key and value point into the bytes. */
+/* Decodes a record. Returns false if the bytes are invalid. The record's key and value point into
+ * the bytes. */
 bool register_record_decode(const struct decree_value *bytes, struct register_record *ret_record);
 
 #endif

@@ -56,10 +56,11 @@
 /* The progress of a rewrite (rewrite.c). It is all zeros if none is under way. */
 struct rewrite {
     struct cell *cell; /* the next cell to append, or NULL */
-    bool begun;        /* Everything of this cell but its versions has been appended. */
-    uint64_t chosen;   /* the latest chosen version when this cell was begun, or 0 */
-    uint64_t first;    /* the first version that was not compacted when this cell was begun */
-    uint64_t version;  /* the next version of this cell to append */
+    /* This cell's records about the key as a whole are appended. Its versions come next. */
+    bool begun;
+    uint64_t chosen;  /* the latest chosen version when this cell was begun, or 0 */
+    uint64_t first;   /* the first version that was not compacted when this cell was begun */
+    uint64_t version; /* the next version of this cell to append */
 };
 
 struct decree_registers {

@@ -92,9 +92,8 @@ static bool rewrite_next(struct decree_registers *registers)
     if (!rewrite->begun) {
         if (!rewrite_cell(registers, cell))
             return false;
-        if (cell->forgotten !=
-            /* No answer may report the compaction before its record is durable. */
-            cell->first)
+        /* No answer may report the compaction before its record is durable. */
+        if (cell->forgotten != cell->first)
             cell->record = registers->outbox.appended;
         cell->forgotten = cell->first;
         rewrite->chosen = cell->chosen;

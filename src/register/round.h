@@ -65,7 +65,8 @@ struct round_vote {
     bool decided;
 };
 
-/* Returns true for a real vote, and false for none or a blank (mark.h). */
+/* Returns true if `vote` is a vote for a value. Returns false if it is empty or a blank
+ * (mark.h). */
 static inline bool round_vote_is_filled(const struct round_vote *vote)
 {
     return vote->value != NULL && !mark_is_blank(vote->mark);
@@ -96,10 +97,11 @@ struct round {
     enum round_phase phase;
     uint64_t number, version;
     struct decree_ballot ballot; /* the ballot of a prepare or an accept */
-    struct round_vote best;      /* the best vote found so far; in accept: the proposal */
-    struct run *run;             /* the versions below `best` that are proposed with it, or NULL */
-    uint32_t answered;           /* members that have answered, as a set */
-    uint32_t agreed; /* members that have voted for best, or have dropped old versions */
+    /* The best vote found so far. In an accept, this is the proposal. */
+    struct round_vote best;
+    struct run *run;   /* the versions below `best` that are proposed with it, or NULL */
+    uint32_t answered; /* members that have answered, as a set */
+    uint32_t agreed;   /* members that have voted for best, or have dropped old versions */
     /* The highest cell->first that a member has reported. That member has compacted the versions
      * below it. */
     uint64_t first;
@@ -156,7 +158,8 @@ void round_compact(struct decree_registers *registers, struct cell *cell, struct
 /* Waits before the next round, longer after each refusal. */
 void round_pause(struct decree_registers *registers, struct round *round);
 
-/* All rounds under way begin again at the next wake, and no answer given so far counts. */
+/* Makes all rounds under way begin again at the next wake event. The answers given so far do not
+ * count. */
 void round_restart_all(struct decree_registers *registers);
 
 /* Handles the round's expired timer. */

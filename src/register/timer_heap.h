@@ -32,7 +32,7 @@ bool timer_heap_reserve(struct timer_heap *heap, uint32_t count);
 /* Sets the timer, or changes its time. Room must have been reserved. */
 void timer_set(struct timer_heap *heap, struct timer_node *node, uint64_t at_ns);
 
-/* Does nothing if the timer is not set. */
+/* Stops the timer. Does nothing if the timer is not set. */
 void timer_stop(struct timer_heap *heap, struct timer_node *node);
 
 /* Returns the timer that expires first, or NULL. */

@@ -45,7 +45,7 @@
 #define APPLIER_HEAD_BYTES 20u
 
 struct apply_item {
-    enum job_kind kind; /* 0 means that the item is a read, and no job. */
+    enum job_kind kind; /* 0 means that the item is a read, which needs no job. */
     /* For a command or a switch of the version, this is its slot. For other items it is the last
      * slot that the core had delivered. */
     decree_slot slot;
@@ -80,7 +80,8 @@ struct applier_stream {
     bool is_ended;
     /* The job that begins to load the peer's state is queued, or done. */
     bool is_begun;
-    bool is_lent; /* A job uses the buffer, or is about to. */
+    /* A job is using the buffer, or is about to use it. */
+    bool is_lent;
     int error;
     uint8_t *buffer;
     /* When sending, the engine has yet to read the bytes [at, size) of the buffer. When receiving,

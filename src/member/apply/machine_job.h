@@ -33,7 +33,7 @@ struct machine_job {
     struct runner_job base;
     struct decree_disk_machine machine;
     struct decree_machine_versions versions; /* its functions may be NULL */
-    /* The machine has begun these operations, and has not ended them. */
+    /* These are true while the machine is open, while it is saving, and while it is loading. */
     bool has_open, has_save, has_load;
 
     enum job_kind kind;

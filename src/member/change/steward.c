@@ -9,8 +9,8 @@
 #define FOUNDERS_ELECTIONS 3u
 /* At most this many requests for changes may wait. */
 #define REQUESTS_MAX 64u
-/* A member that has just started is expected to send its first message within this many
- * heartbeats. */
+/* A request that is refused for too few healthy members is retried for this many heartbeats. A
+ * member that has just started is heard within that time. */
 #define HEALTH_HEARTBEATS 3u
 /* A request that removes a voter is answered when the remaining voters have copied that voter's
  * data, or after this time at the latest. The limit is below the timeouts of clients. */

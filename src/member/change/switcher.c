@@ -7,9 +7,9 @@
  * runs a release that knows no switches. */
 #define AGREEMENT_ELECTIONS 5u
 
-/* Sums up the members' reports on one version of the machine. */
+/* Summarizes what the members have reported about one version of the machine. */
 struct member_poll {
-    /* All members in contact with this node can run these versions. */
+    /* The versions that every member in contact with this node can run. */
     struct version_range common;
     uint32_t lowest; /* the oldest version that any member in contact with this node can run */
     decree_node_id silent, unable;

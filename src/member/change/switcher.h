@@ -53,7 +53,8 @@ enum version_support switcher_support(const struct switcher *switcher, uint32_t 
  * not hear from the member. */
 struct version_range switcher_range_of(const struct switcher *switcher, decree_node_id member);
 
-/* If a new cluster waits for its first switch, returns a member that has no version in common with this one. Otherwise 0. */
+/* While a new cluster waits for its first switch, returns a member that supports none of this
+ * member's versions. Otherwise returns 0. */
 decree_node_id switcher_stranger(const struct switcher *switcher);
 
 /* Returns the version to which this node agrees to switch. The engine stores it as
@@ -65,7 +66,7 @@ uint32_t switcher_agreement(const struct switcher *switcher);
 bool switcher_next_step(struct switcher *switcher, bool leads, bool agrees,
                         struct switch_step *ret_step);
 
-/* Says how far a switch to this version has come, as far as the roster and the greetings show it. */
+/* Returns the progress of a switch to this version, according to the roster and the greetings. */
 struct engine_switch switcher_progress(const struct switcher *switcher, uint32_t version);
 
 #endif

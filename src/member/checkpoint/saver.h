@@ -43,7 +43,8 @@ struct saving { /* a checkpoint that is being written */
     decree_slot slot;
     uint64_t state_bytes; /* the result of save_size() when the checkpoint began */
     decree_lsn first_lsn; /* The checkpoint replaces the journal's records before this lsn. */
-    /* This record must be durable before the checkpoint is finished. It is 0 until it is known. */
+    /* The record with this lsn must be durable before the checkpoint is finished. The value is 0
+     * until that record is known. */
     decree_lsn needed_lsn;
     /* Records that the journal still needs after the checkpoint are being appended again. */
     bool appends_again;

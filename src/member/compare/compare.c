@@ -24,8 +24,8 @@
  * peers. Then it sets is_checked even without a comparison. */
 #define CHECK_ELECTIONS 5u
 
-/* This says which voters agree with this node at one slot. The sets have a bit for each index in
- * the roster. */
+/* The result of comparing one checksum at one slot: which voters agree with this node, and which
+ * differ. The sets have a bit for each index in the roster. */
 struct tally {
     uint32_t equal; /* the voters that agree with this node, and this node itself */
     uint32_t different;
@@ -53,10 +53,10 @@ void compare_set_checks(struct compare *compare, const struct engine_checks *che
 
 /* Takes a sample: records this node's checksums for the applied slot.
  *
- * It takes none if the machine may not have the state of that slot. That is so before the first
- * slot, when the restored state may still be missing, and after a load, when the machine is
- * ahead of the core. If the program cannot run the machine's present version, the sample gets
- * the digest 0, which is never compared.
+ * No sample is taken if the machine may not have the state of that slot. That is so before the
+ * first slot, when the restored state may still be missing, and after a load, when the machine is
+ * ahead of the core. If the program cannot run the machine's present version, the sample gets the
+ * digest 0, which is never compared.
  */
 static void compare_take_sample(struct compare *compare)
 {
@@ -461,9 +461,9 @@ static void verdict_on_difference(struct compare *compare, const struct finding 
 /* Updates the status after a comparison that has found no difference. `agreed` is the slot at
  * which a majority agrees with all checksums that this node has, or 0.
  *
- * Finding no difference does not settle an earlier one, because a digest may just be unknown for
- * a moment. So while a voter that has differed still sends samples, a dispute is neither ended
- * nor put off. The operator must learn of it, because no checkpoint is transferred while the
+ * This result does not settle an earlier difference, because a digest may just be unknown for a
+ * moment. So while a voter that has differed still sends samples, a dispute is neither ended nor
+ * put off. The operator must learn of the dispute, because no checkpoint is transferred while the
  * difference lasts.
  */
 static void verdict_on_peace(struct compare *compare, decree_slot agreed)

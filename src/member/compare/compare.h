@@ -25,7 +25,8 @@ struct compare_witness { /* the latest samples that a peer has sent */
  * agrees with this node; see engine_compare.h. */
 struct objection {
     decree_node_id id; /* 0: none */
-    decree_slot slot;  /* the latest slot at which it differed */
+    /* the latest slot at which the voter differed */
+    decree_slot slot;
     /* The voter's standing.doubt when it differed. That number changes when the voter gives up its
      * state for a repair. */
     uint64_t doubt;
@@ -39,8 +40,8 @@ struct compare {
     struct engine_checks checks;
     struct command_sum commands;
     uint64_t sample_ns; /* the time of the next compare_turn() */
-    /* Entry k is the time at which the last slot whose number has exactly k trailing zero bits
-     * was applied. */
+    /* Entry k is the time when this node last applied a slot whose number has exactly k trailing
+     * zero bits; see WHICH SLOTS ARE COMPARED in engine_compare.h. */
     uint64_t passed_ns[SLOT_BITS];
     uint32_t count;
     struct sample samples[SAMPLES_KEPT];                  /* in the order of slots */

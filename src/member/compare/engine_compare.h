@@ -68,7 +68,8 @@ struct engine_comparison {
     /* The node has ended with ENGINE_FATE_DIVERGED, and its next start will repair it. With a
      * quorum of 1 there is no such repair, so this is false. */
     bool is_repaired_next;
-    /* The first comparison since the start has succeeded, or cannot be expected any more. */
+    /* The first comparison since the start has succeeded, or the node has stopped waiting for the
+     * peers' samples. */
     bool is_checked;
     /* The number of differences that were reported, by an event or by ending this node. */
     uint64_t differences;

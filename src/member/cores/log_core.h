@@ -36,7 +36,8 @@ struct log_core {
     const struct view *view;
     const struct pages *pages; /* the allocator for the tables; may be NULL */
     struct decree_paxos *paxos;
-    uint64_t vote_bytes_max; /* see log_core_has_room(); 0: no bound */
+    /* The limit for the memory of votes, or 0 for no limit; see log_core_has_room(). */
+    uint64_t vote_bytes_max;
     uint64_t wake_at_ns;
     decree_lsn persisted;   /* the lsn that was reported to the core as durable */
     decree_lsn sync_asked;  /* the journal was asked to sync up to this lsn */
@@ -45,10 +46,11 @@ struct log_core {
     /* A request was refused as FULL, and none was accepted since. */
     bool full_reported;
 
-    struct waiter *proposals; /* ring of proposals_max, a power of two */
+    /* The open proposals, in a ring of proposals_max entries. That size is a power of two. */
+    struct waiter *proposals;
     uint32_t proposals_max, proposals_open;
     uint64_t proposal_bytes; /* the size of the open proposals */
-    struct waiter *reads;    /* table of reads_max */
+    struct waiter *reads;    /* the open reads, in a table of reads_max entries */
     uint32_t reads_max, reads_open, reads_free;
     /* Entries from this index on were never used, so they are not in the free list. */
     uint32_t reads_used;

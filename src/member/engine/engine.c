@@ -12,7 +12,8 @@
  *   5. Fetches for peers. Their answers may arrive during the call, so nothing may use the effects
  *      after it.
  *
- * Then the other parts get their turn. Most takes find them idle, which costs only a look at a few fields.
+ * Then the other parts get their turn. They are usually idle, and checking that costs only a few
+ * reads of fields.
  */
 #include "engine_inside.h"
 
@@ -130,8 +131,8 @@ static bool engine_vote_is_late(const struct engine *engine, const struct decree
            vote->slot + vote->count - 1 <= engine->told.decided;
 }
 
-/* Returns true if this member should tell its peers that it cannot vote. They must know, so that
- * none of them pauses or deletes its own state while it counts on this member (shortage.h).
+/* Returns true if this member should tell its peers that it cannot vote. Otherwise a peer might
+ * count on this member's vote, and pause or delete its own state (shortage.h).
  *
  * The Paxos core cannot find this out by itself. It never sees the commands that the engine
  * drops, and it notices a stuck journal only while a vote waits.
@@ -283,8 +284,8 @@ static void engine_fetch(struct engine *engine, const struct decree_effects *eff
  * sends all of them first.
  *
  * The leader's write is one vote of the majority, so it can begin once enough peers for a
- * majority have been sent the proposal. But the proposal must then be encoded again for the
- * other peers. So this is not done for a message with many commands.
+ * majority have been sent the proposal. But the proposal must then be encoded again for the other
+ * peers. So a message with many commands goes to all peers first.
  */
 static uint32_t engine_early_messages(const struct engine *engine,
                                       const struct decree_effects *effects)

@@ -196,8 +196,8 @@ void engine_campaign(struct engine *engine);
  * this node leads. There is no retry if the message is lost. */
 void engine_hand_over(struct engine *engine, decree_node_id to);
 
-/* Works like engine_hand_over(), for a leader that only wants to stop leading. Unlike there, the
- * peer `to` may then pass the lead on to a member of higher rank (preference.h). */
+/* Works like engine_hand_over(), for a leader that only wants to stop leading. The difference is
+ * that the peer `to` may then pass the lead on to a member of higher rank (preference.h). */
 void engine_resign(struct engine *engine, decree_node_id to);
 
 /* Does all work that is due: it appends records, sends messages and applies decisions. Returns
@@ -214,7 +214,8 @@ uint32_t engine_open_count(const struct engine *engine);
 /* Returns the total size of this node's proposals that are not complete. */
 uint64_t engine_proposal_bytes(const struct engine *engine);
 
-/* While this is on, the engine drops the commands that peers send, and asks for none. The peers repeat them later. */
+/* While is_on is set, the engine drops the commands that peers send, and requests no missing slots.
+ * The peers send their commands again later. */
 void engine_refuse_peers(struct engine *engine, bool is_on);
 
 /* Returns the slot up to which this node has applied all decisions. */
@@ -225,8 +226,8 @@ decree_slot engine_applied(const struct engine *engine);
  * (holder.h). */
 decree_slot engine_machine_slot(const struct engine *engine);
 
-/* Returns the member from which this node is receiving a checkpoint, or 0. The outputs show the
- * progress. */
+/* Returns the member from which this node is receiving a checkpoint, or 0. *ret_received gets the
+ * number of bytes that have arrived, and *ret_bytes the total size, which may be an estimate. */
 decree_node_id engine_transfer_progress(const struct engine *engine, uint64_t *ret_received,
                                         uint64_t *ret_bytes);
 

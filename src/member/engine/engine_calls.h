@@ -12,7 +12,8 @@ struct engine_calls {
      * heartbeat that arrives changes it too, because that is all that a follower sees of the
      * reads at other members. */
     uint64_t begun;
-    uint64_t open; /* As far as the member knows, at least so many calls are under way. */
+    /* A lower bound for the number of calls under way, as far as this member knows. */
+    uint64_t open;
 };
 
 struct engine_calls engine_calls(const struct engine *engine);

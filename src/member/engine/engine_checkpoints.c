@@ -448,9 +448,9 @@ uint64_t engine_holder_wake_at(const struct engine *engine)
 /* Returns true if this leader should hand over, because its commands wait for a damaged machine.
  *
  * If the queue of those commands is full, it hands over at once, because it can accept no new
- * command. Otherwise it hands over too, because a leader's machine may have duties, such as
- * ending leases. But then it first waits two election timeouts, since the other members may be
- * damaged as well.
+ * command. Otherwise it first waits two election timeouts, since the other members may be damaged
+ * as well. It must still hand over then, because a leader's machine may have duties, such as ending
+ * leases.
  */
 static bool engine_holds_too_long(struct engine *engine)
 {

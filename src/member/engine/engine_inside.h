@@ -81,8 +81,8 @@ struct engine {
     bool new_roster;
     /* The registers get no members until a peer has accepted this member's data folder. */
     bool registers_wait;
-    /* This node has been the leader since its start, at a time when the cluster had no roster
-     * yet. */
+    /* Since its start, this node has been the leader at some time before the cluster had a
+     * roster. */
     bool has_led;
     /* The node had diverged, and has been repaired since its start. The files that were set
      * aside for the repair must be kept. */

@@ -5,7 +5,7 @@
  * A node knows two sets of members. One is the latest roster, which it has from the log or from
  * a peer's greeting. That determines whom the node talks to, and the quorums of the registers.
  * The other is the configuration at the last applied slot, which may be older. The Paxos core
- * counts its quorums by that one.
+ * counts its quorums by that configuration.
  */
 #include "engine_inside.h"
 

@@ -51,8 +51,8 @@ struct engine_members_config {
     bool compares;
     /* Called like the hooks of engine.h, and only after engine_start() has begun. May be NULL. */
     void (*on_event)(void *context, const struct engine_event *event);
-    /* The leader calls this, and a joining member gets its vote only when this returns true. May be
-     * NULL. */
+    /* The leader calls this function for a joining member, and makes that member a voter only if it
+     * returns true. May be NULL. */
     bool (*may_promote)(void *context, const struct roster_member *member);
     void *context;
 };
@@ -108,8 +108,8 @@ struct engine_recovery engine_recovery(const struct engine *engine);
 
 /* ---- for an owner of many engines ---- */
 
-/* Takes in a decided roster that has come from another member's files, as if it had come with a greeting. The node may end.
- * A roster of another cluster, or an older one, is ignored. */
+/* Handles a decided roster from another member's files, as if it had come with a greeting. That may
+ * end the node. A roster of another cluster, or an older roster, is ignored. */
 void engine_learn_roster(struct engine *engine, const struct roster *roster);
 
 /* A leader counts as "chosen" if somebody has asked for this very node to lead, with
@@ -123,8 +123,8 @@ bool engine_choose_own_lead(struct engine *engine);
 
 /* ---- changes ---- */
 
-/* Asks for a change of members. `change` is copied. It waits for earlier changes, and until the
- * voters of the last change have copied their data. Errors, without a call of done: FULL, NOMEM;
+/* Asks for a change of members. `change` is copied. The request waits until earlier changes are
+ * done, and their voters have copied their data. Errors, without a call of done: FULL, NOMEM;
  * MISUSE: the members of this engine cannot change. */
 int engine_change(struct engine *engine, const struct roster_change *change, uint64_t timeout_ns,
                   engine_changed *done, void *argument);

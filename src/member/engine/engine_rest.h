@@ -43,8 +43,8 @@ uint64_t engine_due_at(const struct engine *engine);
 void engine_rest(struct engine *engine);
 bool engine_rise(struct engine *engine);
 
-/* Calls pages_trim() for the engine's memory. It takes some tens of microseconds, and is worth that
- * after a start or a change of members. */
+/* Calls pages_trim() for the engine's memory. The call takes some tens of microseconds. It is
+ * worthwhile after a start or a change of members. */
 void engine_trim(struct engine *engine);
 
 #endif

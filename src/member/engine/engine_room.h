@@ -12,7 +12,7 @@ struct engine_shortage {
     /* The size of the commands that the member has voted for but not applied. */
     uint64_t voted_bytes;
     /* The member drops its peers' commands for lack of disk space. The owner must keep measuring
-     * the free space, because only that can end this. */
+     * the free space, because only a new measurement can end the pause. */
     bool is_paused;
     /* The shortage is lasting: the member has dropped commands for a while, and the cluster
      * continues without it. */

@@ -14,8 +14,8 @@ void abilities_on_heartbeat(struct abilities *abilities, const struct decree_mes
     struct heartbeat_extra extra = heartbeat_extra_unpack(heartbeat);
     uint32_t bit = roster_seat_bit(heartbeat->from);
 
-    abilities->unable &=
-        abilities->view->seats; /* Forget members that have left, because their seats are reused. */
+    /* Forget members that have left, because their seats are reused. */
+    abilities->unable &= abilities->view->seats;
     abilities->without_registers &= abilities->view->seats;
     if (peer == NULL || peer->state != PEER_RECOGNISED || peer->greeting.has_registers) {
         abilities->without_registers &= ~bit;

@@ -82,8 +82,8 @@ void greet_turn(struct peers *peers, const struct greeting *own)
  * come.
  *
  * A mark should be recorded only from a start that has passed the check for an old data
- * directory (marks.h). A peer of release 0.2.0 does not report that. So its last mark is
- * recorded only when its next start sends a greeting.
+ * directory (marks.h). A peer of release 0.2.0 does not report whether it has passed. So its last
+ * mark is recorded only when its next start sends a greeting.
  */
 static void greet_remember(struct peers *peers, struct peer *peer, const struct greeting *greeting)
 {
@@ -123,9 +123,8 @@ static void greet_on_foreign(struct peers *peers, struct peer *peer)
 
 /* Returns true if the peer's cluster was recovered from this node's cluster.
  *
- * If this node knows no identity yet, it assumes so when the peer's cluster is a recovered one,
- * and this node is a founder with data. Such a node cannot belong to the recovered cluster,
- * whose only founder knows that cluster's identity.
+ * A founder with data that knows no identity yet assumes this of every recovered cluster. Such a
+ * node cannot belong to the recovered cluster, whose only founder knows that cluster's identity.
  */
 static bool greet_is_from_successor(const struct peers *peers, const struct greeting *greeting,
                                     bool is_blank)

@@ -183,11 +183,12 @@ struct roster_health peers_health(const struct peers *peers)
 }
 
 /* Returns the feature level that the peer certainly has. That is normally the level in its last
- * greeting. If it has sent none since this node's start, its recorded mark may show release
- * 0.3.0. Otherwise it gets the lowest level that the cluster admits.
+ * greeting. If the peer has sent no greeting since this node's start, its recorded mark may still
+ * show that it runs release 0.3.0. Otherwise the result is the lowest level that the cluster
+ * admits.
  *
- * A peer whose release sends no greetings gets at most that lowest level too. It may really be
- * below it, but a cluster with an identity ignores such a peer until it is upgraded.
+ * A peer whose release sends no greetings gets at most that lowest level too. Its real level may be
+ * lower still, but a cluster with an identity ignores such a peer until it is upgraded.
  */
 static enum feature_level peers_level_of(const struct peers *peers, const struct peer *peer)
 {

@@ -22,7 +22,7 @@
 enum peer_state {
     PEER_UNKNOWN = 1, /* The peer has not answered a greeting since this node's start. */
     PEER_RECOGNISED,
-    PEER_OLD_RELEASE, /* it sends heartbeats, but no greetings */
+    PEER_OLD_RELEASE, /* The peer sends heartbeats, but no greetings. */
     /* The peer has another cluster's identity, or refuses this node's data directory. */
     PEER_FOREIGN,
     PEER_EMPTIED /* This node refuses the peer's data directory. */
@@ -77,10 +77,10 @@ static inline const struct peer *peers_find(const struct peers *peers, decree_no
     return i < peers->count ? &peers->all[i] : NULL;
 }
 
-/* Returns true if the peer can run the machine's version. This node must check that on the
- * peer's behalf, because a peer of release 0.3.0 would not notice a switch, and would go on
- * under the old version. While a switch is still pending, only a founder that has never started
- * must support the new version; see switcher.h. */
+/* Returns true if the peer can run the machine's version. This node must check this on the peer's
+ * behalf, because a peer of release 0.3.0 would not notice a switch, and would go on under the old
+ * version. While a switch is still pending, only a founder that has never started must support the
+ * new version; see switcher.h. */
 static inline bool peers_can_run_version(const struct peers *peers, const struct peer *peer)
 {
     const struct roster *roster = &peers->view->standing.roster;

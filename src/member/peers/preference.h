@@ -25,12 +25,13 @@
 struct candidate { /* a peer, as a possible leader */
     decree_node_id id;
     uint64_t run;
-    /* Since this time the peer has been reachable and caught up, without a restart. It is 0 if the
-     * peer is not so now. */
+    /* The time since which the peer has been reachable and caught up, without a restart. It is 0
+     * while the peer is unreachable or behind. */
     uint64_t steady_ns;
     /* The peer has given the lead away, and does not get it back before this time. */
     uint64_t rests_until_ns;
-    /* The peer has lost the lead this often since it was last stable for long. */
+    /* How often the peer has lost the lead. The count is reset when the peer has been stable for
+     * FORGIVEN_ELECTIONS election timeouts. */
     uint32_t losses;
     uint32_t offers; /* how often the peer was offered the lead since it last had it */
 };
@@ -47,8 +48,8 @@ struct preference {
     decree_node_id leader;                           /* the last known leader */
     struct candidate candidates[DECREE_MEMBERS_MAX]; /* indexed by seat */
 
-    /* Somebody has asked for this node to lead. chosen_at is the ballot that it had promised then.
-     * A later leader resets this. */
+    /* A caller has asked for this particular node to lead. chosen_at is the node's promised ballot
+     * at that time. The flag is reset when another node leads later. */
     bool is_chosen;
     struct decree_ballot chosen_at;
     /* A hand-over that this node has begun may take effect until this time. */

@@ -30,8 +30,8 @@ struct abstention {
 
 void abstention_on_lack(struct abstention *abstention, decree_node_id peer);
 
-/* Decides whether this member must stop voting. Call it once in each heartbeat. When the member
- * begins to abstain, it returns one of the stuck peers, and otherwise 0. */
+/* Decides whether this member must stop voting. Call it once in each heartbeat. Returns one of the
+ * stuck peers if the member stops voting with this call, and otherwise 0. */
 decree_node_id abstention_turn(struct abstention *abstention, bool is_damaged);
 
 #endif

@@ -179,9 +179,9 @@ static void repair_next_configuration(struct repair *repair, decree_slot slot,
 
 /* In a recovery, decides a slot whose votes are all lost. Returns false if there is no room now.
  *
- * The slot normally gets a no-op. But if the epoch of the next known configuration shows that
- * one is missing, the slot gets a substitute configuration. Without it, the later configurations
- * would have no effect, and neither would the commands of their members.
+ * The slot normally gets a no-op. But if the epoch of the next known configuration shows that an
+ * earlier configuration is missing, the slot gets a substitute. Without the substitute, the later
+ * configurations would have no effect, and neither would the commands of their members.
  */
 static bool repair_fill_slot(struct repair *repair, decree_slot slot)
 {

@@ -68,7 +68,8 @@ struct survey {
     uint32_t waiting;  /* the set of members that have not answered */
     uint32_t sendings;
     uint64_t again_ns;
-    /* A member has applied the slots up to this one, and reports no votes for them. */
+    /* At least one member has applied the slots up to this one, and so reports no votes for
+     * them. */
     decree_slot ahead;
     decree_slot first, end; /* the range of slots that all answers cover */
     struct decree_pvalue votes[SURVEY_SLOTS];
@@ -118,8 +119,8 @@ void repair_finish(struct repair *repair);
 int repair_salvage(struct repair *repair, const struct decree_record *record);
 void repair_salvage_end(struct repair *repair, decree_slot last_slot);
 
-/* Returns true if this node has enough data to make a new cluster of itself. It has not if it lacks
- * the beginning of the log, or was never up to date. */
+/* Returns true if this node has enough data to make a new cluster of itself. Returns false if it
+ * lacks the beginning of the log, or was never up to date. */
 bool repair_can_recover(const struct repair *repair);
 
 void repair_on_answer(struct repair *repair, decree_node_id from,

@@ -29,8 +29,8 @@
  * requests. */
 #define SHORTAGE_WAIT_NS UINT64_C(2000000000)
 
-/* After a peer has shown that it has a whole state which contains this member's, the member relies
- * on that for this long. */
+/* When a peer has shown that it has a whole state which includes this member's state, the member
+ * relies on that proof for this long. */
 #define SHORTAGE_PROOF_NS UINT64_C(10000000000)
 
 /* Even without room, the member accepts commands of up to SHORTAGE_SMALL_BYTES, until they add up
@@ -60,8 +60,9 @@ struct shortage_peers {
     /* These peers can send their state as a stream, and have applied the same slots as this
      * member. */
     uint32_t level;
-    uint32_t quorum; /* this many voters can elect a leader and decide */
-    bool is_needed;  /* This member is a voter, and the `able` ones are not a quorum without it. */
+    /* The number of voters that are needed to elect a leader and to decide. */
+    uint32_t quorum;
+    bool is_needed; /* This member is a voter, and the `able` ones are not a quorum without it. */
 };
 
 enum shortage_verdict { SHORTAGE_TAKE = 1, SHORTAGE_DECLINE, SHORTAGE_GIVE_UP };

@@ -82,7 +82,7 @@ struct roster_outcome {
     struct roster_member added;   /* the member that an ADD or a REPLACE has added */
 };
 
-/* How one member sees the others. In these sets, bit i stands for seat i. */
+/* The health of the members, as one member sees it. In these sets, bit i stands for seat i. */
 struct roster_health {
     uint32_t running;   /* These members were heard from lately, and are able to vote. */
     uint32_t caught_up; /* These members run, and have nearly all decisions. */

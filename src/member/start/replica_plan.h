@@ -55,7 +55,8 @@
  * that count may be outdated. Their host names need not exist, so the founding does not wait for
  * their answers. */
 #define REPLICAS_BEYOND 4u
-/* A replica with data waits this long for silent ones, which may be starting at the same moment. */
+/* A replica with data waits this long for replicas that do not answer, because they may be starting
+ * at the same time. */
 #define REPLICA_PATIENCE_MS 5000u
 
 struct replicas {   /* All zero means that --auto-join is off. */
@@ -111,8 +112,8 @@ struct replica_round { /* In each set below, bit i stands for replica i. */
      * questions. */
     uint32_t request_rounds;
 
-    /* All others had no data in the previous round. Replica 0 founds the cluster if this round
-     * confirms that. */
+    /* All other replicas answered "no data" in the previous round. Replica 0 founds the cluster if
+     * they do so again in this round. */
     bool is_last;
     /* These replicas have answered in this round, with "no data" or with a roster. All others count
      * as silent. */
@@ -129,15 +130,16 @@ enum replica_step { REPLICA_WAIT = 1, REPLICA_FOUND, REPLICA_JOIN, REPLICA_ALL_E
  * replica starts, the caller stores own->identity durably, and passes it as started_store later. */
 bool replica_round_has_new_store(const struct replica_round *round);
 
-/* Returns the value of `awaited` for the next start of a replica that stops while it waits. Another
- * store may have grown to more replicas meanwhile, and those must then answer too. */
+/* Returns the value of `awaited` for the replica's next start, in case it is stopped while it
+ * waits. Another store may have grown to more replicas meanwhile, and these replicas must then
+ * answer too. */
 uint32_t replica_round_awaited(const struct replica_round *round);
 
 /* Returns true if a replica with data must ask others before it starts. */
 bool replica_round_is_due(const struct replica_round *round);
 
-/* Notes a request to found the cluster, if the query of a received GET /roster is one. The query is
- * untrusted. */
+/* Checks whether the query of a received GET /roster asks to found the cluster, and notes that
+ * request. The query is untrusted. */
 void replica_round_hear_query(struct replica_round *round, const char *query, size_t size);
 
 /* Begins a round of questions. It forgets the last answers, and returns the set of replicas to
@@ -157,9 +159,9 @@ enum replica_step replica_round_decide(const struct replica_round *round, char *
 /* ---- the leader ---- */
 
 /* Drafts the change of members that admits the replica `number`. Returns false if the replica needs
- * none, or its member is running (heard_seats). Otherwise the leader proposes the change if the
- * replica answers afterwards that it has no data. The change names the member to replace by id, so
- * it cannot hit a successor that has started since. */
+ * no change, or if its member is running (heard_seats). Otherwise the leader asks the replica, and
+ * proposes the change if the answer is "no data". The change names the member to replace by its id,
+ * so it cannot remove a successor that has started since. */
 bool replica_plan_change(const struct replicas *replicas, uint32_t number,
                          const struct roster *roster, uint32_t heard_seats,
                          struct roster_change *ret_change);

@@ -62,8 +62,8 @@ struct start {
     int load_error;
 };
 
-/* start_find() decides how to start, and locks the data directory. start_read() loads its contents
- * into the engine. Both return 0, or the error of start->plan.refusal. */
+/* start_find() decides how to start, and locks the data directory. start_read() loads the
+ * directory's contents into the engine. Both return 0, or the error of start->plan.refusal. */
 int start_find(struct start *start);
 int start_read(struct start *start);
 

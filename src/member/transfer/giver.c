@@ -30,7 +30,8 @@ struct giving {
     void *give; /* The machine's handle for the stream. It is NULL once all pieces are made. */
     decree_slot slot;
     uint64_t bytes, estimate;
-    /* The pieces of the stream are numbered, and the next five fields are such numbers. */
+    /* The pieces of the stream are numbered. The next five fields are piece numbers, which describe
+     * the sender's window. */
     uint64_t confirmed; /* the peer has all pieces before this one */
     uint64_t sent;      /* the next piece to send; it moves back after a loss */
     uint64_t sent_once; /* the first piece that has never been sent */
@@ -114,7 +115,7 @@ static void giver_on_request(struct giver *giver, decree_node_id from,
     giving->request.body = NULL;
     giving->hint.size = request->size;
     memcpy(giving->hint.bytes, request->body, request->size);
-    /* The id of the stream is odd, and so never 0. */
+    /* view->run is odd, so the id of the stream is odd too, and never 0. */
     giving->making = giver->view->run + 2 * ++giver->makings;
     giving->limit = STREAM_PIECES_FIRST;
     giving->heard_ns = giving->next_ns = giver->view->now_ns;

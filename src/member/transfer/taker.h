@@ -63,7 +63,8 @@ struct taking { /* a state that is being received */
     decree_node_id from;
     void *take; /* the result of take_begin(); NULL after take_end() */
     uint64_t request, making;
-    decree_slot least; /* a state of an earlier slot is of no use */
+    /* The lowest slot that the received state must include. An older state is of no use. */
+    decree_slot least;
     uint64_t bytes, estimate;
     /* These are indexes of the stream's pieces. The machine has consumed all pieces before `taken`.
      * All before `received` have arrived, and all before `limit` were requested. `end` is 0 until
@@ -81,7 +82,8 @@ struct taking { /* a state that is being received */
      * an election timeout later ends the stalled transfer. */
     uint64_t rival_ns;
     struct exchange_hint hint;
-    /* The machine borrows these commands since take_spare, so each has a reference. */
+    /* The commands that were passed to the machine's take_spare(). The machine only borrows them,
+     * so this array holds a reference on each. */
     struct decree_value **spares;
     size_t spare_count, spare_room;
 };

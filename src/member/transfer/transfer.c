@@ -127,9 +127,9 @@ void transfer_on_piece(struct transfer *transfer, decree_node_id from,
         transfer->asked = transfer->received;
         transfer_ask(transfer);
     }
+    /* Drop a piece that is out of order, is a duplicate, or finds the queue full. A missing piece
+     * is requested again. */
     if (piece->offset != transfer->received || transfer->queue_count == TRANSFER_PIECES_MAX)
-        /* The piece is out of order, is a duplicate, or finds the queue full. A missing piece is
-         * requested again. */
         return;
     transfer->from = from; /* Any peer with an equal checkpoint may send the pieces. */
     transfer_take(transfer, piece->value);

@@ -29,7 +29,7 @@
 #include "loader.h"
 #include "part.h"
 
-/* This limits both the window of requested pieces and the queue of those that wait for the
+/* The limit for the window of requested pieces, and also for the queue of pieces that wait for the
  * journal. */
 #define TRANSFER_PIECES_MAX 16u
 
