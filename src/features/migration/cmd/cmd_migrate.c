@@ -234,8 +234,8 @@ static void print_progress(struct run *run)
     migrate_print_line(stderr, "", line);
 }
 
-/* Sends the order, or asks for the status if it is NULL. Retries after a failure, because members may die and elect a new
- * leader meanwhile. */
+/* Sends the operator's order to the cluster, or asks for the status if `order` is NULL. Retries
+ * after a failure, because members may die and elect a new leader meanwhile. */
 static int ask_patiently(struct run *run, const ProtobufCMessage *order)
 {
     uint64_t began_ms = now_ms();
@@ -290,7 +290,8 @@ static int give_order(struct run *run, Decree__V1__MigrationOrder__Kind kind)
     return ask_patiently(run, &order.base);
 }
 
-/* Prints the progress while the migration is in one of the phases, and is_under_way() returns true. is_under_way may be NULL. */
+/* Prints the progress while the migration is in one of `phases`, and is_under_way() returns true.
+ * is_under_way may be NULL. */
 static int await_end(struct run *run, const char *phases,
                      bool (*is_under_way)(const struct run *run))
 {

@@ -10,7 +10,8 @@
 
 #define MIGRATE_LINE_BYTES 2048u
 
-/* Prints the text after the prefix, with a question mark for each byte that a terminal might obey. */
+/* Prints the text after the prefix, with a question mark for each byte that a terminal might take
+ * as a control code. */
 void migrate_print_line(FILE *stream, const char *prefix, const char *text);
 
 /* Writes one line about what the leader is doing for the migration, with the lag or the last error.

@@ -32,7 +32,8 @@ struct alarm_fences {
     bool has_foreign_fence; /* Another cluster of decree has fenced etcd. */
     /* etcd has an alarm that is not this cluster's fence. Another cluster's fence counts too. */
     bool has_other_alarm;
-    bool is_full;         /* etcd has a NOSPACE alarm that is no fence. */
+    /* etcd has a NOSPACE alarm of its own, not one that decree has raised to block writes. */
+    bool is_full;
     uint64_t full_member; /* the member id in that NOSPACE alarm */
 };
 
@@ -50,7 +51,8 @@ bool alarm_fences_lift(struct remote *remote, const struct alarm_fences *fences,
 bool alarm_fence_raise(struct remote *remote, const struct fence_owner *owner, uint64_t attempt,
                        bool adds_nospace);
 
-/* Disarms the NOSPACE alarms that are no fences. etcd raises such an alarm again when a write finds it still full. */
+/* Disarms the NOSPACE alarms that etcd has raised by itself, but not those with which decree blocks
+ * writes. etcd raises such an alarm again when a write finds it still full. */
 bool alarm_fences_end_fullness(struct remote *remote, const struct fence_owner *owner);
 
 /* Tests whether etcd refuses writes, by sending one that cannot have an effect. An alarm in etcd's list does not prove

@@ -14,7 +14,8 @@
 #define OWN_USER TEXT(REMOTE_OWN_USER)
 #define FIRST_BATCH 16u
 #define RECORD_VERSION 1u
-/* This limits the lock's record to a size that etcd surely accepts in one request. */
+/* This limits the record of the rights that the migration takes from etcd's users to a size that
+ * etcd surely accepts in one request. */
 #define RECORD_BYTES_MAX ((size_t)1 << 20)
 
 enum { IS_ENABLED = 1, HAS_ROOT = 2, CHANGES_ROOT = 4 };

@@ -14,8 +14,8 @@
     "etcd has the fence of another cluster of decree, which may serve these data; if that cluster is gone for good, open " \
     "etcd with `decree migrate --without decree`"
 
-/* While etcd is being upgraded, it counts as old as long as any of its members is older than
- * 3.6. */
+/* While etcd is being upgraded, its members run different versions. The oldest one decides whether
+ * etcd counts as older than 3.6. */
 bool fence_finds_old_etcd(struct mover *mover, bool *ret_is_old)
 {
     struct remote *remote = &mover->remote;

@@ -87,7 +87,8 @@ bool first_copy_flush(struct mover *mover, bool is_partial)
            mover_is_current(mover);
 }
 
-/* Appends a change to the batch, and sends a full batch first. last_main is the revision of the previous change. */
+/* Appends a change to the batch, after sending the batch to the store if it is full. last_main is
+ * the revision of the previous change. */
 bool first_copy_add(struct mover *mover, const struct kv_change *change, int64_t last_main)
 {
     size_t bytes = kv_change_bytes_max(change);

@@ -22,7 +22,8 @@ struct metrics_page {
      * made since the member's start. */
     int64_t foreign_calls;
     int64_t open_renewals; /* the number of open streams that renew leases */
-    /* This counts the open streams of watches, renewals and observers, including decree's. */
+    /* This counts the open streams of watches, lease renewals and elections' Observe calls,
+     * including decree's. */
     int64_t open_streams;
 };
 

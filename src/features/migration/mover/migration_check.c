@@ -106,8 +106,9 @@ static bool check_users(struct migration_check *check)
     return true;
 }
 
-/* Reports a lock that an earlier migration has left, and the clients that a new lock could not stop. etcd lets nobody take
- * the role of the user root, so a lock stops root only by changing its password. */
+/* Reports if an earlier migration has left etcd locked, that is, with its users' roles taken away.
+ * It also reports the clients that a new lock could not stop. etcd lets nobody take the role of the
+ * user root, so a lock stops root only by changing its password. */
 static bool check_lock(struct migration_check *check)
 {
     struct remote *remote = check->remote;

@@ -425,8 +425,8 @@ static bool send_the_rest(struct mover *mover)
 }
 
 /* Fails this try of the hand-over, because unlocking etcd would take longer than clients may be
- * paused. Unlocking comes after the commit, when the hand-over cannot be taken back. The next try
- * estimates the time again. */
+ * paused. Unlocking comes after the hand-over is committed, when it cannot be taken back. The next
+ * try estimates the time again. */
 static bool refuse_long_opening(struct mover *mover)
 {
     struct mover_work *work = &mover->work;
@@ -531,8 +531,9 @@ static bool begin_own_attempt(struct mover *mover)
     return true;
 }
 
-/* Fences etcd again after the way back was called off. An alarm is preferred, because it also stops root and the expiry of
- * leases. But an etcd before 3.6 with users is locked, because it checks no rights under an alarm. */
+/* Fences etcd again after the way back was called off. An alarm is preferred, because it also stops
+ * root and the expiry of leases. But an etcd before 3.6 with users is locked, because it skips its
+ * permission checks while an alarm is raised. */
 static bool fence_again(struct mover *mover)
 {
     bool is_old = false;

@@ -354,8 +354,8 @@ static bool raise_fence(struct mover *mover, const struct cut *cut)
     return is_done;
 }
 
-/* Fails if etcd has changed while it was locked. A lock stops neither a client with root's certificate nor the expiry of a
- * lease. */
+/* Fails if etcd has changed while it was locked. The lock works through etcd's users and roles, so
+ * it stops neither a client with root's certificate nor the expiry of a lease. */
 static bool check_revision(struct mover *mover)
 {
     int64_t revision;

@@ -71,7 +71,8 @@ static void forget_work(struct mover *mover)
     lease_rows_release(&mover->leases);
 }
 
-/* Gives up the history that is kept for the way back when it grows too large, so that it never makes writes fail. */
+/* Gives up the history that is kept for a migration back to etcd when it grows too large, so that
+ * it never makes writes fail. */
 static bool bound_history(struct mover *mover)
 {
     uint64_t most = mover->view.quota_bytes < 0 ? HISTORY_BYTES_MAX

@@ -30,7 +30,7 @@
 #define MOVER_TEXT_BYTES 1000u
 /* A batch of changes has about this size, so that a member applies it in a few milliseconds. */
 #define MOVER_BATCH_BYTES ((size_t)256 << 10)
-/* A cut-over or a hand-over is given up after this many failed tries. */
+/* A cut-over to decree, or a hand-over back to etcd, is given up after this many failed tries. */
 #define MOVER_TRIES_MAX 5u
 #define MOVER_HASH_MS 3600000u
 
@@ -136,7 +136,8 @@ struct mover_work {
     /* replay.c sends up to CHAIN_REVISIONS + extra_revisions revisions to etcd at once. */
     size_t extra_revisions;
     unsigned resting_windows;
-    /* etcd has refused this revision as too large, so it is sent without compares. */
+    /* etcd has refused this revision as too large, so its txn is sent without the compares that
+     * check etcd's revision. */
     int64_t bare_revision;
 };
 
@@ -272,7 +273,8 @@ bool mover_call_for_leases(struct mover *mover, enum lease_action action, struct
 
 /* ---- fence.c ---- */
 
-/* Finds out whether etcd is older than 3.6. Such an etcd checks no rights under an alarm. */
+/* Finds out whether etcd is older than 3.6. Such an etcd skips its permission checks while any
+ * alarm is raised. */
 bool fence_finds_old_etcd(struct mover *mover, bool *ret_is_old);
 bool fence_find_alarms(struct mover *mover, struct alarm_fences *ret_fences);
 bool fence_find_lock(struct mover *mover, bool *ret_is_own, bool *ret_is_foreign);
@@ -280,7 +282,8 @@ bool fence_refuse_foreign(struct mover *mover, enum mover_verdict verdict);
 
 bool fence_raise_alarm(struct mover *mover, bool is_old_etcd);
 bool fence_close_lock(struct mover *mover, const struct kv *present);
-/* Fences etcd with an alarm or a lock, whichever fits etcd as it is now. */
+/* Makes etcd refuse its clients' writes, with an alarm or by taking its users' rights away. The
+ * choice depends on etcd's present version and users. */
 bool fence_raise(struct mover *mover);
 
 bool fence_lift_alarms(struct mover *mover);
@@ -319,8 +322,8 @@ bool move_back_step(struct mover *mover);
 /* Renews etcd's leases after the way back, while state.owes_renewals is set. */
 bool move_back_renew_the_rest(struct mover *mover);
 
-/* Slows decree's writers at the start of the way back if they are very fast, before etcd's own
- * speed is known. */
+/* Slows decree's writers at the start of the migration back to etcd if they are very fast, before
+ * etcd's own speed is known. */
 bool replay_limit_ahead(struct mover *mover);
 bool replay_up_to(struct mover *mover, int64_t revision);
 

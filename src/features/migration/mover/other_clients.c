@@ -40,8 +40,9 @@ static struct watched_member *watched(struct other_clients *clients, uint64_t id
     return NULL;
 }
 
-/* Gives the first page of a member the median of three counts. All later counts are compared with
- * this one. If it were too low, the next right count would look like a call of another client. */
+/* Takes the count of other clients' calls from three reads of an etcd member's /metrics, and puts
+ * the median into `page`. This first count is the baseline for all later ones. If it were too low,
+ * the next correct count would look like a call of another client. */
 static bool settle_first_count(struct mover *mover, size_t url, struct metrics_page *page)
 {
     struct metrics_page second, third;
@@ -92,8 +93,8 @@ static int64_t count_calls(struct watched_member *member, const struct metrics_p
     return calls > 0 ? calls : 0;
 }
 
-/* Returns true if the metrics of every connected member of etcd were read. Each page lists its
- * member's peers, and each of these peers must have given a page too. */
+/* Returns true if the metrics of every connected member of etcd were read. Each /metrics page lists
+ * its member's peers, and each of these peers must have given a page too. */
 static bool has_seen_all(struct other_clients *clients, const struct metrics_page *pages,
                          size_t count)
 {

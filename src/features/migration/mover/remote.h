@@ -23,7 +23,8 @@
 /* The migration creates this user in etcd for itself. The user keeps its rights while etcd is
  * locked. */
 #define REMOTE_OWN_USER "decree-migration"
-/* The name of the role that holds a lock's record begins with this; see etcd_lock.h. */
+/* The name of the role that holds the record of the rights taken from etcd's users begins with this
+ * prefix; see etcd_lock.h. */
 #define REMOTE_LOCK_ROLE REMOTE_OWN_USER "-"
 #define REMOTE_BATCH 64u
 /* A change that remote_act() has sent cannot take effect in etcd later than this, counted from when
@@ -49,8 +50,8 @@ struct remote {
     void *actor;
     /* Until this time, a change that has got no answer may still take effect in etcd. */
     uint64_t doubt_until_ms;
-    /* This is when the last exchange sent its changes, after may_act() had agreed. It is 0 if none
-     * were sent. */
+    /* This is when the last batch of calls sent its changes to etcd, after may_act() had agreed. It
+     * is 0 if none were sent. */
     uint64_t sent_ms;
 
     /* The source's URLs come first, and then those that etcd's members advertise. */
@@ -98,7 +99,7 @@ uint64_t remote_left_ms(const struct remote *remote, uint64_t most_ms);
 /* Connects to a member of etcd, unless there is a connection. It tries each member once. */
 bool remote_connect(struct remote *remote);
 
-/* Connects to the URL with this index, and tries no other. */
+/* Connects to remote->urls[index], and tries no other URL. */
 bool remote_connect_to(struct remote *remote, size_t index);
 
 /* Returns the password of REMOTE_OWN_USER, which is the first of these that exists:
@@ -112,8 +113,8 @@ const char *remote_own_password(const struct remote *remote);
 void remote_derive_secret(struct kv_bytes bytes, char secret[REMOTE_SECRET_BYTES]);
 bool remote_become_own_user(struct remote *remote);
 
-/* Returns how long a login of the source's user takes now, up to most_ms. Returns 0 if the source has no user. The
- * connection and the token stay as they are. */
+/* Returns how long a login of the operator's user at etcd takes now, up to most_ms. Returns 0 if
+ * the source has no user. The connection and the token stay as they are. */
 uint64_t remote_time_login(struct remote *remote, uint64_t most_ms);
 
 /* Stores `text` as the reason of a failure, and returns false. */

@@ -356,7 +356,8 @@ static void add_compare(struct revision_txn *txn, struct kv_bytes key,
     compare->target_union_case = target == ETCDSERVERPB__COMPARE__COMPARE_TARGET__MOD
                                      ? ETCDSERVERPB__COMPARE__TARGET_UNION_MOD_REVISION
                                      : ETCDSERVERPB__COMPARE__TARGET_UNION_VERSION;
-    /* The numbers of the union overlap, so this works for every target. */
+    /* All numeric members of the union share their memory, so setting `version` works whichever
+     * field is compared. */
     compare->version = number;
     txn->compare_list[txn->txn.n_compare++] = compare;
     txn->txn.compare = txn->compare_list;
@@ -679,7 +680,8 @@ static void fit_window(struct mover_work *work, size_t count, size_t made)
     }
 }
 
-/* Sends a window of revisions, which begins with the change `at`. etcd must be at the revision before that change. */
+/* Sends etcd several revisions at once, beginning with the change at the index `at`. etcd must be
+ * at the revision before that change. */
 static bool send_window(struct mover *mover, struct portion *portion, size_t at)
 {
     struct revision_txn txns[WINDOW_REVISIONS];

@@ -96,7 +96,8 @@ static void reply_report(struct grpc_call *call)
     report.progress = decree__v1__migration_progress__unpack(NULL, migration->note.size,
                                                              migration->note.data);
     /* A write may have waited at this member for longer than the pause that the mover has measured.
-     * Report the longer time, unless the end of the migration has erased the mover's. */
+     * Report the longer time, unless the migration has ended and the mover's measurement was
+     * erased. */
     if (report.progress != NULL && migration->note.size > 0 &&
         report.progress->paused_ms < call_relay(call)->paused_ms)
         report.progress->paused_ms = call_relay(call)->paused_ms;

@@ -47,8 +47,8 @@ struct passage {
     /* A stream keeps the messages that it has sent before etcd's first answer, so that it can send them again to another
      * member. Each follows its gRPC prefix. */
     struct byte_buffer unanswered;
-    /* The call can no longer be repeated, because it is too large, or is a stream that has had an
-     * answer. */
+    /* The call can no longer be repeated, because it is too large, or is a stream on which etcd has
+     * already answered. */
     bool is_under_way;
     size_t token_refusals; /* the number of etcd's members that have refused the call's token */
     bool has_end, is_untouched;
@@ -82,12 +82,13 @@ static inline size_t passage_member_count(const struct passage *passage)
 void passage_drop_queue(struct passage *passage);
 void passage_leave_etcd(struct passage *passage);
 
-/* Frees the passage. If the backend is still working for it, the completion frees it later. */
+/* Frees the state of a relayed call. If a read or command for it is still under way, the callback
+ * of that operation frees it later. */
 void passage_free(struct passage *passage);
 
 struct passage **passage_place(struct grpc_call *call);
 
-/* Frees the passage. Returns its call if a client still waits for it. */
+/* Frees the state of a relayed call. Returns the gRPC call if a client still waits for it. */
 struct grpc_call *passage_release(struct passage *passage);
 
 void passage_end(struct passage *passage, enum grpc_status status, const char *text);

@@ -50,8 +50,9 @@ static bool passage_is_full(const struct passage *passage)
            (waiting > QUEUED_BYTES_MAX || passage->relay->queued_bytes > 4 * QUEUED_BYTES_MAX);
 }
 
-/* Queues a message of etcd for the client. If the call is not a stream, as with RangeStream, the
- * messages are concatenated. In protobuf, that gives one message with the same meaning. */
+/* Queues a message of etcd for the client. Even if the relay does not handle the call as a stream,
+ * etcd may send several messages, as for RangeStream. These are concatenated. In protobuf, that
+ * gives one message with the same meaning. */
 static void passage_enqueue(struct passage *passage, const uint8_t *message, size_t size,
                             bool is_spooled)
 {

@@ -25,7 +25,8 @@ static void passage_keep_unanswered(struct passage *passage)
         passage_forbid_repeat(passage);
 }
 
-/* Passes on the message that a stream has taken from its client. Returns false if that has to wait, or the passage has ended. */
+/* Sends etcd the message that a relayed stream has received from its client. Returns false if that
+ * has to wait, or the relayed call has ended. */
 static bool passage_pass_on(struct passage *passage)
 {
     if (!passage->borrows_certificate && passage_needs_certificate(passage->call)) {

@@ -18,7 +18,8 @@ static inline const struct migration *relay_migration(const struct relay *relay)
  * migration goes back to it. */
 bool passage_is_delayed(const struct grpc_call *call, uint64_t delay_ms);
 
-/* Sets the handler that turns each call which grpc_detour() diverts into a passage. Errors: NOMEM. */
+/* Sets the handler for the calls that grpc_detour() diverts. That handler passes them on to etcd,
+ * or makes them wait. Errors: NOMEM. */
 int passages_set_detour(struct grpc_server *calls);
 
 /* passages_wake() wakes all relayed calls. passages_wake_hearings() wakes only those that wait for

@@ -255,7 +255,8 @@ static enum etcd_error write_anew(ProtobufCMessage *request, struct byte_buffer 
     return ETCD_OK;
 }
 
-/* This does not use protobuf-c, which would cut a name or a password at a zero byte. */
+/* This parses the Authenticate request by hand, because protobuf-c would cut a name or a password
+ * at a zero byte. */
 enum etcd_error relay_rights_write_login(struct byte_buffer *message)
 {
     static const struct wire_field fields[] = {{WIRE_BYTES, 0},

@@ -17,7 +17,8 @@ struct relay_spools { /* the owner sets heap, and zeros the rest */
     bool is_open;
 };
 
-/* Appends to the open message, or begins one. Returns false if neither memory nor the disk has room. */
+/* Appends the bytes to the last message if it is still incomplete, and otherwise begins a new
+ * message. Returns false if neither memory nor the disk has room. */
 bool relay_spools_add(struct relay_spools *spools, const uint8_t *data, size_t size);
 
 /* Sends a part of the first message, which must be complete. Returns 0 when all of it is sent, and 1 if more can be sent

@@ -260,8 +260,9 @@ static int member_confirm(void *context)
     return ((struct move_actor *)context)->is_dead ? DECREE_LOST : 0;
 }
 
-/* Notes until when the limit on writers may hold a write. A shorter delay does not release the
- * writes that are already held. Only the end of the limit does. */
+/* Notes until when a write may be held back by the limit that slows decree's writers for etcd to
+ * catch up. A shorter delay does not release the writes that are already held. Only the end of the
+ * limit does. */
 static void note_limit(struct move_world *world, const struct migration *state)
 {
     uint64_t delay_ms = (state->delay_ms & MIGRATION_GAP) != 0 ? migration_longest_delay_ms(state)

@@ -17,7 +17,8 @@
 
 #define PHASES MIGRATION_RECALLING /* This is the number of the migration's phases, without NONE. */
 #define KINDS_OF_ETCD 4u           /* The simulated etcd is old or new, and has users or none. */
-/* This many consecutive seeds cover each kind of etcd, each phase and each lost side once. */
+/* This many consecutive seeds cover each kind of etcd, each phase and each side that can be lost
+ * (etcd or decree) once. */
 #define ROUND (KINDS_OF_ETCD * PHASES * 2)
 
 struct run {

@@ -42,11 +42,13 @@
 
 enum move_fault {
     MOVE_FAULT_NONE = 0,
-    MOVE_FAULT_KILL,   /* The mover dies, and the store comes back from an image. */
+    /* The mover dies, and the store comes back from its saved state. */
+    MOVE_FAULT_KILL,
     MOVE_FAULT_LOSS,   /* The call has its effect, but its answer is lost. */
     MOVE_FAULT_CANCEL, /* The operator calls the move off, and begins again later. */
     MOVE_FAULT_STALL,  /* The mover freezes until another has ended the move. */
-    MOVE_FAULT_DISARM, /* A person disarms etcd's alarms before the commit. */
+    /* A person disarms etcd's alarms before the cut-over from etcd to decree is committed. */
+    MOVE_FAULT_DISARM,
     MOVE_FAULTS,
     /* The following faults occur only in the runs of `decree sim --migration`. */
     MOVE_FAULT_RECOVER = MOVE_FAULTS, /* The mover dies, and the cluster gets a new identity. */
@@ -86,13 +88,15 @@ struct move_world {
     struct prng prng;
     uint64_t now_ms;
     enum move_fault fault;
-    /* These count the steps in the phase FENCED, and the calls of HashKV. */
+    /* These count the mover's steps in the phase FENCED, in which clients are paused, and its calls
+     * of HashKV. */
     unsigned pauses, hashes;
     unsigned calls, fault_at; /* The fault comes when `calls` reaches fault_at. */
     unsigned faults, tried_writes, writes;
     bool has_served, is_quiet;
     bool has_other_client, has_new_access, is_stranger;
-    /* etcd reports version 3.5. The run then fails if it has both users and an alarm. */
+    /* etcd reports version 3.5. That version skips its permission checks while an alarm is raised,
+     * so the run fails if etcd has both users and an alarm. */
     bool is_old_etcd;
     bool delays_one;        /* The call that an exchange reorders goes last, instead of first. */
     unsigned metrics_pages; /* counts the reads of etcd's /metrics */
@@ -113,7 +117,8 @@ struct move_world {
     struct link_call late; /* the call that is held up in the network */
     char late_token[REMOTE_TOKEN_BYTES];
     uint64_t late_until_ms;
-    uint64_t round_ms; /* the duration of each exchange of more than 8 calls */
+    /* the simulated duration of each batch of more than 8 concurrent calls to etcd */
+    uint64_t round_ms;
     /* These are the times that etcd needs to hash a password, and to grant or revoke a role. */
     uint64_t hash_ms, role_ms;
     unsigned writes_in_rest; /* The client makes this many writes during the mover's next sleep. */
@@ -162,7 +167,7 @@ void move_write(struct move_world *world);
 /* Gives decree an order of the operator. */
 enum kv_error move_order(struct move_world *world, enum migration_kind kind);
 
-/* Replaces decree's store by one that is loaded from its image. */
+/* Replaces decree's store by one that is loaded from its saved state, as after a restart. */
 void move_restart(struct move_world *world);
 
 /* Lifts all alarms of etcd. */
@@ -178,7 +183,7 @@ void move_run_until(struct move_world *world, bool has_served);
 void move_check_one_side_has_all(struct move_world *world);
 /* Checks that etcd has the same users as at the start. */
 void move_check_users(struct move_world *world);
-/* Checks that a new leader fences an etcd that accepts writes. */
+/* Checks that a new leader of decree makes etcd refuse writes, if etcd still accepts them. */
 void move_check_fence(struct move_world *world);
 
 /* ---- move_etcd.c ---- */

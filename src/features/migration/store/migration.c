@@ -197,8 +197,8 @@ static enum kv_error order_back(struct kv *kv, const struct command_extension *o
     return KV_OK;
 }
 
-/* Calls off the way back to etcd. If etcd may have been changed, the phase RECALLING fences it
- * again. Otherwise the store simply goes on serving. New addresses from the order BACK are then
+/* Calls off the migration back to etcd. If etcd may have been changed, the phase RECALLING fences
+ * it again. Otherwise the store simply goes on serving. New addresses from the order BACK are then
  * forgotten, because they may belong to an unrelated cluster, which must not be fenced. */
 static void begin_recall(struct kv *kv)
 {

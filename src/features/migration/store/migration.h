@@ -139,14 +139,16 @@ struct migration {
     /* These are an encoded MigrationSource and MigrationProgress (migration.proto). The store does
      * not decode them. */
     struct kv_bytes source, note;
-    struct kv_bytes failure; /* why the last order was given up, as text for people */
+    /* why the operator's last order, such as a cut-over, was given up, as text for people */
+    struct kv_bytes failure;
     struct kv_bytes former_source;
     /* The store is to be replaced by an empty one, for a new copy of etcd. This is set from the
      * command MIGRATION_RENEW until kv_extension_pass_on(). */
     bool needs_store;
 };
 
-/* Returns the store's state of migration. It is valid as long as the store, but its bytes only until the next kv_apply(). */
+/* Returns the store's state of migration. The struct lives as long as the store, but its `kv_bytes`
+ * fields are valid only until the next kv_apply(). */
 const struct migration *kv_migration(const struct kv *kv);
 
 /* Returns the name of the phase, as migration.proto lists it. The text is static. */
@@ -175,7 +177,8 @@ static inline bool migration_relays(const struct migration *migration)
             migration->phase == MIGRATION_PASSING || migration->phase == MIGRATION_LIFTING);
 }
 
-/* Returns the longest time for which the way back may delay a write, however many writers there are. */
+/* Returns the longest time for which a migration back to etcd may delay a write, however many
+ * writers there are. */
 static inline uint64_t migration_longest_delay_ms(const struct migration *migration)
 {
     return migration->pause_ms / 3 * 2;

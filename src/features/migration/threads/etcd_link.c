@@ -610,7 +610,8 @@ struct etcd_link *etcd_link_new(const char *folder)
     uv_timer_init(&link->loop, &link->ping);
     link->timer.data = link->ping.data = link;
     uv_timer_start(&link->ping, on_ping_due, PING_MS, PING_MS);
-    /* This cannot fail, because a loop has its descriptor for wakeups from the start. */
+    /* This cannot fail, because libuv has already created the descriptor for wakeups when it
+     * initialized the loop. */
     (void)uv_async_init(&link->loop, &link->wakeup, on_wakeup);
     return link;
 }

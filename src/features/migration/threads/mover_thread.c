@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* mover_thread.c -- see mover_thread.h. A thread gives the loop one errand at a time, under the mutex, and waits for is_done. */
+/* mover_thread.c -- see mover_thread.h. The mover's thread passes one request at a time to the
+ * member's event loop, under the mutex, and waits until is_done is set. */
 #include "mover_thread.h"
 
 #include <pthread.h>

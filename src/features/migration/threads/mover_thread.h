@@ -14,7 +14,9 @@ struct mover_thread;
 /* Everything in the options is borrowed until the thread has ended. */
 struct mover_thread_options {
     uv_loop_t *loop;
-    struct loop_part *owner; /* This part of the loop cannot close until the thread has ended. */
+    /* This component of the member's event loop cannot finish closing until the thread has
+     * ended. */
+    struct loop_part *owner;
     struct backend *backend;
     const char *folder;
     const struct logger *logger;

@@ -26,7 +26,9 @@ struct relay_url {
 
 struct relay_link { /* the fields are for relay_link.c alone */
     uv_loop_t *loop;
-    struct loop_part *owner; /* This part of the loop cannot close while a connection is open. */
+    /* This component of the member's event loop cannot finish closing while a connection is
+     * open. */
+    struct loop_part *owner;
     Decree__V1__MigrationSource *source; /* NULL: there is none */
     uint64_t source_sum;
     struct source_tls tls;
