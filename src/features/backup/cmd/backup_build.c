@@ -24,8 +24,9 @@ struct building {
     struct backup_folder folder;
     struct backup_moment moment;
     struct backup_store store;
-    /* These keep the ordered log and the registers of the full snapshot from which the store was
-     * built. */
+    /* Besides the store, a snapshot holds the data of two other services: the ordered log and the
+     * registers. These buffers keep that data from the full snapshot on which the restore is
+     * based. */
     struct byte_buffer annex[ANNEX_STREAMS];
     size_t annex_given[ANNEX_STREAMS];
     uint8_t portion[PORTION_BYTES];

@@ -9,11 +9,12 @@
 #include "backup_text.h"
 #include "os.h"
 
-/* If a follower is running, the command waits up to AWAIT_MS for the backup to catch up with the
- * cluster. It checks the backup every AWAIT_STEP_MS. */
+/* If `decree backup --follow` is running, the command waits up to AWAIT_MS for the backup to catch
+ * up with the cluster. It checks the backup every AWAIT_STEP_MS. */
 #define AWAIT_MS 5000
 #define AWAIT_STEP_MS 200
-/* A backup whose last frame is older than this does not count as being followed. */
+/* If the backup's last frame is older than this, `decree backup --follow` is taken not to be
+ * running. */
 #define FRESH_MS 10000
 
 static const char OTHER[] =

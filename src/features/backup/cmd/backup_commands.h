@@ -15,8 +15,9 @@ struct backup_arguments {
     int64_t keep_ms, full_every_ms, age_ms_max;
     /* These are the revisions that `undo` reverts, or 0 if the user has named none. */
     int64_t first_revision, last_revision;
-    /* A backup may have the same revision in several histories. This selects one of them by the
-     * number of a file. 0 allows any history. */
+    /* A backup may have the same revision more than once, if it has followed clusters with
+     * different histories. This selects one history by the number of one of the backup's files. 0
+     * allows any history. */
     uint64_t history;
     bool wants_deletions, is_dry_run, allows_other_cluster;
 };

@@ -58,7 +58,7 @@ static int folder_compare_numbers(const void *left, const void *right)
     return (a > b) - (a < b);
 }
 
-/* Returns the number in a file's name, or 0 if the name is not a number with this ending. */
+/* Returns the number in a file's name, or 0 if the name is not a number followed by `ending`. */
 static uint64_t folder_number_of(const char *name, const char *ending)
 {
     uint64_t number = strtoull(name, NULL, 10);

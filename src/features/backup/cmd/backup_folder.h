@@ -30,7 +30,8 @@ struct backup_folder {
     int mark_fault; /* the result of reading the end mark: 0, an errno, or BACKUP_WRONG */
     struct backup_moments moments;
     uint64_t damaged_file; /* the number of the last damaged file; 0: none */
-    /* This is the number of the last file whose predecessor is missing or truncated, or 0. */
+    /* This is the number of the last file of changes whose preceding file is missing or truncated,
+     * or 0. */
     uint64_t torn_file;
     int last_errno; /* the errno behind the last DECREE_IO */
     char sentence[SENTENCE_BYTES];

@@ -61,8 +61,10 @@
  * history. */
 enum doubt {
     DOUBT_NONE = 0,
-    DOUBT_DIGEST, /* The member needs a digest for its own compacted revision. */
-    DOUBT_HASH    /* The member's release cannot compare digests. */
+    /* The member can compare histories only by a digest that is computed for its own compacted
+     * revision. */
+    DOUBT_DIGEST,
+    DOUBT_HASH /* The member's release cannot compare digests. */
 };
 
 struct follower {
@@ -432,8 +434,8 @@ static void follower_report(struct follower *follower)
                backup_age_text(os_wall_ms() - follower->copy_ms).text, follower->whole.revision);
 }
 
-/* Does the follower's periodic work. It is called for each frame with BACKUP_CHECKED, which is
- * about once a second. Returns false to end the stream. */
+/* Does the follower's periodic work. It is called for each frame that a quorum has confirmed as up
+ * to date (BACKUP_CHECKED), which comes about once a second. Returns false to end the stream. */
 static bool follower_on_check(struct follower *follower, const struct backup_frame *frame)
 {
     if (!follower_sync(follower) || !follower_is_sound(follower) ||

@@ -66,7 +66,8 @@ static int proof_find_moment(struct backup_folder *folder, const struct backup_p
     return 0;
 }
 
-/* Restores the moment as a test, and compacts the store. The caller must close the store, even after an error. */
+/* Restores a past state from the backup into `store` as a test, and compacts that store. The caller
+ * must close the store, even after an error. */
 static int proof_restore(struct backup_store *store, struct backup_folder *folder,
                          const struct backup_moment *moment, int64_t compacted)
 {

@@ -25,7 +25,8 @@
 
 struct scrubber {
     struct backup_folder folder;
-    uint64_t *faulty; /* the numbers of the files that the last round has found faulty */
+    /* the numbers of the files that the last check of the whole folder has found faulty */
+    uint64_t *faulty;
     size_t faulty_count;
     atomic_uint_fast64_t fault; /* the file number that backup_scrub_take_fault() returns next */
     uint8_t portion[PORTION_BYTES];

@@ -12,7 +12,8 @@
 #include "backup_text.h"
 #include "os.h"
 
-/* A command waits this long for the follower to confirm a very recent moment. */
+/* A command waits this long for `decree backup --follow` to write and confirm a very recent moment
+ * that the user has asked for. */
 #define AWAIT_MS 3000
 #define AWAIT_STEP_MS 500
 
@@ -157,7 +158,8 @@ int backup_moment_latest(struct backup_folder *folder, struct backup_moment *ret
     return error;
 }
 
-/* Finds the moment that --to names. Returns NOT_FOUND for a moment that the follower may still write. */
+/* Finds the moment that --to names. Returns NOT_FOUND for a moment that `decree backup --follow`
+ * may still add to the backup. */
 static int find_wish(struct backup_folder *folder, const char *to, struct backup_moment *ret_moment)
 {
     size_t count;

@@ -239,8 +239,8 @@ static int undo_compare_pairs(const void *left, const void *right)
                       : (a->mod_revision < b->mod_revision) - (a->mod_revision > b->mod_revision);
 }
 
-/* Collects all pairs with the prefix. It reads from the prefix to the last key of the store, and
- * undo_add_pair() skips the keys without the prefix. */
+/* Collects all key-value pairs whose key has the user's prefix. It reads from the prefix to the
+ * last key of the store, and undo_add_pair() skips the keys without the prefix. */
 static void undo_add_prefix(struct undo *undo)
 {
     const struct kv_bytes zero = {(const uint8_t *)"", 1};

@@ -51,8 +51,8 @@ static void verify_add_pair(void *context, const struct kv_pair *pair)
     *sum = checksum(pair->value.data, pair->value.size, *sum);
 }
 
-/* Returns a checksum of the store's present pairs. History is left out, because two stores of one revision may be
- * compacted differently. */
+/* Returns a checksum of the store's present key-value pairs. History is left out, because two
+ * stores of one revision may be compacted differently. */
 static uint64_t verify_sum_pairs(const struct backup_store *store)
 {
     const struct kv_bytes lowest = {(const uint8_t *)"", 1};

@@ -38,7 +38,8 @@ static enum grpc_status put_look_up_lease(struct put_back *back, int64_t lease)
     return GRPC_OK;
 }
 
-/* Builds the txn that puts the pair only if its key is absent. Unless `writes` is set, it has no put, and only tests the key. */
+/* Builds the txn that puts the key-value pair only if its key is absent. Unless `writes` is set, it
+ * has no put, and only tests the key. */
 static void put_guard(struct guarded_put *guarded, const struct kv_pair *pair, bool writes)
 {
     etcdserverpb__compare__init(&guarded->is_absent);
@@ -111,9 +112,9 @@ static enum grpc_status put_batch(struct put_back *back, const struct kv_pair *p
     return GRPC_OK;
 }
 
-/* Returns true if a single pair may have caused the request to fail. That pair's lease may have
- * ended since it was looked up, or the server may have lower limits than the default. A request
- * that fails in this way has changed nothing. */
+/* Returns true if a single key-value pair may have caused the request to fail. That pair's lease
+ * may have ended since it was looked up, or the server may have lower limits than the default. A
+ * request that fails in this way has changed nothing. */
 static bool put_is_about_a_pair(const struct put_back *back, enum grpc_status code)
 {
     return (code == GRPC_NOT_FOUND || code == GRPC_INVALID_ARGUMENT) &&

@@ -29,10 +29,8 @@ struct put_back {
     bool lease_lives;
 };
 
-/*
- * Puts the pairs back, and calls `report` for each in their order. After an error, a pair without a
- * report may or may not be written.
- */
+/* Writes the deleted key-value pairs back to the cluster, and calls `report` for each in their
+ * order. After an error, a pair without a report may or may not be written. */
 enum grpc_status put_back_pairs(struct put_back *back, const struct kv_pair *pairs, size_t count);
 
 #endif

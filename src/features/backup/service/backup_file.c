@@ -118,7 +118,7 @@ struct backup_full backup_full_read(const struct backup_frame *frame)
     return full;
 }
 
-/* Reads until the buffer has this size. */
+/* Reads from the file until the reader's buffer holds `size` bytes. */
 static enum backup_read backup_fill(struct backup_reader *reader, uint64_t size)
 {
     struct byte_buffer *buffer = &reader->buffer;

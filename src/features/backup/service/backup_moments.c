@@ -6,13 +6,15 @@
 
 #include "array.h"
 
-/* A stream has at most one frame with BACKUP_CHECKED in this time. */
+/* A stream of changes has at most one frame in this time that a quorum has confirmed as up to date
+ * (BACKUP_CHECKED). */
 #define CHECK_MS 1000
-/* A longer gap between two frames with BACKUP_CHECKED ends a span (backup_moments.h). */
+/* A span is a period in which the backup saw each change as it happened. It ends if two frames that
+ * are confirmed as up to date (BACKUP_CHECKED) are further apart than this. */
 #define CHECKS_APART_MS_MAX 5000
-/* A span (backup_moments.h) continues from one stream to the next if the gap between the streams is
- * at most this long. Such gaps are normal, because the follower opens a new stream for each
- * file. */
+/* A span is a period in which the backup saw each change as it happened. It continues from one
+ * stream to the next if the gap between the streams is at most this long. Such gaps are normal,
+ * because the follower opens a new stream for each file. */
 #define STREAMS_APART_MS_MAX 250
 
 void backup_moments_release(struct backup_moments *moments)
@@ -96,7 +98,8 @@ static void moments_count_time(struct backup_moments *moments, int64_t time_ms)
     moments->checked_ms = time_ms;
 }
 
-/* Returns true if the requested revision is the current one at some point of this frame. */
+/* Returns true if the requested revision was the store's current revision at some time during the
+ * changes of this frame. */
 static bool moments_is_wished(const struct backup_wish *wish, const struct backup_place *before,
                               const struct backup_place *place)
 {

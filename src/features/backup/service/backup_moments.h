@@ -30,8 +30,8 @@ struct backup_wish {
     uint64_t base, file, end;
 };
 
-/* A position in the backup's files: the end of a frame that has BACKUP_WHOLE. `file` is 0 if there
- * is no position. */
+/* A position in the backup's files: the end of a frame that stops neither inside a revision nor
+ * inside the copy of users and leases (BACKUP_WHOLE). `file` is 0 if there is no position. */
 struct backup_place {
     uint64_t file, end, sum, proof;
     int64_t revision, compacted, time_ms;
@@ -58,7 +58,9 @@ struct backup_moment {
     struct backup_base base;
     struct backup_place place;
     int64_t revision;
-    bool is_late; /* No follower was connected at that moment. */
+    /* `decree backup --follow` was not connected at that moment, and has fetched its changes
+     * later. */
+    bool is_late;
     /* Asking for this revision will always give this moment, whatever is added to the backup
      * later. */
     bool is_settled;

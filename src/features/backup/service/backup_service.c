@@ -32,7 +32,7 @@ METHODS_DECLARE(BACKUP_METHODS)
 /* A stream ends if none of its linearizable reads has succeeded for this long. */
 #define READ_MS_MAX 5000u
 /* A stream pins the store while it reads the history, which makes compactions and the repair of
- * slabs wait. If one of them waits, the stream may keep its pin for at most this long. */
+ * slab files wait. If one of them waits, the stream may keep its pin for at most this long. */
 #define PIN_MS_MAX 120000u
 #define TURN_BYTES ((size_t)1 << 20)
 #define KEPT_BYTES ((size_t)256 << 10)

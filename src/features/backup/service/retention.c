@@ -4,8 +4,8 @@
 
 #include <decree/error.h>
 
-/* After an error that does not mean damage, such as a failed read, the test is repeated this
- * much later. */
+/* After an error that does not mean damage, such as a failed read, the test restore of a snapshot
+ * is repeated this much later. */
 #define UNREAD_RETRY_MS 60000
 /* A snapshot that has failed its test restore is tested again after this time. */
 #define RETRY_MS 3600000
@@ -51,7 +51,7 @@ static bool retention_look(struct retention *retention, const uint64_t *files, s
 
         if (error == DECREE_NOT_FOUND)
             continue;
-        /* A snapshot keeps its age while it cannot be read. */
+        /* If a snapshot cannot be read now, it keeps the age that an earlier scan has given it. */
         for (size_t j = 0; error != 0 && j < retention->count; j++)
             if (retention->snapshots[j].file == seen.file)
                 seen.full = retention->snapshots[j].full;

@@ -82,8 +82,8 @@ static struct backup_full file_full(const struct sim_file *file)
 
 /* ---- writing ---- */
 
-/* The last stream may have ended in the midst of a revision, so the frames after the last whole one
- * are dropped. */
+/* The last stream may have ended in the midst of a revision, so the frames after the last one with
+ * BACKUP_WHOLE are dropped. */
 void sim_backup_begin_stream(struct sim_backup *backup, bool is_new_chain)
 {
     backup->files[backup->newest].changes.size = (size_t)backup->whole.end;
@@ -213,7 +213,8 @@ static void folder_read(struct sim_backup *backup, struct backup_moments *moment
     }
 }
 
-/* Restores the moment, and has the model judge the store. Returns NULL, or what is wrong. */
+/* Restores the moment, and checks the restored store against the simulator's model of the cluster.
+ * Returns NULL, or what is wrong. */
 static const char *folder_restore(struct sim_backup *backup, const struct backup_moment *moment)
 {
     const struct sim_file *base = &backup->files[moment->base.file];

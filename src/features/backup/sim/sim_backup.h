@@ -52,7 +52,8 @@ void sim_backup_begin_stream(struct sim_backup *backup, bool is_new_chain);
 void sim_backup_add(struct sim_backup *backup, const Decree__V1__BackupChanges *changes,
                     struct saved_snapshot snapshot);
 
-/* Lets the retention scan the folder, and judges what it does. */
+/* Lets the retention code scan the simulated folder for old files, and checks that it deletes
+ * neither too much nor too little. */
 void sim_backup_scan(struct sim_backup *backup);
 
 #endif

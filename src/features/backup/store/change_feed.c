@@ -199,8 +199,8 @@ static uint64_t feed_find_proof(const struct kv *kv, int64_t revision)
     return proof;
 }
 
-/* Continues to compute the store's running total (history_digest.h) at the revision where the feed
- * begins. Returns FEED_IDLE when that is done. */
+/* Continues to compute the store's running total of record checksums (history_digest.h) at the
+ * revision where the feed begins. Returns FEED_IDLE when that is done. */
 static enum feed_result feed_search(struct change_feed *feed, const struct kv *kv, int64_t revision)
 {
     if (feed->search == NULL)

@@ -55,7 +55,8 @@ struct feed_position {
     bool is_late;
 };
 
-/* It is all zero while the feed is closed. */
+/* The state of a feed, which encodes a store's changes for a backup. It is all zero while the feed
+ * is closed. */
 struct change_feed {
     const struct kv *kv;
     struct feed_position at;

@@ -18,7 +18,8 @@ struct history_search {
     int64_t revision;
     bool has_begun;
     int64_t last_revision; /* the store's revision when the search began */
-    uint64_t last_total;   /* the store's total at that revision */
+    /* the store's running total of record checksums at last_revision */
+    uint64_t last_total;
     uint64_t spoiled_reads;
     bool needs_note;
     /* This sums the records that the last compaction leaves, to make the store's note of that
@@ -125,8 +126,8 @@ uint64_t history_change_sum(const struct kv_walk *walk)
 
 /* ---- digests ---- */
 
-/* Computes a digest from a running total and a compaction's note. The shift makes room for three
- * flag bits. */
+/* Computes a digest from the running total of record checksums, and the sum that the store has
+ * noted for a compaction. The shift makes room for three flag bits. */
 static uint64_t history_digest_by(const struct compaction_note *note, uint64_t total)
 {
     return (total - note->removed_sum) << 3 | DIGEST_IS_PRESENT;

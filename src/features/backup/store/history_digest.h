@@ -42,8 +42,9 @@ uint64_t history_change_sum(const struct kv_walk *walk);
 
 /* ---- digests; the compaction is at most the revision of the total ---- */
 
-/* Returns the digest for this running total and this compacted revision. Returns 0 if the store
- * cannot compute it, because it has a note neither for that compaction nor for an earlier one. */
+/* Returns the digest for the running total of record checksums `total`, and the compacted revision
+ * `compacted`. Returns 0 if the store cannot compute it, because it has a note neither for that
+ * compaction nor for an earlier one. */
 uint64_t history_digest(const struct kv *kv, uint64_t total, int64_t compacted);
 
 enum history_verdict {
