@@ -32,7 +32,7 @@ struct base_pieces {
 
 /* Reads *size bytes at the offset `at` of the base's snapshot, or fewer at its end, and sets *size
  * to their number. `sum` is the SHA-256 that the base must have. Returns false if it can read none.
- * It then writes `reason`, which needs SENTENCE_BYTES, unless the folder simply has no such base or
+ * It then writes `reason`, a buffer of SENTENCE_BYTES, unless the folder simply has no such base or
  * offset. */
 bool base_pieces_read(struct base_pieces *pieces, const uint8_t *sum, uint64_t at, uint8_t *data,
                       size_t *size, char *reason);

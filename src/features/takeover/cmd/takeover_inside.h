@@ -20,7 +20,8 @@ struct takeover {
     int lock; /* the descriptor of the folder's lock, or -1 */
     struct etcd_folder folder;
     struct etcd_view members;
-    /* The contents of the takeover's file. record.claim is what the other members are sent. */
+    /* The contents of the takeover's file. record.claim describes this member's etcd folder, and is
+     * sent to the other members. */
     struct takeover_record record;
     bool is_converted; /* An earlier start has converted etcd's database. */
     struct takeover_claim source;

@@ -64,8 +64,8 @@ static int note_lost(struct takeover *takeover, const char *word, size_t size)
     return 0;
 }
 
-/* Fills in the part of this member's claim that may depend on the command line, and so change from
- * start to start. */
+/* Fills in the part of this member's claim (its description of its etcd folder) that may depend on
+ * the command line, and so change from start to start. */
 static int describe_members(struct takeover *takeover)
 {
     const struct settings *settings = &takeover->options->settings;

@@ -17,10 +17,11 @@
 #define TICK_MS 200u
 /* Each call has this timeout. */
 #define CALL_MS 5000u
-/* Another member's claim is forgotten if it is not repeated within this time. */
+/* Another member's claim, which describes its etcd folder, is forgotten if it is not repeated
+ * within this time. */
 #define CLAIM_MS 10000u
-/* takeover_peers_close() waits at most this long for the others to receive this member's last
- * claim. */
+/* takeover_peers_close() waits at most this long for the others to receive this member's last claim
+ * (takeover_plan.h), which says whether it is ready to start. */
 #define FAREWELL_MS 2000u
 /* The download of another member's store is given up after this time without progress. */
 #define STALL_MS 60000u
@@ -112,7 +113,8 @@ static size_t encode_own(struct takeover_peers *peers)
     return (size_t)(writer.at - peers->bytes);
 }
 
-/* Decodes and stores another member's claim. Returns the sender, or NULL with a reason. */
+/* Decodes and stores another member's claim, which describes its etcd folder. Returns the sender,
+ * or NULL with a reason. */
 static struct takeover_peer *take_claim(struct takeover_peers *peers, const uint8_t *data,
                                         size_t size, const char **ret_reason)
 {
@@ -228,7 +230,8 @@ static struct endpoint endpoint_of(struct takeover_peer *peer)
     return endpoint;
 }
 
-/* Records the result of a call to the peer. If the reason is not empty, the peer's claim is dropped. */
+/* Records the result of a call to the peer. A `reason` that is not empty means a failure. The
+ * peer's description of its etcd folder (its claim) is then dropped. */
 static void end_call(struct takeover_peer *peer, const char *reason)
 {
     (void)snprintf(peer->reason, sizeof(peer->reason), "%s", reason);

@@ -39,9 +39,8 @@ struct takeover_peers_options {
 int takeover_peers_open(struct takeover_peers **ret_peers,
                         const struct takeover_peers_options *options, char *sentence);
 
-/*
- * Waits briefly until the others have this member's last claim, and frees the peers. NULL is fine.
- */
+/* Waits briefly until the others have received this member's last claim (its state in the
+ * takeover), and frees `peers`. NULL is fine. */
 void takeover_peers_close(struct takeover_peers *peers);
 
 /* Between these two calls, a thread answers the other members, so that the owner can do long
@@ -65,8 +64,9 @@ void takeover_peers_meet(struct takeover_peers *peers, const struct takeover_vie
 /* Waits until something has happened, but only for a fraction of a second. */
 void takeover_peers_turn(struct takeover_peers *peers);
 
-/* Stores the claims that other members have sent recently, at most TAKEOVER_PEERS_MAX, and returns
- * their number. They are valid until the next takeover_peers_turn(). */
+/* Lists the claims (descriptions of their etcd folders) that other members have sent recently, at
+ * most TAKEOVER_PEERS_MAX, and returns their number. They are valid until the next
+ * takeover_peers_turn(). */
 uint32_t takeover_peers_claims(const struct takeover_peers *peers,
                                const struct takeover_claim **ret_claims);
 

@@ -28,7 +28,8 @@ enum takeover_role {
 struct takeover_record {
     struct etcd_stamp stamp;
     enum takeover_role role;
-    uint64_t self_id; /* this member's id in the view */
+    /* this member's id among the members in `view` */
+    uint64_t self_id;
     uint8_t sum[TAKEOVER_SUM_BYTES];
     struct takeover_claim claim;
     struct takeover_view view;

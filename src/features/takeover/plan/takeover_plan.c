@@ -92,8 +92,8 @@ static const struct takeover_claim *claim_of(struct hearing hearing, uint64_t id
     return NULL;
 }
 
-/* Returns true if any claim lists the member as lost. One claim is enough, so that the operator
- * need not report the loss to every member. */
+/* Returns true if any member's claim says that the operator has declared the member `id` lost. One
+ * claim is enough, so that the operator need not report the loss to every member. */
 static bool is_lost(struct hearing hearing, uint64_t id)
 {
     for (uint32_t i = 0; i < hearing.count; i++)
@@ -179,7 +179,8 @@ static uint64_t live_end(const struct takeover_claim *claim, const struct takeov
     return claim->last_term < source->covered_term ? 0 : claim->last_index;
 }
 
-/* Returns an index after which no entry can have been acknowledged to a client. */
+/* Returns an index of etcd's Raft log after which no entry can have been acknowledged to a
+ * client. */
 static uint64_t acknowledged_bound(const struct voters *voters, const struct takeover_claim *source)
 {
     uint64_t committed = 0, stored = 0;
@@ -197,10 +198,9 @@ static uint64_t acknowledged_bound(const struct voters *voters, const struct tak
     return max_u64(committed, stored);
 }
 
-/*
- * Counts the writes that the source lacks. The number is exact if the source's own log has them
- * all, and otherwise an upper bound.
- */
+/* Counts the writes that are missing in the source, the etcd database with which the new cluster
+ * begins. The number is exact if the source's own log has them all, and otherwise an upper
+ * bound. */
 static uint64_t count_dropped(const struct voters *voters, const struct takeover_claim *source)
 {
     uint64_t bound = acknowledged_bound(voters, source), dropped = 0;

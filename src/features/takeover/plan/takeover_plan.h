@@ -73,8 +73,10 @@ struct takeover_claim {
 
 enum takeover_step {
     TAKEOVER_HEAR = 1, /* Wait for the claims of the members in `awaited`. */
-    TAKEOVER_PREPARE,  /* Store the source's base, and set the claim's `ready`. */
-    TAKEOVER_WAIT,     /* Wait until the members in `awaited` are ready. */
+    /* Store the agreed data with which the new cluster begins, and then set `ready` in this
+     * member's claim. */
+    TAKEOVER_PREPARE,
+    TAKEOVER_WAIT, /* Wait until the members in `awaited` are ready. */
     TAKEOVER_FOUND,
     TAKEOVER_JOIN /* this member is a learner, or counts as lost; it waits until the cluster runs */
 };
@@ -86,7 +88,9 @@ struct takeover_plan { /* The plan's pointers refer to the claims, which must ou
     const struct takeover_claim *source;
     uint32_t awaited; /* the members to wait for; bit i is source->view.members[i] */
     uint64_t digest;  /* a checksum of the source's store and members; never 0 */
-    uint64_t dropped; /* the possibly acknowledged writes that the source lacks */
+    /* the number of writes that etcd may have acknowledged, but that the database of `source`
+     * lacks */
+    uint64_t dropped;
     /* This explains why takeover_decide() has failed. The caller fills in its fields `name` and
      * `folder`. */
     struct start_refusal refusal;
@@ -113,14 +117,14 @@ const struct takeover_member *takeover_find(const struct takeover_view *view, ui
 void takeover_name(const struct takeover_view *view, const struct takeover_member *member,
                    char ret_name[static CLUSTER_NAME_BYTES]);
 
-/* Writes the view's voters as a cluster, and their ids in etcd. */
+/* Lists the voters among etcd's members in `view` as the founders of the new cluster, and also
+ * gives their ids in etcd. */
 void takeover_founders(const struct takeover_view *view, struct cluster_spec *ret_cluster,
                        uint64_t ret_ids[static DECREE_MEMBERS_MAX]);
 
-/*
- * Returns the cluster id that clients see. It differs from etcd's, because terms begin again, and
- * clients such as Patroni refuse a lower term under the same id.
- */
+/* Returns the cluster id that clients see. It differs from etcd's, because the terms that decree
+ * reports begin again at a low number, and clients such as Patroni refuse a lower term under the
+ * same id. */
 uint64_t takeover_cluster_id(uint64_t etcd_cluster_id);
 
 /* These encode and decode claims and views. The input is untrusted. Reading returns false if it is invalid, and the output
