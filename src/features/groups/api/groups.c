@@ -223,11 +223,9 @@ struct group_plan {
 };
 
 /* Builds the group's list of members from the roster that is stored in its directory. An address
- * from the process's own list takes precedence over the stored one.
- *
- * The group's start checks this list (start_plan.c). Until the members change, it must have the
- * founders in their order. Afterwards any list with this member will do.
- */
+ * from the process's own list takes precedence over the stored one. The group's start checks this
+ * list (start_plan.c). Until the members change, it must have the founders in their original order.
+ * Afterwards any list with this member will do. */
 static void plan_take_stored(struct group_plan *plan, const struct decree_groups *groups)
 {
     const struct roster *roster = &plan->standing.roster;

@@ -71,9 +71,10 @@ enum section_kind {
     /* This section carries a message that a member sends even when idle: a heartbeat, its answer,
      * or a note (member/messages.h). */
     SECTION_PULSE,
-    SECTION_SLEEP,  /* see group_sleep.h */
-    SECTION_WAKE,   /* see group_sleep.h */
-    SECTION_ABSENT, /* the sender does not run this member of this group */
+    SECTION_SLEEP, /* see group_sleep.h */
+    SECTION_WAKE,  /* see group_sleep.h */
+    /* The sending process does not run the member of the group that a message was for. */
+    SECTION_ABSENT,
     SECTION_ASK,    /* A member that joins asks for the roster. */
     SECTION_ROSTER, /* This answers SECTION_ASK. */
     SECTION_REPORT,
@@ -128,7 +129,8 @@ struct section {
 };
 
 struct bundle {
-    struct decree_value value; /* This field must be first. It is complete after bundle_seal(). */
+    /* This field must be first. bundle_seal() fills it in. */
+    struct decree_value value;
     struct bundle *next;
     size_t capacity;
     bool is_urgent;
@@ -141,7 +143,8 @@ struct bundle {
  */
 struct bundle *bundle_new(uint64_t run, uint64_t number, size_t room);
 
-/* Adds a section whose body is in pieces, with section->size bytes in all. The bundle may move. Returns false without memory. */
+/* Adds a section whose body is in pieces, with section->size bytes in all. *bundle may be
+ * reallocated. Returns false when out of memory. */
 bool bundle_add(struct bundle **bundle, const struct section *section, const struct iovec *pieces,
                 uint32_t count);
 

@@ -63,7 +63,8 @@ struct disk_note {
 
 struct disk_notes {
     uint64_t disk;
-    bool began_empty; /* the disk had no groups when it got its number */
+    /* no group was stored on this disk when it was given its identifying number */
+    bool began_empty;
     bool is_in_doubt;
     /* `changes` counts the changes of the notes since the process started, and kept_changes those that are durable. The
      * owner must write the file while kept_changes is less. */
@@ -79,13 +80,15 @@ struct disk_notes {
 void census_add(struct census *census, uint64_t key);
 bool census_may_have(const struct census *census, uint64_t key);
 
-/* Initialises the notes of a disk that has no such file yet. */
+/* Initialises the records of the processes' disks, for a disk that has no file groups/process
+ * yet. */
 void disk_notes_init(struct disk_notes *notes, uint64_t random, bool began_empty);
 
-/* Writes the bytes of the file, and returns their size. */
+/* Encodes the notes as the contents of the file groups/process, and returns their size. */
 size_t disk_notes_encode(const struct disk_notes *notes, uint8_t data[DISK_NOTES_BYTES_MAX]);
 
-/* Reads the bytes of the file. Errors, after which the notes are undefined: VERSION, CORRUPT. */
+/* Decodes the notes from the contents of the file groups/process. Errors, after which the notes are
+ * undefined: VERSION, CORRUPT. */
 int disk_notes_decode(struct disk_notes *notes, const uint8_t *data, size_t size);
 
 /* These return the disk numbers that this process may report to a neighbour: its own, and the one noted for that
@@ -93,11 +96,12 @@ int disk_notes_decode(struct disk_notes *notes, const uint8_t *data, size_t size
 uint64_t disk_notes_own(const struct disk_notes *notes);
 uint64_t disk_notes_of(const struct disk_notes *notes, decree_node_id process);
 
-/* Notes the disk that a neighbour has reported, and whether that disk began empty. */
+/* Records the number that identifies another process's disk, as that process has reported it.
+ * began_empty says that the disk had no groups when it got that number. */
 void disk_notes_see(struct disk_notes *notes, decree_node_id process, uint64_t disk,
                     bool began_empty, uint64_t now_ns);
 
-/* Notes the disk of a third process, which a neighbour has passed on. */
+/* Records the number that identifies the disk of `process`, as a third process has passed it on. */
 void disk_notes_hear(struct disk_notes *notes, decree_node_id process, uint64_t disk);
 
 /* Returns true if that process has reported its disk to this process directly, and not only through

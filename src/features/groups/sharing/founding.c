@@ -3,9 +3,9 @@
  * to. */
 #include "founding.h"
 
-/* Returns true if the peer on this route has confirmed that this founder cannot have lost data
- * of the group. The peer says so in a message, or its census lacks the group. This is rule 2 of
- * founding.h. */
+/* Returns true if the peer on this route has confirmed that this founder cannot have lost data of
+ * the group. The peer says so in a message, or its census, a Bloom filter of the groups on its
+ * disk, lacks the group. This is rule 2 of founding.h. */
 static bool route_has_cleared(const struct route *route)
 {
     return route != NULL &&

@@ -45,7 +45,8 @@ struct founding {
  * whom. `roster` is the latest one that the member has. */
 struct founding founding_judge(const struct tenant *tenant, const struct roster *roster);
 
-/* Returns true if messages other than greetings may pass on this route, which may be NULL. */
+/* Returns true if the founder may exchange more than greetings with the peer on this route. `route`
+ * may be NULL. */
 bool founding_admits(struct founding founding, const struct route *route);
 
 #endif

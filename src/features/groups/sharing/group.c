@@ -577,9 +577,9 @@ static uint64_t group_stay_asleep(struct group *group, uint64_t now_ns)
     return has_work ? now_ns + RISE_AGAIN_NS : UINT64_MAX;
 }
 
-/* Asks the shared log to sync the group's records that are not durable yet. No request waits for
- * them, so they would otherwise stay unsynced, and keep the group awake, until the group's own
- * journal writes them. */
+/* Asks the journal that all groups share to sync the group's records that are not durable yet. No
+ * request waits for them, so they would otherwise stay unsynced, and keep the group awake, until
+ * the group's own journal writes them. */
 static void group_sync_the_rest(struct group *group)
 {
     struct log_share *share = &group->journal->share;

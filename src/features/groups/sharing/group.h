@@ -79,7 +79,8 @@ void group_ask(struct group *group);
 void group_take_answers(struct group *group,
                         void (*take)(void *context, const struct section *answer), void *context);
 
-/* Calls shared_links_route() for this group. Call it in the group's turn. */
+/* Replaces the group's routes to its peers, through shared_links_route(). Call it in the group's
+ * turn. */
 int group_route(struct group *group, const struct route_wish *wishes, uint32_t count);
 
 /* Begins a turn of the group. Returns true if it is awake in this turn. The engine's clock is then set. */
@@ -93,7 +94,8 @@ uint64_t group_end_turn(struct group *group, uint64_t now_ns, bool is_busy);
 /* Detaches the group from the shared links. Does nothing unless it has entered. */
 void group_leave(struct group *group);
 
-/* This is the on_mail hook of struct shared_links. */
+/* This is the on_mail hook of struct shared_links. It is called when messages or news of a peer
+ * have arrived for the group. */
 void group_on_mail(struct tenant *tenant);
 
 #endif

@@ -124,8 +124,8 @@ static void clerk_take_census(struct sharing *sharing, const struct group_folder
 
 /* ---- inquiries ---- */
 
-/* Answers an inquiry with what this disk has of the group. If the files cannot be read, no reply is sent, so the inquirer
- * keeps waiting. */
+/* Answers another process's question about which files of a group this disk has. If the files
+ * cannot be read, no reply is sent, so the inquirer keeps waiting. */
 static void clerk_answer(struct sharing *sharing, const struct group_folders *folders,
                          decree_node_id sender, struct section section, struct group_trace *trace)
 {
@@ -163,7 +163,7 @@ static void clerk_answer(struct sharing *sharing, const struct group_folders *fo
     decree_value_unref(bytes);
 }
 
-/* Answers all inquiries that wait. The caller holds the lock. */
+/* Answers all waiting questions of other processes about groups. The caller holds the lock. */
 static void clerk_answer_all(struct sharing *sharing, const struct group_folders *folders)
 {
     struct byte_buffer inquiries = sharing->links.inquiries;

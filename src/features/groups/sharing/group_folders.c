@@ -46,7 +46,8 @@ static void name_encode(const char *name, const char *ending, char text[FILE_NAM
     (void)snprintf(text + used, FILE_NAME_BYTES - used, "%s", ending);
 }
 
-/* Returns false unless the text is exactly a group's name with this ending. */
+/* Decodes a group's name from the file name `text`. Returns false unless the text is exactly an
+ * encoded name followed by `ending`. */
 static bool name_decode(const char *text, const char *ending, char name[GROUP_NAME_BYTES])
 {
     char again[FILE_NAME_BYTES];

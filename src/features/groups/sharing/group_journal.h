@@ -70,10 +70,8 @@ void group_journal_poll(struct group_journal *journal, decree_lsn durable);
 /* Begins to close the journal. Call this with the lock held, when the engine is closed. */
 void group_journal_close(struct group_journal *journal);
 
-/*
- * Lets an ABANDONED journal leave the shared log, because its directory has been removed. The
- * caller holds the lock.
- */
+/* Cancels the copies of an ABANDONED journal's records in the shared journal. They are no longer
+ * needed, because the group's directory has been removed. The caller holds the lock. */
 void group_journal_forget(struct group_journal *journal);
 
 /* Carries out up to jobs_max jobs on the disk. The caller holds the lock, which this function
@@ -81,7 +79,7 @@ void group_journal_forget(struct group_journal *journal);
  * wake_disk(). */
 uint64_t group_journal_work(struct group_journal *journal, unsigned jobs_max);
 
-/* These fill struct shared_log_hooks. */
+/* These functions are the callbacks of struct shared_log_hooks. */
 void group_journal_sync(struct log_share *share, decree_lsn lsn);
 void group_journal_on_news(struct log_share *share);
 

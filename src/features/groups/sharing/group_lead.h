@@ -14,14 +14,15 @@
 struct group_lead {
     /* the time at which the group next tells its process whether it leads */
     uint64_t publish_ns;
-    decree_node_id successor; /* the process has asked for a hand-over to this member; 0: none */
-    bool hands_over; /* The group hands over in this turn because the process has asked for it. */
+    /* The process has asked the group to hand its leadership to this member. 0 means that it has
+     * not asked. */
+    decree_node_id successor;
+    /* The group hands over its leadership in this turn because the process has asked for it. */
+    bool hands_over;
 };
 
-/*
- * Starts the hand-over that the process has asked for, if it is still allowed. Call it at the
- * beginning of each turn in which the group is awake.
- */
+/* Starts the hand-over of the leadership that the process has asked for, if it is still allowed.
+ * Call it at the beginning of each turn in which the group is awake. */
 void group_lead_begin_turn(struct group_lead *lead, struct engine *engine,
                            const struct tenant *tenant);
 

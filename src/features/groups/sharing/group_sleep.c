@@ -27,8 +27,8 @@ static bool routes_agree(const struct tenant *tenant, const struct engine *engin
     return true;
 }
 
-/* Returns true if a follower may obey its leader's SLEEP. It must be calm (engine_rest.h), and
- * at the same ballot and slot as the leader. */
+/* Returns true if a follower may obey its leader's SLEEP. It must have no work under way
+ * (engine_rest.h), and at the same ballot and slot as the leader. */
 static bool sleep_may_follow(const struct group_sleep *sleep, const struct engine *engine,
                              const struct tenant *tenant)
 {
@@ -106,7 +106,8 @@ bool sleep_drops_pulse(const struct group_sleep *sleep, const struct shared_link
            now_ns - sleep->since_ns < limits->election_ns / 3;
 }
 
-/* A late turn advances the clock by at most one and a half heartbeats (rule 7 of group_sleep.h). */
+/* A late turn advances the engine's clock by at most one and a half heartbeats. So an overloaded
+ * process does not take its own delay for the silence of its peers. */
 void sleep_set_clock(struct engine *engine, const struct shared_links_limits *limits,
                      uint64_t now_ns)
 {

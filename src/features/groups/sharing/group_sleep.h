@@ -36,7 +36,8 @@ struct group_sleep {
     uint64_t since_ns;  /* when the group fell asleep; 0: it has not run yet */
     uint64_t check_ns;  /* The group stays awake until this time. It is 0 until it is first set. */
     uint64_t activity;
-    bool is_told; /* SLEEP has arrived in this turn, and `told` has its notice. */
+    /* The leader's message SLEEP has arrived in this turn, and `told` has its contents. */
+    bool is_told;
     struct sleep_notice told;
     /* This number is derived from the ballot and the roster's epoch at the last call of
      * engine_trim(), which frees unused pages of the engine's tables. A new ballot or epoch touches

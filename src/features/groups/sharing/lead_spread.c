@@ -26,7 +26,8 @@ struct receiver {
     /* The process leads this many groups, including those that it is getting. */
     uint64_t leads;
     uint64_t quota; /* The process may get this many more groups to lead in this round. */
-    /* the next route to this process whose group may be asked to hand over */
+    /* the next entry in this process's list of routes, whose group may be asked to hand over its
+     * leadership */
     struct list_link *next;
 };
 

@@ -35,11 +35,12 @@ struct lead_spread {
 void lead_spread_tick(struct lead_spread *spread, struct shared_links *links, bool is_well,
                       uint64_t now_ns);
 
-/* Makes the process decline leads for a while (rule 4). Call it when a group has given up its lead although
- * lead_spread_tick() has not asked for that. */
+/* Makes the process decline the leadership of further groups for a while (rule 4). Call it when a
+ * group has given up its lead although lead_spread_tick() has not asked for that. */
 void lead_spread_decline(struct lead_spread *spread, struct shared_links *links, uint64_t now_ns);
 
-/* Records whether the group leads, and updates the process's count of leads. */
+/* Records whether the group's member in this process is the leader, and updates the number of
+ * groups that the process leads. */
 void lead_spread_count(struct shared_links *links, struct tenant *tenant, bool leads);
 
 #endif

@@ -46,7 +46,8 @@ struct log_fold { /* It is empty if all fields but election_ns are zero. */
     struct fold folds[FOLDS_MAX];
 };
 
-/* Returns true if the line was counted, and must not be written. */
+/* Counts a group's log line if another group has just logged the same. Returns true in that case:
+ * the line will be part of a summary, and the caller must not write it. */
 bool log_fold_add(struct log_fold *log, const struct group_line *line, uint64_t now_ns);
 
 /* Removes a summary that is due, and copies it to *ret_fold. Returns false if there is none. If

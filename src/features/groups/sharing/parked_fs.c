@@ -41,7 +41,8 @@ static void file_close(struct parked_fs *parked, struct parked_file *file)
     file->file = -1;
 }
 
-/* Reopens the file if it is parked. Returns its descriptor in the inner file system, or a negative errno. */
+/* Reopens the file if it was closed to save descriptors. Returns its descriptor in the inner file
+ * system, or a negative errno. */
 static int file_use(struct fs *fs, int index, bool changes)
 {
     struct parked_file *file = &parked_of(fs)->files[index];
@@ -173,8 +174,8 @@ static void parked_uncache(struct fs *fs, int index)
 
 /* ---- names ---- */
 
-/* Prevents the files with this path from being parked. The path is about to be renamed, replaced
- * or deleted, so they could not be opened again. */
+/* Prevents the files with this path from being closed to save descriptors. The path is about to be
+ * renamed, replaced or deleted, so they could not be opened again. */
 static void parked_keep_open(struct fs *fs, const char *path)
 {
     for (int i = 0; i < LOCK_FILE; i++) {

@@ -21,10 +21,11 @@
 
 struct parked_file {
     char *path; /* NULL if this entry is free */
-    /* This is the descriptor in the inner file system. It is negative while the file is parked. */
+    /* This is the descriptor in the inner file system. It is negative while the file is parked,
+     * that is, closed to save descriptors. */
     int file;
-    /* The error of the sync that was made before the file was parked, or 0. Each later use of
-     * the file returns this error. */
+    /* The error of the sync that was made before the file was closed to save descriptors, or 0.
+     * Each later use of the file returns this error. */
     int error;
     bool is_writable, is_dirty;
     /* The file was renamed, replaced or deleted. It cannot be opened again, so it stays open. */

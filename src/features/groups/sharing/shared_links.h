@@ -63,7 +63,8 @@ struct neighbour_place {
     uint32_t routes;
 };
 
-/* How reliably a neighbour has run; see lead_spread.h. */
+/* How reliably another process has run. Only a steady one is given groups to lead; see
+ * lead_spread.h. */
 struct steadiness {
     uint64_t run;
     uint64_t since_ns; /* since when the neighbour has been up; 0: it is down */
@@ -119,7 +120,8 @@ struct route {
     struct bundle_queue queue;
     unsigned news;
     bool has_link_failed;
-    bool may_lead; /* the group leads, and could hand over to this member */
+    /* This member leads the group, and could hand the leadership to the route's peer. */
+    bool may_lead;
     /* Only the group's turns use the following fields, so they need no lock. */
     unsigned taken_news;
     bool is_up, is_absent;
@@ -144,8 +146,9 @@ struct tenant {
 
     /* The next three fields are for spreading the leaders; see lead_spread.h. */
     bool leads;
-    decree_node_id successor; /* the group is asked to hand over to this member; 0: it is not */
-    uint64_t rests_until_ns;  /* The group is not asked to hand over again before this time. */
+    /* The group is asked to hand its leadership to this member. 0 means that it is not asked. */
+    decree_node_id successor;
+    uint64_t rests_until_ns; /* The group is not asked to hand over again before this time. */
 
     /* A founder needs these flags to decide whether it may take part in the group (founding.h).
      * is_in_doubt says that this process may have lost a disk. is_in_census says that a neighbour
@@ -176,8 +179,12 @@ struct shared_links {
 
     /* The owner sets these after the init. */
     struct process_address address; /* where the others reach this process */
-    bool demands_tls;               /* The address in an inquiry must use TLS. */
-    bool waits_for_founders;        /* Enables rule 3 of founding.h. */
+    /* If set, a process whose address comes from an inquiry is contacted with TLS, even if the
+     * inquiry names plain HTTP. */
+    bool demands_tls;
+    /* A founder takes part in a new group only after its process has met the processes of all other
+     * members (rule 3 of founding.h). */
+    bool waits_for_founders;
     struct disk_notes notes;
 
     /* Other processes' questions about groups wait here for group_clerk.h. They are encoded like an

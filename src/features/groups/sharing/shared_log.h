@@ -107,7 +107,9 @@ struct shared_log {
     /* While the shared journal's beginning is being cut off, this is the first record that stays.
      * Otherwise it is 0. */
     decree_lsn cut_lsn;
-    uint32_t cut_waits; /* the number of groups for which the cut waits */
+    /* the number of groups that must still sync their own journals before the shared journal's
+     * beginning can be cut off */
+    uint32_t cut_waits;
 };
 
 /* Initialises the log. The shared journal must be durable up to lsn, and all its entries must be
@@ -118,10 +120,9 @@ void shared_log_release(struct shared_log *log);
 
 /* ---- a group ---- */
 
-/*
- * The group's own journal must be durable up to lsn. The share must stay in memory until it has
- * left, or the log is released.
- */
+/* Begins to track one group's records in the shared journal. The group's own journal must be
+ * durable up to lsn. `share` must stay in memory until its has_left is set, or the log is
+ * released. */
 void log_share_init(struct log_share *share, uint64_t key, decree_lsn lsn);
 
 /*
@@ -165,7 +166,8 @@ struct shared_entry {
     struct reader records; /* points into the batch */
 };
 
-/* Writes the entry that voids all earlier ones. */
+/* Writes an entry for the shared journal that cancels all earlier entries, so that no start replays
+ * them. */
 void shared_entry_void_all(uint8_t data[SHARED_VOID_BYTES]);
 
 /* Reads the next entry of a batch, and checks the form of its records. Returns false if it is invalid. */

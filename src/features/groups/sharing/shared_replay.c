@@ -183,7 +183,8 @@ static void replay_find(const struct replay *replay, uint64_t key, size_t *ret_f
     *ret_end = end;
 }
 
-/* Adds the entry's records with an lsn above `after` to the pile. Errors, without a text: NOMEM. */
+/* Adds to the list `pile` those records of a shared journal's entry whose lsn is above `after`.
+ * Errors, without a text: NOMEM. */
 static int pile_add(struct record_pile *pile, struct shared_entry entry, decree_lsn after)
 {
     while (entry.count > 0 && entry.first + entry.count - 1 > after) {

@@ -39,7 +39,7 @@ static void sharing_on_persisted(void *context, decree_lsn lsn)
 static void sharing_on_fetched(void *context, decree_node_id to,
                                const struct decree_pvalue *pvalues, uint32_t count)
 {
-    /* Nothing is fetched from the shared journal. */
+    /* This callback is unused, because peers fetch commands only from the groups' own journals. */
     (void)context, (void)to, (void)pvalues, (void)count;
 }
 

@@ -76,7 +76,8 @@ struct sharing {
     /* The process is closing, so the groups' journals no longer wait for room on a full disk. */
     bool is_closing;
 
-    /* Only the centre (see the head of this file) uses the following fields. */
+    /* Only the centre, which polls the shared journal and the transport, uses the following
+     * fields. */
     struct journal *journal; /* the shared journal; the owner sets it */
     bool is_cutting;
     /* While a checkpoint is being written to shorten the shared journal, this is the first record

@@ -19,10 +19,11 @@
 #define WATCH_NS (5 * MS_NS)
 /* The watcher thread takes over from the lead thread when a turn has lasted this long. */
 #define TAKE_OVER_NS (10 * MS_NS)
-/* After this many checks without a turn, the watcher thread sleeps until the next turn. */
+/* The watcher thread regularly checks whether a group's turn is stuck. After this many checks in
+ * which no turn ran, it sleeps until the next turn. */
 #define QUIET_WATCHES 20u
 #define HELPERS_MAX 8u
-/* The disk counts as slow if one run of a writer's task takes this long. */
+/* The disk counts as slow if one run of a task that writes a group's files takes this long. */
 #define SLOW_DISK_NS (20 * MS_NS)
 /* A timer that is more than FAR_STEPS * grid_ns away is rounded up to a multiple of grid_ns. */
 #define FAR_STEPS 4u
@@ -308,7 +309,8 @@ static void block_signals(void)
     pthread_sigmask(SIG_SETMASK, &all, NULL);
 }
 
-/* This is the main function of a thread that acts as lead, watcher or helper. It counts as idle until it has a role. */
+/* This is the main function of a thread that runs groups' turns or watches over them, in one of the
+ * roles of crew.h: lead, watcher or helper. It counts as idle until it has a role. */
 static void crew_run_turner(void *argument)
 {
     struct crew *crew = argument;

@@ -33,7 +33,9 @@ struct crew_task {
     struct crew_queue *queue;
     struct list_link link;
     bool is_running, is_woken;
-    bool is_watched; /* If this is set, crew.changed is signalled after each run of the task. */
+    /* If this is set, the condition variable crew.changed is signalled after each run of the
+     * task. */
+    bool is_watched;
     unsigned slowness;
 };
 

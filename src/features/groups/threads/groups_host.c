@@ -99,7 +99,8 @@ struct link_list {
     uint32_t count;
 };
 
-/* Adds the neighbour to the list for the transport, with all addresses that groups have for it. */
+/* Adds another process to the list of peers for the transport, with all addresses that groups have
+ * for it. */
 static void link_list_add(struct link_list *list, const struct neighbour *neighbour)
 {
     struct peer_address *peer = &list->peers[list->count];
@@ -515,7 +516,8 @@ int groups_host_remove(struct groups_host *host, const char *name, struct store_
     return error;
 }
 
-/* Makes the processes of the cluster permanent neighbours, so that they exchange reports even if they share no group. */
+/* Keeps a permanent link to each process of the cluster, so that they exchange reports on their
+ * disks even if they share no group. */
 static int host_meet_cluster(struct groups_host *host, char *sentence)
 {
     const struct cluster_spec *cluster = host->options.cluster;

@@ -23,7 +23,7 @@
 /* The options are borrowed until the host is closed. No defaults are filled in. */
 struct groups_host_options {
     const char *name, *token, *data_dir;
-    /* This lists this process, and those that are always its neighbours. */
+    /* This lists this process, and the other processes to which it always keeps a link. */
     const struct cluster_spec *cluster;
     struct fs *fs;
     enum peer_network network;
@@ -71,18 +71,20 @@ struct groups_host {
     struct journal_thread *started_journal; /* NULL until the start is complete */
     /* the most groups that were awake at once since free heap memory was last returned */
     uint32_t most_awake;
-    struct crew_task trim;                   /* This task returns free heap memory to the system. */
-    struct machine_threads *machine_threads; /* NULL until a group has a machine on disk */
+    struct crew_task trim; /* This task returns free heap memory to the system. */
+    /* NULL until a group has a state machine that keeps its state on disk */
+    struct machine_threads *machine_threads;
     /* These are the shared journal's metrics, as of the last heartbeat. */
     uint64_t syncs, journal_bytes;
 
-    /* Only the lead thread uses the following fields. */
+    /* Only the lead thread, which polls for I/O (crew.h), uses the following fields. */
     uv_loop_t loop;
     bool is_in_loop;
     uv_timer_t timer;
     struct waker waker;
     struct peer_certificates certificates;
-    struct journal_thread *journal; /* NULL until the lead has seen started_journal */
+    /* the polling thread's copy of started_journal; NULL until it has seen that set */
+    struct journal_thread *journal;
     struct transport *transport, nobody;
     struct value_source no_roster;
 };
@@ -93,7 +95,7 @@ int groups_host_open(struct groups_host *host, const struct groups_host_options 
                      char *sentence);
 
 /* Completes a start that has found the disk full. Call it before a group is opened. Errors, with a
- * sentence: FULL, and those of groups_host_open(). */
+ * text in `sentence`: FULL, and those of groups_host_open(). */
 int groups_host_complete_start(struct groups_host *host, char *sentence);
 
 /* Deletes the files of a group. The caller must have reserved its name with
@@ -105,10 +107,8 @@ int groups_host_remove(struct groups_host *host, const char *name, struct store_
  * thread may call this. */
 bool groups_host_fold(struct groups_host *host, const struct group_line *line);
 
-/*
- * Ends the threads, when no group has work left. Call groups_host_close() after all groups are
- * freed.
- */
+/* Stops the threads. The caller must first have closed all groups, so that none has work left. Call
+ * groups_host_close() after all groups are freed. */
 void groups_host_stop(struct groups_host *host);
 void groups_host_close(struct groups_host *host);
 

@@ -115,7 +115,8 @@ static int carrier_start(struct host_carrier *carrier, const struct host_carried
     parked_fs_park(&group->fs, true);
     crew_lock(crew_of(group));
     group->has_journal = true;
-    /* Trimming the struct's pages is safe here, because no other thread writes to the group now. */
+    /* Returning the struct's unused memory pages to the system is safe here, because no other
+     * thread writes to the group now. */
     pages_trim(pages_system(), group, sizeof(*group));
     crew_let_run(crew_of(group), &group->listed.disk);
     crew_unlock(crew_of(group));
@@ -619,7 +620,7 @@ void hosted_group_close(struct hosted_group *group)
     crew_unlock(crew);
 }
 
-/* All groups begin to close at once, so that their syncs overlap. */
+/* This begins to close all groups before it waits for any, so that their disk syncs overlap. */
 void hosted_groups_close(struct groups_host *host)
 {
     struct list_link *groups = &host->groups, *next;
