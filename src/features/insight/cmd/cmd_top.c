@@ -167,7 +167,7 @@ static size_t count_lines(const char *text)
     return count;
 }
 
-/* Draws with the largest number of rows at which all tables fit, but with at least two. */
+/* Draws the screen. Each table gets as many rows as the terminal has room for, but at least two. */
 static int top_draw(const struct top_arguments *arguments, struct load_view view)
 {
     struct screen_size size = screen_size();

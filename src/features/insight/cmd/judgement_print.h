@@ -22,8 +22,8 @@ void survey_print_errors(const struct survey *survey, FILE *stream, size_t width
 /* Prints the fields "quorum" and "findings" of a JSON object. */
 void judgement_print_json(const struct judgement *judgement);
 
-/* Returns "down", "cut off" or "not heard" for the member at this index of
- * judgement->best->members. Tables show this word for a member that the others do not reach. */
+/* Returns "down", "cut off" or "not heard" for the member judgement->best->members[place]. Tables
+ * show this word for a member that the others do not reach. */
 const char *judgement_absence(const struct judgement *judgement, size_t place);
 
 /* Prints the sentence wrapped at `width`. If there is a label, the lines are indented. */

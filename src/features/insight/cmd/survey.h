@@ -56,7 +56,7 @@ int survey_ask(struct survey *survey, const ProtobufCMessage *request);
  */
 void survey_each(struct survey *survey, size_t first, void *(*work)(void *member));
 
-/* Fails unless a member has answered in full. */
+/* Fails unless a member has answered all calls of survey_ask(). */
 int survey_check(const struct survey *survey);
 
 /* Combines the members' diagnoses (judgement.h). The judgement points into them, so it is valid

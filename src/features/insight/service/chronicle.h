@@ -63,7 +63,7 @@ struct chronicle_event {
     char kind[32], subject[56], text[CHRONICLE_TEXT_BYTES];
 };
 
-/* It must be all zero at first. */
+/* A member's history of events and metrics. It must be all zero at first. */
 struct chronicle {
     uint64_t last_number;
     uint64_t changed_pages; /* a bit for each page that differs from the file */
@@ -99,7 +99,8 @@ const struct chronicle_event *chronicle_latest(const struct chronicle *chronicle
 /* Returns true if there is an event of `kind` that no event of `end_kind` has followed yet. */
 bool chronicle_is_open(const struct chronicle *chronicle, const char *kind, const char *end_kind);
 
-/* Fills an empty chronicle from the bytes of its file, which may be anything. */
+/* Fills an empty history of events from the bytes of its file. They may be damaged or cut off in
+ * any way. */
 void chronicle_load(struct chronicle *chronicle, const uint8_t *data, size_t size);
 void chronicle_write_page(const struct chronicle *chronicle, uint32_t page,
                           uint8_t ret_bytes[CHRONICLE_PAGE_BYTES]);

@@ -25,7 +25,8 @@
 /* A link counts as slow if its round trip takes at least this long. */
 #define LINK_SLOW_US 50000u
 #define BEHIND_SLOTS 10000u
-/* A member's own writes leave at least this much of its disk free, which is the size of the smallest segment. */
+/* A member's own writes leave at least this much of its disk free, which is the size of the
+ * journal's smallest file. */
 #define RESERVE_BYTES_MIN (UINT64_C(4) << 20)
 
 #define FREE_SPACE \

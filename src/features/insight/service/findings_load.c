@@ -31,7 +31,8 @@
 /* A client is reported if it makes at least this many calls a second, and at least half of all
  * calls. */
 #define CALLS_PER_SECOND_NOTABLE 100u
-/* Calls other than reads give a finding only if there are at least this many a second. */
+/* A client's calls other than reads give a finding only if there are at least this many a
+ * second. */
 #define OTHER_CALLS_PER_SECOND_NOTABLE 500u
 /* A connection gives a warning if it makes at least this many calls a second, and most of all
  * calls. */

@@ -6,8 +6,8 @@
 
 #include "request_keys.h"
 
-/* The first this many changes of each second are all counted, without sampling. So under a light
- * load, no finding depends on chance. */
+/* In each second, this many changes of keys are counted exactly before sampling begins. So under a
+ * light load, no finding depends on chance. */
 #define EXACT_CHANGES_PER_SECOND 256u
 #define GAP_BYTES_MIN 4096u
 #define GAP_BYTES_MAX 262144u
@@ -110,9 +110,9 @@ static void growth_on_command(void *context, size_t size, const struct kv_result
 
 /* ---- the prefix that has filled the store ---- */
 
-/* Returns the folder that has filled the store. That is the deepest folder with more than half
- * of the recent bytes, or else the largest folder. Returns NULL if the keys outside of all
- * folders have more than twice its bytes. */
+/* Returns the folder (a prefix of keys) that has filled the store. That is the deepest folder with
+ * more than half of the recent bytes, or else the largest folder. Returns NULL if the keys outside
+ * of all folders have more than twice its bytes. */
 static const struct usage_entry *culprit_folder(const struct usage_scan *scan)
 {
     const struct usage_entry *best = NULL;

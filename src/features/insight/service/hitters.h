@@ -53,7 +53,8 @@ static inline void amounts_add(struct amounts *sum, const struct amounts *more)
 struct hitter *hitters_add(struct hitters *hitters, const void *label, size_t size, uint64_t weight,
                            const struct amounts *amounts);
 
-/* Begins the next period, and drops the rows that have nothing left. */
+/* Begins the next period of PERIOD_MS, and drops the rows that have no counts left in the periods
+ * that are kept. */
 void hitters_advance(struct hitters *hitters);
 
 /* Returns the row's sum over the present period and `periods` earlier ones. */

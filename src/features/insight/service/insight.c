@@ -480,7 +480,8 @@ static void insight_free(void *context)
     free(insight);
 }
 
-/* Returns how often the link to this member has broken, in the sense of vitals.h. */
+/* Returns how often the link to this member has broken, that is, its connection has ended or the
+ * member has been silent long enough to count as lost. */
 static uint64_t insight_link_breaks(const struct services *services, uint64_t member_id)
 {
     const struct insight *insight = insight_of(services);

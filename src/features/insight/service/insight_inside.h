@@ -75,7 +75,8 @@ struct insight {
     uint64_t started_ms, judged_ms;
     /* This counts the member's starts within ten minutes, including the present one. */
     uint32_t recent_starts;
-    uint32_t scans; /* the number of running calls of Usage */
+    /* the number of calls of the method Usage that are scanning the store now */
+    uint32_t scans;
     bool has_alarm;
     uint64_t applied;    /* the applied slot at the last tick */
     uint64_t figures_ms; /* when the present interval of `figures` began */

@@ -277,7 +277,8 @@ int insight_judge_call(struct grpc_call *call, const uint8_t *message, size_t si
 
 /* ---- Probe ---- */
 
-/* Completes a probe. Any result of the command proves that it was decided. */
+/* Completes a call of Probe, which has proposed a test command. Any result of that command proves
+ * that it was decided. */
 static void insight_on_probed(void *argument, int error, decree_slot slot, void *result)
 {
     struct grpc_call *call = argument;
@@ -541,7 +542,8 @@ static void usage_reply(struct grpc_call *call, const struct usage_scan *scan)
     grpc_reply_end(call);
 }
 
-/* Continues the scan. It pauses while its client has not read earlier answers. */
+/* Continues the scan of the store's keys for a call of Usage. It pauses while its client has not
+ * read earlier answers. */
 static enum deferred_state usage_step(struct deferred_call *deferred, bool stop)
 {
     struct usage_scan *scan = list_owner(deferred, struct usage_call, deferred)->scan;

@@ -198,7 +198,7 @@ static void judgement_set_states(struct judgement *judgement, const struct views
     judgement->alive = views->alive;
 }
 
-/* Joins the names as "n1", "n1 and n2", or "n1, n2 and n3". */
+/* Joins the names of the members in the bit set `set` as "n1", "n1 and n2", or "n1, n2 and n3". */
 static struct shown views_names(const struct views *views, uint32_t set, const char *last_joint)
 {
     struct shown names = {""};
@@ -648,7 +648,8 @@ static void cut_describe(const struct views *views, struct cut cut, char *text, 
                                                              : "The other direction is unknown.");
 }
 
-/* Adds a finding about cut links, for the member at this index, which has reported these peers as lost. */
+/* Adds a finding about cut links, for the member at the index `place`. `peers` is the set of
+ * members that it has reported as lost, with one bit for each index. */
 static void judgement_add_cut(struct judgement *judgement, const struct views *views,
                               uint32_t place, uint32_t peers)
 {

@@ -49,7 +49,8 @@ struct judgement {
     const char *stop;
     /* This sentence says how many more failures the cluster survives. */
     char text[JUDGEMENT_TEXT_BYTES];
-    /* This says what `margin` assumes without proof. It may be empty. */
+    /* This text names what was assumed without proof in computing `margin`, the number of further
+     * failures that the cluster survives. It may be empty. */
     char assumption[2 * SHOWN_BYTES];
     size_t count;
     struct judgement_finding list[JUDGEMENT_FINDINGS_MAX]; /* the gravest first */
@@ -71,8 +72,8 @@ void judgement_of(struct judgement *ret_judgement, Decree__V1__Diagnosis *const 
  * the member's peers still hear it. */
 void judgement_add_silence(struct judgement *judgement, uint64_t member_id);
 
-/* Returns the state of the member at this index of best->members, as a value of MemberVerdict.state
- * in insight.proto. */
+/* Returns the state of the member best->members[place], as a value of MemberVerdict.state in
+ * insight.proto. */
 const char *judgement_state(const struct judgement *judgement, uint32_t place);
 
 /* Returns 0 for a notice, 1 for a warning, and 2 for a critical finding. */

@@ -22,7 +22,8 @@
 #define GAP_DIVISOR 8u
 #define GAP_MEAN_MAX 128u
 #define LARGE_BYTES 65536u
-/* In a row's weight, a call counts as CALL_WEIGHT bytes, and each millisecond of it as MS_WEIGHT bytes. */
+/* The tables keep the rows with the most weight, which is measured in bytes. A call counts as
+ * CALL_WEIGHT bytes, and each millisecond of it as MS_WEIGHT bytes. */
 #define CALL_WEIGHT 1024u
 #define MS_WEIGHT 256u
 /* At most SLOW_LINES_MAX slow requests are logged in each interval of this length. */

@@ -50,8 +50,8 @@ struct slow_request {
 };
 
 struct load_meter {
-    /* A call that takes this long gets a closer look. This is the least of slow_ms, slowest_ms and
-     * unusual_ms. */
+    /* A call that takes this long is checked for being slow, even if it is not sampled. This is the
+     * least of slow_ms, slowest_ms and unusual_ms. */
     uint64_t notable_ms;
     /* Only some calls are sampled. gap_left counts the calls until the next sample, and `gap` the
      * calls since the last sample. */
@@ -84,7 +84,7 @@ struct load_row {
 
 struct settings;
 
-/* The struct must be all zero. The logger is borrowed. */
+/* Initializes the meter, which must be all zero. The logger is borrowed. */
 void load_meter_init(struct load_meter *meter, const struct settings *settings,
                      const struct logger *logger, uint64_t now_ms);
 

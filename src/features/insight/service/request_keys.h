@@ -8,7 +8,7 @@
 
 #define KEY_PREFIX_BYTES_MAX 64u
 
-/* These point into the request. */
+/* The key and the range end of a request. They point into the encoded request. */
 struct request_keys {
     struct kv_bytes key, range_end;
 };

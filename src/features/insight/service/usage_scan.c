@@ -74,7 +74,8 @@ static bool folder_has_key(const struct usage_entry *folder, struct kv_bytes key
     return key.size >= folder->size && memcmp(key.data, folder->name, folder->size) == 0;
 }
 
-/* Returns the size of the name of the key's next folder, or 0 if it has none. */
+/* A folder is a prefix that keys share. Returns the length of the key's next folder below those
+ * that the scan has open, or 0 if it has none. */
 static size_t scan_next_folder(const struct usage_scan *scan, struct kv_bytes key)
 {
     size_t from = scan->open_count > 0 ? scan->open[scan->open_count - 1].size
@@ -129,7 +130,8 @@ bool usage_scan_step(struct usage_scan *scan, const struct kv *kv)
 
 /* ---- opening ---- */
 
-/* Returns the end of the prefix's range. `room` needs one byte more than the prefix. */
+/* Returns the range end that selects all keys with the prefix. It is built in the buffer `room`,
+ * which needs one byte more than the prefix. */
 static struct kv_bytes prefix_end(struct kv_bytes prefix, uint8_t *room)
 {
     size_t size = prefix.size;

@@ -59,7 +59,8 @@ struct usage_scan {
 struct usage_scan *usage_scan_new(const struct usage_options *options);
 void usage_scan_free(struct usage_scan *scan); /* NULL is fine */
 
-/* Does a slice of the scan. Returns true if there is more to do. Otherwise the scan is complete, unless reader.key has failed. */
+/* Does a slice of the scan. Returns true if there is more to do. Otherwise the scan is complete,
+ * unless memory has run out, which sets reader.key.failed. */
 bool usage_scan_step(struct usage_scan *scan, const struct kv *kv);
 
 #endif

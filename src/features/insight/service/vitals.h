@@ -30,7 +30,8 @@ struct occasions {
 };
 
 struct peer_vitals {
-    decree_node_id id; /* 0 if no peer has this seat */
+    /* 0 if no peer uses this index (its seat in the roster) */
+    decree_node_id id;
     bool is_heard, is_silent, is_broken, was_heard, is_reported;
     uint64_t since_ms;    /* when is_heard last changed */
     uint64_t received_ms; /* when bytes from the peer last arrived */
@@ -129,7 +130,8 @@ bool vitals_disk_lacked_room(const struct vitals *vitals);
 
 struct disk_verdict vitals_disk(const struct vitals *vitals);
 
-/* Returns how many occasions lie within the last VITALS_RECENT_MS, up to OCCASIONS_MAX. */
+/* Returns how many of the recorded events lie within the last VITALS_RECENT_MS, up to
+ * OCCASIONS_MAX. */
 uint32_t occasions_recent(const struct occasions *occasions, uint64_t now_ms);
 
 #endif

@@ -61,7 +61,8 @@ bool kv_usage_step(struct kv_usage_reader *reader, const struct kv *kv, kv_visit
     for (; has_keys && (key_index = span_at(kv, &span)) != NULL; index_next(&span.from)) {
         struct kv_bytes key = store_key(&kv->store, key_index_last(*key_index));
 
-        /* The key that was partly counted has left the index. */
+        /* The key whose revisions were partly counted has been removed from the store's index since
+         * the last step. */
         if (reader->counted > 0 && key_compare(key, first) != 0)
             usage_forget_key(reader);
         index_prefetch(&kv->index, &span.from);
