@@ -44,7 +44,7 @@ struct disk_watch {
         int error; /* the error of the last attempt to make or remove it */
     } spare;
     int logged_spare_error;
-    struct engine_shortage shortage; /* as of the last turn */
+    struct engine_shortage shortage; /* the engine's state of disk shortage, as of the last turn */
 };
 
 /* Starts to watch the disks of these directories, which are borrowed until disk_watch_release().

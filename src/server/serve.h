@@ -13,8 +13,8 @@
  * TLS files again, and reopen the audit log.
  *
  * It also returns 0 when the member is removed. It returns a decree_error if it could not start,
- * or if the other members refuse its data directory. error_text, of SENTENCE_BYTES, explains the
- * error.
+ * or if the other members refuse its data directory. error_text, a buffer of SENTENCE_BYTES,
+ * explains the error.
  */
 int serve_run(const struct serve_options *options, char *error_text);
 

@@ -72,8 +72,8 @@ void serve_stop(struct member *member);
 bool serve_has_front(const struct member *member);
 void serve_close_front(struct member *member);
 
-/* Both stop the member: serve_on_signal() on a signal, and serve_on_fate() when its node has ended.
- * A second signal ends the process at once. */
+/* Both stop the member: serve_on_signal() on a signal, and serve_on_fate() when its Paxos node has
+ * ended. A second signal ends the process at once. */
 void serve_on_signal(uv_signal_t *handle, int number);
 void serve_on_fate(void *context, enum engine_fate fate, const char *text);
 

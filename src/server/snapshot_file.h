@@ -27,9 +27,9 @@ struct snapshot_summary {
     uint8_t sum[SHA256_BYTES];
 };
 
-/* Reads the whole file, and checks it as far as possible without building a store. Errors, with a
- * sentence of SENTENCE_BYTES: NOT_FOUND, IO, NOMEM; INVALID (it is something else), VERSION,
- * CORRUPT. */
+/* Reads the whole file, and checks it as far as possible without building a store. Errors:
+ * NOT_FOUND, IO, NOMEM, INVALID (it is no native snapshot), VERSION, CORRUPT. An error is explained
+ * in `sentence`, a buffer of SENTENCE_BYTES. */
 int snapshot_file_check(const char *path, struct snapshot_summary *ret_summary, char *sentence);
 
 /* Works like snapshot_file_check(), and also builds a store from the file. */

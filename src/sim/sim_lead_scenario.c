@@ -16,7 +16,8 @@ void scenario_prepare_two_sites(struct sim_options *options)
     options->ranks = 1;
 }
 
-/* Runs until the set has this leader, but for at most this many election timeouts. */
+/* Runs until the nodes in `set` follow `leader`, but for at most the given number of election
+ * timeouts. */
 static void script_await_leader(struct sim_run *run, unsigned set, unsigned leader,
                                 unsigned elections, const char *expected)
 {

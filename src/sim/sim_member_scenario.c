@@ -442,7 +442,8 @@ void scenario_script_slow_heartbeats(struct sim_run *run)
     /* Wait for the restarted node's first greetings, which may take this long. */
     sim_run_for(run, 6 * run->options.election);
     liveness_hand_over(&run->workload, FIRST_THREE, 1, script_limit(run));
-    workload_stop(&run->workload); /* Reads would cause heartbeats too. */
+    /* Stop the clients, because their reads would cause extra heartbeats. */
+    workload_stop(&run->workload);
     adopted = run->cluster.ballots.adopted;
     sim_run_for(run, 10 * run->options.election);
     sim_run_expect(run, run->cluster.ballots.adopted == adopted, "that node 1 stays the leader");

@@ -12,7 +12,8 @@
 #define JWT_AUDIENCE_BYTES 256u
 /* An HMAC secret needs at least 112 bits, like all other keys. */
 #define JWT_SECRET_BYTES_MIN 14u
-#define JWT_SIGNATURE_BYTES_MAX 1024u /* The largest signature is that of RSA with 8192 bits. */
+/* The size of the largest signature, which is that of an RSA key with 8192 bits. */
+#define JWT_SIGNATURE_BYTES_MAX 1024u
 
 enum jwt_family { JWT_HMAC = 1, JWT_RSA, JWT_RSA_PSS, JWT_ECDSA, JWT_EDDSA };
 

@@ -205,7 +205,7 @@ static void take_request(struct log_session *session, const uint8_t *bytes, size
         return;
     }
     log_line_parse(bytes, size, &line, &gather->complaint);
-    /* A client without a user must not fill the engine with reads. */
+    /* Refuse a client that has not logged in, so that it cannot fill the engine with reads. */
     if ((line.verb == LOG_GET || line.verb == LOG_SYNC) &&
         log_rights_judge(session, line.verb) == KV_USER_EMPTY)
         log_rights_complain(&gather->complaint, line.verb, KV_USER_EMPTY);

@@ -40,7 +40,7 @@ struct log_member_options { /* borrowed until log_member_run() returns; 0 takes 
  * disk, and this is repeated until it succeeds. Connections stay open meanwhile.
  *
  * Returns a decree_error if it could not start, or IDENTITY if the cluster refuses its data
- * directory. error_text, of SENTENCE_BYTES, explains the error.
+ * directory. error_text, a buffer of SENTENCE_BYTES, explains the error.
  */
 int log_member_run(const struct log_member_options *options, char *error_text);
 

@@ -168,8 +168,8 @@ void log_rights_log_in(struct log_session *session, const char *token);
 /* Writes the answer to MEMBERS. */
 void log_roster_write(const struct log_backend *backend, struct line_connection *connection);
 
-/* Passes a CHANGE to the engine. Errors, with a text of SENTENCE_BYTES and without a call of done:
- * INVALID, REFUSED, FULL, NOMEM. */
+/* Passes a CHANGE request to the engine. Errors: INVALID, REFUSED, FULL, NOMEM. After an error,
+ * `done` is not called. The error's explanation needs a buffer of SENTENCE_BYTES. */
 int log_roster_change(struct log_backend *backend, const struct log_line *line,
                       engine_changed *done, void *argument, char *error_text);
 

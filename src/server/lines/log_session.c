@@ -307,7 +307,7 @@ static bool answer_wait(struct log_session *session, const struct log_request *r
     return true;
 }
 
-/* Returns the limit as text. */
+/* Formats a limit for the log's size in `text`. */
 static const char *print_limit(uint64_t limit, char text[static LIMIT_TEXT_BYTES])
 {
     if (limit == UINT64_MAX)

@@ -41,7 +41,7 @@ static void sim_node_set_clock(struct sim_node *node)
 uint64_t sim_node_time(const struct sim_node *node, uint64_t world_ns)
 {
     uint64_t passed = world_ns - node->boot_ns;
-    /* The node's nanoseconds in a millisecond of the world. */
+    /* The node's clock advances by this many nanoseconds in one simulated millisecond. */
     uint64_t rate = (uint64_t)(1000000 + node->clock_skew);
 
     assert(world_ns >= node->boot_ns);

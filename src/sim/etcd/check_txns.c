@@ -70,7 +70,8 @@ static bool is_of_a_member(const struct etcd_checks *checks, const struct model_
     if (op->kind == COMMAND_AUTH)
         return op->action == AUTH_LOGIN;
     if (op->kind == COMMAND_LEASE_REVOKE)
-        return op->lease == 0; /* Insight.Probe and a plea revoke the lease 0. */
+        /* Insight.Probe and a plea propose a revocation of lease 0, as a command without effect. */
+        return op->lease == 0;
     return op->kind > COMMAND_LEASE_REVOKE;
 }
 

@@ -20,10 +20,8 @@ static bool wants(const struct check_watch *watch, const struct model_pair *pair
            model_range_has(watch->key, watch->end, pair->key);
 }
 
-/*
- * Returns the first change from this index on that the watch wants, or change_count if there is
- * none.
- */
+/* Returns the index of the first change, from index `at` on, that the watch wants, or change_count
+ * if there is none. */
 static size_t next_wanted(const struct model *model, const struct check_watch *watch, size_t at)
 {
     while (at < model->change_count && !wants(watch, &model->changes[at].pair))

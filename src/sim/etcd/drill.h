@@ -50,8 +50,8 @@ struct drill_call {
 __attribute__((format(printf, 3, 4))) bool drill_expect(struct drill *drill, bool condition,
                                                         const char *format, ...);
 
-/* Lets a short time pass. Fails the run if the operator has waited too long for `expected`.
- * Returns true if the run goes on. */
+/* Lets a short time pass. Fails the run if too much time has passed since since_ns; `expected`
+ * describes what the drill waits for. Returns true if the run goes on. */
 bool drill_waits(struct drill *drill, uint64_t since_ns, const char *expected);
 void drill_pause(struct drill *drill, uint64_t pause_ns);
 
@@ -59,7 +59,8 @@ void drill_pause(struct drill *drill, uint64_t pause_ns);
  * Returns true if the run goes on. */
 bool drill_settle(struct drill *drill);
 
-/* Restarts all members with slab files, streams and room for large values, and settles. */
+/* Restarts all members with slab files, streamed state transfers and room for large values. Then it
+ * waits as drill_settle() does. */
 bool drill_upgrade(struct drill *drill);
 
 /* Draws a node that has a member and is neither stopped nor `except`. There must be one. */
@@ -128,7 +129,7 @@ void drill_clear(struct drill *drill, unsigned node, const char *key);
 /* Returns the command of a step of the model. Node 1 must have applied it. */
 struct kv_bytes drill_command(const struct drill *drill, size_t step);
 
-/* Applies the commands of the steps after `from`, up to `to`. */
+/* Applies to `kv` the commands that the model has recorded as its steps from + 1 to `to`. */
 void drill_replay(struct drill *drill, struct kv *kv, size_t from, size_t to);
 
 /* These save a store in the native format and in etcd's. annex may be NULL. */

@@ -236,9 +236,11 @@ void check_proclaimed(struct etcd_checks *checks, const struct check_call *call,
                       const struct model_pair *wanted, int64_t revision);
 
 struct check_observer {
-    /* The observer's call. Its op names the range of the election's keys. */
+    /* The call with which a client observes an election. Its op names the range of the election's
+     * keys. */
     struct check_call call;
-    /* This is the last pair that the observer has got. Its key is NULL at first. */
+    /* The last key-value pair that the election's observer has received. Its key is NULL at
+     * first. */
     struct model_pair last;
     uint64_t reads_since_ns;
 };

@@ -124,7 +124,8 @@ struct session {
     int64_t made;
     /* This is the lease that the session has asked about, or 0 if it has asked for the list. */
     int64_t asked;
-    /* This is the pair of the session's present Proclaim. The key is NULL for other calls. */
+    /* The key-value pair that the session's Proclaim call in flight writes. The key is NULL for
+     * other calls. */
     struct model_pair proclaimed;
     bool with_keys, campaigns, has_won;
 };

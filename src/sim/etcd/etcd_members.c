@@ -565,8 +565,9 @@ static struct etcd_options member_options(struct etcd_member *member)
     return options;
 }
 
-/* In one run of four, the limits of the fair shares are so small that most calls wait for their
- * turn. The checker "liveness" then shows that no client starves. */
+/* Draws the limits by which a member shares its capacity fairly among clients. In one run of four,
+ * they are so small that most calls wait for their turn. The checker "liveness" then shows that no
+ * client starves. */
 static void draw_shares(struct etcd_member *member, struct etcd_options *options)
 {
     if (world_seed(member->members->cluster->world, "shares", 0) % 4 != 0)

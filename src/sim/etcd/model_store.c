@@ -54,7 +54,7 @@ static const char *key_name(const struct model *model, size_t key)
     return model->changes[model->keys[key]].pair.key;
 }
 
-/* Returns the index of the first key that is not below this one. */
+/* Returns the index of the first key that does not sort before `name`. */
 static size_t key_place(const struct model *model, const char *name)
 {
     size_t key = 0;

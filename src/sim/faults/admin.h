@@ -43,7 +43,8 @@ void admin_init(struct admin *admin, struct sim_cluster *cluster);
 /* Begins to look after the nodes, until `tends` is set to false. */
 void admin_start(struct admin *admin);
 
-/* Starts each member that the latest roster places on a node that is still unused. */
+/* Starts each member that the latest list of members assigns to a simulated machine (a "node") that
+ * runs no member yet. */
 void admin_start_newcomers(struct admin *admin);
 
 /* Fills in a change that makes the nodes in `set` the voters. */
