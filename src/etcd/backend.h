@@ -97,7 +97,7 @@ struct backend_status {
     int64_t storage_quota_bytes;
     uint64_t journal_bytes, checkpoint_bytes; /* the sizes of these files on disk */
     bool is_disk_low;  /* The disk is low on space, so the member refuses writes that add data. */
-    bool is_disk_full; /* The disk is full, so the member votes for nothing. */
+    bool is_disk_full; /* The disk is full, so the member cannot vote. */
     /* Without a leader, this is a human-readable guess at the reason, or NULL. It is valid until
      * the status is requested again. */
     const char *leaderless_reason;

@@ -26,7 +26,8 @@
 #define LEASE_SECONDS_MIN 2u
 /* The default time limit of a request. It is etcd's: 5 s, plus two election timeouts of 1 s. */
 #define REQUEST_TIMEOUT_MS 7000u
-/* After this many election timeouts without a leader, the streams that require one are ended. */
+/* After this many election timeouts without a leader, the member ends the gRPC streams whose
+ * clients have asked to require a leader. */
 #define LEADERLESS_ELECTIONS 3u
 /* The member checks for a leader this many times in LEADERLESS_ELECTIONS election timeouts. */
 #define LEADERLESS_CHECKS 10u

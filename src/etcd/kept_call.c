@@ -60,7 +60,7 @@ int kept_call_offered_change(struct grpc_call *call, int error)
     if (kept_call_offered(call, error) == 0)
         return 0;
     grpc_log_refused(call, "too many changes of members are open");
-    etcd_fail(call, ETCD_NO_MEMORY); /* etcd's "too many requests" */
+    etcd_fail(call, ETCD_NO_MEMORY); /* The client sees this as etcd's error "too many requests". */
     return 0;
 }
 

@@ -16,7 +16,7 @@
 
 #include "allocator.h"
 
-/* A lower memory limit is treated as this one. */
+/* A memory limit below this value is raised to it. */
 #define MEMORY_LIMIT_BYTES_MIN (UINT64_C(64) << 20)
 
 struct memory_supply {

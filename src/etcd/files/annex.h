@@ -41,7 +41,8 @@ enum annex_stream { ANNEX_LOG = 0, ANNEX_REGISTERS, ANNEX_STREAMS };
 /* ---- for writing a snapshot: the source of a member's ordered log and registers ---- */
 
 #define ANNEX_MORE 1
-#define ANNEX_WAITS 2 /* The stream waits for other members. Ask again in some milliseconds. */
+/* The bytes are not ready, because they depend on other members. Ask again in some milliseconds. */
+#define ANNEX_WAITS 2
 
 struct annex_source {
     void *context;

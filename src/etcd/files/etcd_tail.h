@@ -43,7 +43,8 @@ struct etcd_tail {
 /* Returns true if etcd_tail_count() may look up keys in options->kv. */
 bool etcd_tail_needs_keys(const struct etcd_tail_options *options);
 
-/* Counts the missing writes. Errors: NOMEM, and those of payloads.read(). */
+/* Counts the writes that etcd's Raft log has, but its database lacks. Errors: NOMEM, and those of
+ * payloads.read(). */
 int etcd_tail_count(const struct etcd_tail_options *options, struct etcd_tail *ret_tail);
 
 #endif

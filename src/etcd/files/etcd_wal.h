@@ -37,7 +37,8 @@ enum etcd_entry_kind {
     /* A member publishes its name with the v2 API. The fields are
      * {3 "/0/members/ID/attributes", 4 JSON}. */
     ETCD_ENTRY_NAME_V2,
-    /* A member publishes its name. The fields are {1301 {1 member, 2 {1 name}}}. */
+    /* A member publishes its name. In the request, protobuf field 1301 has the member's id in field
+     * 1, and a message in field 2, whose field 1 is the name. */
     ETCD_ENTRY_NAME
 };
 

@@ -47,7 +47,8 @@ void large_answers_release(struct large_answers *answers);
 /* The length prefix of a nested message that contains ranges which are written later. It has five
  * bytes, which are filled in at the end. */
 struct answer_length {
-    size_t at, end; /* The offsets in answer.out of the prefix, and of the message's end. */
+    /* The offsets in answer.out of a nested message's length prefix, and of that message's end. */
+    size_t at, end;
 };
 
 struct answer {

@@ -27,7 +27,7 @@
 
 #define WORD_BITS 64u
 
-struct key_set {          /* a bit set of the numbers of keys */
+struct key_set {          /* a bit set, in which bit n stands for search.keys[n] */
     struct key_set *next; /* the next in the list search.free_sets */
     uint64_t words[];
 };
@@ -93,7 +93,7 @@ static void sort_keys(struct search *search)
     search->key_count = kept;
 }
 
-/* Returns the number of the first key that does not sort before `key`. */
+/* Returns the index in search->keys of the first key that does not sort before `key`. */
 static size_t key_number(const struct search *search, struct kv_bytes key)
 {
     size_t low = 0, high = search->key_count;

@@ -193,7 +193,8 @@ static void lessor_update_state(struct lessor *lessor)
 
 /* ---- the timer wheel ---- */
 
-/* Requests a checkpoint of the lease, and schedules its next check. */
+/* Asks for the lease's remaining time to be written to the log (a lease checkpoint), and schedules
+ * the lease's next check. */
 static void checkpoint_lease(struct lessor *lessor, struct lease_entry *entry)
 {
     uint64_t check_ms;

@@ -184,7 +184,7 @@ static inline uint64_t lessor_checkpoint_delay_ms(size_t count)
     return count / (LESSOR_CHECKPOINTS_PER_TICK * LESSOR_CHECKPOINTS_MAX) * LESSOR_TICK_MS;
 }
 
-/* Advances the clock of leases, by half a second at most. */
+/* Advances the clock by which leases expire. One call advances it by half a second at most. */
 void lessor_advance_clock(struct lessor *lessor);
 
 /* Sets the lease's deadline. The lease gets the remaining time that the log has recorded, or

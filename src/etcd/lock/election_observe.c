@@ -31,11 +31,11 @@ struct observer {
     struct grpc_call *call; /* NULL: the call has ended */
     enum observer_state state;
     bool was_permitted;
-    bool is_reading;        /* A linearizable read is under way for this observer. */
+    bool is_reading;        /* A linearizable read is under way for this Observe call. */
     bool is_watching;       /* the watch stream is open */
     bool ignores_watch;     /* responses are ignored until the task opens the next watch */
     int64_t sent_revision;  /* the revision of the value that was sent last */
-    struct byte_buffer key; /* the leader's key, while FOLLOWING */
+    struct byte_buffer key; /* the key of the election's leader, in the state FOLLOWING */
     int64_t from;           /* the revision from which that key is watched */
     bool has_no_key;        /* Memory ran out while `key` was copied. */
     struct watch_stream stream;

@@ -219,7 +219,7 @@ static bool contender_completed(struct lock_contender *contender, int error)
     return false;
 }
 
-/* Handles the value that the backend returns when it is offered an operation of the contender. */
+/* Handles `error`, which the backend has returned when the contender submitted an operation. */
 static void contender_offered(struct lock_contender *contender, int error)
 {
     contender->under_way = error == 0;

@@ -132,7 +132,7 @@ static struct command put_of(const struct lock_entry *entry)
     };
 }
 
-/* Performs parts->change if the key was made at the revision. */
+/* Builds a txn that performs parts->change only if the key's create revision is `revision`. */
 static struct command *change_if_made(struct lock_command *parts, struct kv_bytes key,
                                       int64_t revision)
 {

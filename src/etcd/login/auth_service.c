@@ -185,7 +185,8 @@ static enum deferred_state auth_task_step(struct deferred_call *deferred, bool s
     if (stop)
         return auth_task_fail(task, ETCD_STOPPED);
     if (task->method->action == 0 && !grpc_may_answer(deferred->call))
-        return DEFERRED_WAITS; /* lists can be large */
+        /* The answer may be a large list, so wait until the client has read the earlier ones. */
+        return DEFERRED_WAITS;
     return task->next(task);
 }
 

@@ -245,7 +245,8 @@ static Decree__V1__MembersReport *members_report_new(const struct services *serv
     return message;
 }
 
-/* Observers get a report at this interval while the roster's epoch stays the same. */
+/* Clients that observe the members get a report at this interval while the list of members (its
+ * epoch) stays the same. */
 #define REPORT_INTERVAL_NS UINT64_C(200000000)
 /* A change times out after this time, so that its refusal arrives before a client's default
  * deadline. */

@@ -36,7 +36,8 @@
 #define CHECK_MS_MAX 1000u
 #define PAUSE_MS 2u
 #define SLICES_PER_TURN 3u
-/* A leader waits at most this long until the log has the remaining times of its leases. */
+/* Before a snapshot, a leader waits at most this long for the remaining times of its leases to
+ * reach the log. */
 #define LEASES_MS_MAX 1000u
 
 /* ---- a stream ---- */
@@ -371,7 +372,7 @@ static void pump_check_limits(struct task *task)
 
 /* ---- beginning ---- */
 
-/* Returns why no further snapshot may begin now, or NULL. */
+/* Returns the reason why no further snapshot may begin now, or NULL if one may. */
 static const char *stream_refusal(const struct snapshot_pump *pump)
 {
     if (pump->count == STREAMS_MAX)

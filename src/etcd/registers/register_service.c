@@ -364,7 +364,8 @@ static void delete_done(void *argument, const struct decree_register_answer *ans
     if (!was_absent) {
         assert(answer->version_count == 1);
         response.deleted = true;
-        response.version = answer->versions[0].version - 1; /* the core counts from 1 */
+        /* The register protocol counts versions from 1, but this response from 0. */
+        response.version = answer->versions[0].version - 1;
     }
     grpc_reply(call, &response.base);
 }

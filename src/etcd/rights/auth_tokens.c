@@ -8,7 +8,7 @@
 #define SIMPLE_TOKENS_MAX 131072u
 #define ALONE_TOKENS_MAX 1024u
 #define CACHED_JWTS_MAX 32768u
-/* A member spends at most this much of each second on invalid JWTs. */
+/* A member spends at most this much of each second on verifying JWTs that prove invalid. */
 #define WASTED_NS_MAX UINT64_C(100000000)
 
 static uint64_t tokens_uptime_ms(const struct auth_tokens *tokens)

@@ -52,7 +52,8 @@ enum etcd_error caller_identify(struct auth_state *auth, const struct caller_pro
         return auth_tokens_verify(&auth->tokens, proof->token, ret_caller);
     if (size > 0 && size <= sizeof(ret_caller->name)) {
         ret_caller->kind = CALLER_USER;
-        ret_caller->revision = UINT64_MAX; /* a new password does not outdate a certificate */
+        /* Unlike a token, a certificate stays valid when the user's password changes. */
+        ret_caller->revision = UINT64_MAX;
         ret_caller->name_size = size;
         memcpy(ret_caller->name, proof->common_name, size);
     }

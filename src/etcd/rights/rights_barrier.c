@@ -122,7 +122,7 @@ static bool barrier_knows_leader(const struct rights_barrier *barrier)
 
 /* ---- the end of a wait ---- */
 
-/* Ends a call's wait, and has its request tried again unless the call has ended. */
+/* Ends a call's wait. Unless the call has ended, its request is then tried again. */
 static void waiter_release(struct rights_waiter *waiter, unsigned passed)
 {
     struct grpc_call *call = waiter->call;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* call_share.c -- finds the share to which a call belongs; see call_share.h. */
+/* call_share.c -- finds the account in a fair queue to which a call is charged; see
+ * call_share.h. */
 #include "call_share.h"
 
 #include "caller.h"

@@ -8,7 +8,7 @@
 
 #include "grpc.h"
 
-/* Returns the share of an admitted call's connection. Returns NULL when out of memory. */
+/* Returns the account in `queue` of an admitted call's connection, or NULL when out of memory. */
 struct fair_share *call_share(const struct grpc_call *call, struct fair_queue *queue);
 
 static inline struct grpc_call *call_of_ticket(struct fair_ticket *ticket)

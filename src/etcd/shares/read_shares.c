@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* read_shares.c -- shares the loop among the clients that read; see read_shares.h. */
+/* read_shares.c -- divides the event loop's time fairly among the clients that read; see
+ * read_shares.h. */
 #include "read_shares.h"
 
 #include "arithmetic.h"
@@ -9,7 +10,8 @@
 /* The time that one turn of the loop may spend on reads while clients write. It is short, because a
  * write waits for the reads of about four turns. */
 #define SHORT_TURN_NS UINT64_C(200000)
-/* While no client writes, reads get this many times more of each turn, which saves system calls. */
+/* While no client writes, reads may take this many times as long in each turn of the loop, which
+ * saves system calls. */
 #define LONG_TURN_TIMES 10u
 /* Receiving a call and sending its answer happen elsewhere in the turn, and are not measured. They
  * count as this time, plus a nanosecond for each byte of the answer. */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* write_shares.c -- shares the log among clients; see write_shares.h. */
+/* write_shares.c -- divides the log's throughput fairly among the clients that write; see
+ * write_shares.h. */
 #include "write_shares.h"
 
 #include "arithmetic.h"

@@ -53,14 +53,15 @@ struct disk_facts {
     uint64_t unwritten;    /* the bytes that the journal has yet to write */
     uint64_t segment;      /* the size of the journal's next file */
     uint64_t grown;        /* A checkpoint would shorten the journal by this much. */
-    uint64_t unfiled;      /* A checkpoint would write this much to the data folder. */
+    uint64_t unfiled;      /* A checkpoint would write this much to the data directory. */
     /* A checkpoint writes the registers to the journal again. That takes at most this much. */
     uint64_t repeated;
     uint64_t largest_file; /* The rewrite of one slab file would write at most this much. */
-    uint64_t tombstones;   /* The deletion of all keys would write this much to the data folder. */
-    uint64_t freeable;     /* A checkpoint would free this much in slab files. */
-    uint64_t voted;        /* the size of the commands in the journal that are not applied yet */
-    uint64_t filed;        /* Deleting the member's whole state would free this much. */
+    /* The deletion of all keys would write this much to the data directory. */
+    uint64_t tombstones;
+    uint64_t freeable; /* A checkpoint would free this much in slab files. */
+    uint64_t voted;    /* the size of the commands in the journal that are not applied yet */
+    uint64_t filed;    /* Deleting the member's whole state would free this much. */
     /* The member lacks slab files of this size, and needs room to fetch their records again. */
     uint64_t missing;
     bool has_spare_file;

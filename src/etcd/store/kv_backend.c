@@ -639,7 +639,8 @@ static int load_end(void *context, void *load, bool accept)
 
 #define INDEX_BYTES 16u /* the approximate size of a change's index entry */
 #define LEASE_BYTES 64u
-/* A checkpoint that only lists the slab files has about one byte for this many bytes of records. */
+/* A checkpoint that only lists the slab files needs about one byte for every BYTES_PER_LISTED bytes
+ * of records in those files. */
 #define BYTES_PER_LISTED 16384u
 
 /* Estimates the size of the saved state. Returns 0, for unknown, while a compaction is still

@@ -4,7 +4,7 @@
 
 #include <inttypes.h>
 
-#define DOUBLINGS_MAX 7u /* The pause after a failed repair doubles at most this often. */
+#define DOUBLINGS_MAX 7u /* The pause after a failed repair doubles at most this many times. */
 
 static void mending_drop(struct kv_mending *mending)
 {

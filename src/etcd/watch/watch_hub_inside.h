@@ -25,7 +25,8 @@ struct watch_group {
  * watch_large.c. */
 struct watch_large {
     struct watch_group *group; /* the group whose watchers are being searched, or NULL */
-    int64_t revision;          /* the large revision; `group` waits there until the search ends */
+    /* the revision with very many changes; `group` waits there until the search ends */
+    int64_t revision;
     /* The position of the search in that revision's changes, as for kv_changes_some(). */
     uint64_t place;
     uint64_t slice_place; /* the value of `place` when the current slice of the search began */
