@@ -19,10 +19,10 @@
 
 #include "linked_list.h"
 
-/* A connection that has had no open ticket for this long may be forgotten. */
+/* The queue may forget a connection that has had no open ticket (no call) for this long. */
 #define FAIR_IDLE_MS 1000u
-/* The number of buckets in the hash table of shares, which never grows. With 10,000 busy
- * connections, a search visits five shares. */
+/* The number of buckets in the hash table of shares (struct fair_share), which never grows. With
+ * 10,000 busy connections, a bucket has about ten shares, and a search visits half of them. */
 #define FAIR_BUCKETS 1024u
 
 /* The account of a client, or of one of its connections. */
@@ -66,10 +66,10 @@ struct fair_queue {
 
 void fair_queue_init(struct fair_queue *queue, uint32_t quantum);
 
-/* Frees all shares. No ticket may be open. */
+/* Frees the accounts of all clients and connections. No ticket may be open. */
 void fair_queue_release(struct fair_queue *queue);
 
-/* Returns the share of the connection with this key, or NULL. Keys are hashes. */
+/* Returns the account of the connection with this key, or NULL. `key` is already a hash. */
 struct fair_share *fair_queue_find(struct fair_queue *queue, uint64_t key);
 
 /* Makes the share of a new connection, and forgets the connections that were idle for long. Returns

@@ -13,7 +13,7 @@
 #define REQUEST_TIMEOUT_MS 7000u
 #define STREAM_UNSENT_BYTES_MAX ((size_t)1024 * 1024)
 #define DECODED_BYTES_MAX (64u * 1024 * 1024)
-/* A client's deadline gets this margin, because the clock is coarse and rounded down. */
+/* A client's deadline gets this margin, because the server's clock is coarse and rounded down. */
 #define CLOCK_STEPS_MS 2u
 /* A client's deadline is also extended by 1 / DRIFT_PARTS of its timeout, because the clocks of two
  * machines may drift apart by that much. */

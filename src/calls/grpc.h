@@ -49,7 +49,7 @@ struct grpc_turn {
     struct fair_ticket ticket;
     /* The function that continues the call. The service casts it to this type, and back. */
     void (*then)(void);
-    /* When the call's write was proposed. It is set only if is_heavy is (write_shares.h). */
+    /* When the call's write was proposed. It is set only if is_heavy is set (write_shares.h). */
     uint64_t began_ns;
     bool is_heavy;
 };
@@ -85,7 +85,8 @@ struct grpc_call {
     /* The call was diverted with grpc_detour(), and given back with grpc_end_detour(). */
     bool was_detoured;
     bool requires_leader;
-    bool is_of_decree; /* the user-agent header says that the client is the decree program */
+    /* The user-agent header says that the client is decree's own command-line program. */
+    bool is_of_decree;
     /* admit() sets this when it first stores its state in the field `admission`. */
     bool has_admission;
     /* Flags in which the services note what the call waits for, or has waited for. They start as
@@ -97,11 +98,11 @@ struct grpc_call {
     bool opened;      /* The stream has been passed to its handler. */
     /* The stream's handler has taken a message. */
     bool has_message;
-    /* The stream's handler knows that the client has sent everything. */
+    /* The stream's handler has been told that the client has sent everything. */
     bool half_closed;
     /* The stream's handler waits for room to send. */
     bool wants_writable;
-    struct list_link stream_link; /* in the server's list of open streams */
+    struct list_link stream_link; /* links the call into the server's list of open streams */
     /* The value of the counter *grpc_options.spoils when the call began. The server's owner
      * raises that counter after a read of damaged data, for example. So if it has risen, this
      * call's answer may be invalid. */

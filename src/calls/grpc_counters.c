@@ -23,7 +23,8 @@ bool grpc_hint(const struct grpc_call *call, const char *text, char ret_hint[GRP
     return call->server->meter.hint != NULL && call->server->meter.hint(call, text, ret_hint);
 }
 
-/* A request from the network has a prefix, and stays compressed until its call is admitted. */
+/* A request from the network begins with gRPC's message prefix, and stays compressed until its call
+ * is admitted. */
 size_t grpc_request_head(const struct grpc_call *call, const uint8_t **ret_data)
 {
     size_t skipped = call->is_local ? 0 : GRPC_PREFIX_BYTES;

@@ -30,7 +30,8 @@ struct grpc_wire {
     void (*end)(struct grpc_call *call, enum grpc_status status, const char *text);
     /* Gives the call another turn, in which it is admitted, handled or answered. */
     void (*offer)(struct grpc_call *call);
-    /* Reserves room for size bytes of a stream, which more() then sends. Errors: FULL, NOMEM. */
+    /* Reserves room for `size` bytes in a stream's output. The wire's more() then sends them.
+     * Errors: FULL, NOMEM. */
     int (*room)(struct grpc_call *call, size_t size, uint8_t **ret_room);
     void (*more)(struct grpc_call *call, size_t size);
     /* Sends the message in `buffer`, which includes its prefix, by taking ownership of the buffer.
