@@ -58,7 +58,7 @@ static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_
     log->result = log_board_apply(&log->board, data, size);
     if (log->result.error == DECREE_NOMEM) {
         log->lacks_item = true;
-        /* The item is decided all the same, and the other members have it. */
+        /* This member lacks the item, but it is decided, and the other members have it. */
         log->result.error = DECREE_LOST;
         node_fail_for_memory();
     }
@@ -103,7 +103,7 @@ static int save_next(void *context, void *save, uint8_t *data, size_t size, size
     int result;
 
     if (saving->reader.items != board->items)
-        return DECREE_LOST; /* another state was loaded meanwhile */
+        return DECREE_LOST; /* a saved state has replaced the log meanwhile */
     result = log_save_next(saving->log, data, size, ret_size);
     move_reader(board, saving);
     return result;
@@ -545,7 +545,8 @@ int decree_log_open_with(struct decree_log **ret_log, const struct decree_log_op
         return error;
     }
     error = propose_limits(log, options);
-    if (error != 0 && error != DECREE_CLOSED) { /* members.ended explains a CLOSED */
+    /* After CLOSED, the node has ended, and members.ended reports why. */
+    if (error != 0 && error != DECREE_CLOSED) {
         decree_log_close(log);
         if (ret_error_text != NULL)
             *ret_error_text = strdup(

@@ -57,7 +57,8 @@ void log_board_sleep(struct log_board *board);
  * advance the index. The caller holds the lock. */
 void log_board_read(struct log_board *board, struct log_reader *reader, uint64_t index);
 
-/* Registers that the reader has finished. It may be called again. The caller holds the lock. */
+/* Notes that the reader has finished. A second call is harmless. The caller holds the board's
+ * lock. */
 void log_board_end_read(struct log_board *board, struct log_reader *reader);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* log_subscription.c -- threads that deliver new items. */
+/* log_subscription.c -- runs the threads that deliver new items of the ordered log to
+ * subscribers. */
 #include "log_subscription.h"
 
 #include <assert.h>

@@ -25,7 +25,7 @@ struct machines_save {
     /* The machine that is being saved, as an index into machines->by_byte. 256 or more means
      * that all machines are saved. */
     unsigned byte;
-    bool named; /* `byte` has been written to the saved state. */
+    bool named; /* The number in the field `byte` has been written to the saved state. */
     bool done;
     uint8_t portion[PORTION_BYTES_MAX];
 };

@@ -35,12 +35,13 @@
 
 struct machines {
     struct decree_machine by_byte[256]; /* An entry is unused if its `apply` is NULL. */
-    uint64_t unknown;                   /* counts the commands without a machine */
+    /* counts the commands whose first byte selects no machine */
+    uint64_t unknown;
 };
 
 void machines_init(struct machines *machines);
 
-/* Commands that begin with this byte, which is not 0, go to machine from now on. */
+/* From now on, commands whose first byte is `byte` go to `machine`. `byte` must not be 0. */
 void machines_add(struct machines *machines, uint8_t byte, const struct decree_machine *machine);
 
 /* Returns one machine that combines all added ones, for opening a node. `machines` is borrowed.

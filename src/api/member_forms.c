@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* member_forms.c -- lists of members and changes in their public form; see member_forms.h. */
+/* member_forms.c -- converts lists of members, and changes of members, between the internal structs
+ * and those of the public API; see member_forms.h. */
 #include "member_forms.h"
 
 #include <stdio.h>

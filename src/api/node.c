@@ -60,7 +60,7 @@ struct decree_node {
     struct fs *files;
     bool is_driven; /* The program's own thread runs the loop (decree/member.h). */
     const struct node_carrier *carrier;
-    void *group; /* NULL if the node has a loop */
+    void *group; /* the node's group (groups.c); NULL if the node has its own event loop */
     const struct pages *pages;
     bool has_sockets;
     /* This identifies the loop thread. It is the address of that thread's thread-local variable

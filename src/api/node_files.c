@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* node_files.c -- gives a public node its files; see node_files.h. */
+/* node_files.c -- gives a node of the library its file system; see node_files.h. */
 #include "node_files.h"
 
 #include <pthread.h>

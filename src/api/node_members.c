@@ -124,7 +124,8 @@ void node_members_compare(struct node_members *members, void *context,
     members->checks = (struct engine_checks){
         .context = context, .kind = UINT64_C(1) << 32 | version, .digest = digest};
     members->has_new_checks = true;
-    if (members->carrier != NULL) /* A group may be asleep, and must be woken. */
+    /* A node in a group (groups.c) may be asleep, and must be woken. */
+    if (members->carrier != NULL)
         members->carrier->wake(members->carrier, false, true);
     uv_mutex_unlock(&members->lock);
 }

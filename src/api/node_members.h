@@ -32,16 +32,19 @@ struct node_waits {
 struct node_members {
     struct decree_member_options options;
     struct decree_transport *transport; /* the program's own transport, or NULL */
-    /* For a group, this is the parsed decree_groups_options.cluster. Otherwise it is NULL. */
+    /* For a node in a group (groups.c), this is the parsed decree_groups_options.cluster. Otherwise
+     * it is NULL. */
     const struct cluster_spec *known;
     struct host *host; /* NULL while the node opens or closes */
     uv_async_t wake;
-    /* A group has no event loop, so it is woken through this carrier instead of `wake`. */
+    /* A node in a group (groups.c) has no event loop, so it is woken through this carrier instead
+     * of `wake`. */
     struct host_carrier *carrier;
     /* For a group, this is the highest slot that was decided when the members' progress was last
      * copied into `list`. */
     decree_slot decided;
-    /* A busy group does not copy its members' progress into `list` again before this time. */
+    /* A busy node in a group (groups.c) does not copy the members' progress into `list` again
+     * before this time. */
     uint64_t progress_ns;
     atomic_bool has_ended; /* the node takes no more changes */
     /* This is 0 until the node ends. It is set once, after fate_errno and fate_text. */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* node_orders.c -- requests to switch or save a node's machine; see node_orders.h. */
+/* node_orders.c -- handles the program's requests (orders) to save a node's state machine, or to
+ * switch it to another version; see node_orders.h. */
 #include "node_orders.h"
 
 #include <assert.h>
@@ -14,7 +15,7 @@
 
 struct node_order {
     struct node_order *next;
-    uint32_t version; /* 0 for an order to save */
+    uint32_t version; /* the machine's version to switch to; 0 for a request to save */
     uint64_t ends_ms;
     decree_machine_done *done;
     void *argument;

@@ -24,7 +24,7 @@ struct node_orders {
     atomic_uint count;
 };
 
-/* The struct must be all zero. Errors: NOMEM. */
+/* Initialises `orders`, which must be all zero before the call. Errors: NOMEM. */
 int node_orders_init(struct node_orders *orders);
 void node_orders_release(struct node_orders *orders);
 

@@ -15,7 +15,7 @@
 #define PATIENCE_MS_MIN 2000u
 /* A node without a leader repeats its warning at this interval. */
 #define WARN_EVERY_MS 30000u
-/* A request to hand over the lead is repeated at this interval. */
+/* A request to hand over the leadership is repeated at this interval. */
 #define HAND_OVER_AGAIN_MS 250u
 /* A thread that asks for metrics waits this long for the loop to measure them. */
 #define METRICS_WAIT_NS (100 * MS_NS)

@@ -26,7 +26,8 @@ struct node_watch {
     const struct logger *logger;
     struct host *host; /* NULL while the node opens or closes */
     uv_async_t wake;
-    /* A group has no event loop, so it is woken through this carrier instead of `wake`. */
+    /* A node in a group (groups.c) has no event loop, so it is woken through this carrier instead
+     * of `wake`. */
     struct host_carrier *carrier;
     decree_node_id leader;
     /* The node warns when it has lacked a leader for patience_ms. warn_at_ms is the time of the

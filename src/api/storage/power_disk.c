@@ -18,7 +18,7 @@ struct disk_write { /* The written bytes follow this struct. */
 };
 
 struct disk_file {
-    uint32_t users; /* the number of tables of names that have this file */
+    uint32_t users; /* how many tables of file names (struct disk_names) refer to this file */
     struct byte_buffer now, durable;
     struct byte_buffer writes; /* the writes since the last sync */
 };
@@ -149,7 +149,8 @@ static int names_change(struct power_disk *disk, const char *from, const char *t
 
 /* ---- the storage ---- */
 
-/* Counts a call that changes the disk. Returns false if the power is off, or fails at this call. */
+/* Counts a call that changes the simulated disk. Returns false if the power is off, or if the power
+ * fails during this call. */
 static bool disk_takes_change(struct power_disk *disk)
 {
     disk->changes++;

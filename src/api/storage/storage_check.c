@@ -121,7 +121,8 @@ static void both_write(struct check *check, const char *name, uint64_t offset, s
     (void)check_result(
         check, check->storage.write(check->storage.context, name, offset, check->data, size),
         "write", name);
-    memset(check->data, 0xee, size); /* the storage must have made a copy */
+    /* Overwrite the buffer, to detect a storage that has kept a pointer to it instead of a copy. */
+    memset(check->data, 0xee, size);
 }
 
 static void both_sync(struct check *check, const char *name)

@@ -41,7 +41,7 @@ static struct storage_fs *enter(struct fs *fs)
     return (struct storage_fs *)fs;
 }
 
-/* Makes an errno negative, because a storage may return it without its sign. */
+/* Makes an errno negative, because the program's storage callbacks may return a positive one. */
 static int signed_errno(int result)
 {
     return result > 0 ? -result : result;
