@@ -50,7 +50,8 @@ struct client_options {       /* A field that is 0 gets its default. */
     /* If tls.context is set, all endpoints use TLS. If tls.allows_plain is set too, only the
      * endpoints that begin with https:// use it. */
     struct tls_policy tls;
-    bool owns_tls; /* the client reloads the context before it connects again, and frees it */
+    /* The client reloads the TLS context before it reconnects, and frees it at the end. */
+    bool owns_tls;
     struct client_login *login; /* borrowed; NULL: there is no user */
     /* If there is no login, calls carry a copy of this token. By default they carry none. */
     const char *token;

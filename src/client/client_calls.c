@@ -105,7 +105,7 @@ enum grpc_status client_defragment(struct client *client)
     return client_request_only(client, &request.base);
 }
 
-/* The call is safe to repeat if the request names the register's version. */
+/* The call is safe to repeat if the request names the version of the register that it sets. */
 enum grpc_status client_register_set(struct client *client,
                                      const Decree__V1__RegisterSetRequest *request,
                                      Decree__V1__RegisterSetResponse **ret_response)

@@ -30,7 +30,8 @@ static enum grpc_status contend_fail(struct client *client, enum grpc_status cod
     return code;
 }
 
-/* Returns the revision that created the contender's key, or 0 if the answer lacks it. */
+/* Returns the revision that created this client's key for the lock or election, or 0 if the
+ * response lacks it. */
 static int64_t contend_made(const Etcdserverpb__TxnResponse *response)
 {
     const Etcdserverpb__ResponseOp *read = response->n_responses == 1 ? response->responses[0]
@@ -44,7 +45,7 @@ static int64_t contend_made(const Etcdserverpb__TxnResponse *response)
     return read->response_range->kvs[0]->create_revision;
 }
 
-/* Puts the contender's key, or reads it if an earlier attempt has put it. */
+/* Puts this client's key for the lock or election, or reads it if an earlier attempt has put it. */
 static enum grpc_status contend_enter(struct contention *contention)
 {
     static const struct client_method method = {"/etcdserverpb.KV/Txn",

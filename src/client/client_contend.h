@@ -13,7 +13,8 @@
 
 struct client_claim {
     char *key; /* NAME/LEASE; the caller frees it */
-    /* The revision at which the key became the oldest one. It grows with each owner of the lock. */
+    /* The revision at which the key became the oldest under the lock's prefix, and so won the lock.
+     * It is higher for each later owner. */
     int64_t revision;
 };
 

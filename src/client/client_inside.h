@@ -33,7 +33,8 @@ struct client {
     bool connection_is_ready;
     uint64_t connection_count; /* counts the connections that were opened */
     char text[REPLY_TEXT_BYTES], hint[REPLY_TEXT_BYTES];
-    /* A server has answered the last call. The next field also describes that call. */
+    /* was_answered says that a server has answered the last call. request_bytes is the size of that
+     * call's request. */
     bool was_answered;
     size_t request_bytes;
     struct tls_context *own_tls; /* may be NULL */

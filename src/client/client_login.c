@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* client_login.c -- gets, shares and drops tokens. */
+/* client_login.c -- gets login tokens, shares them among clients, and drops refused ones. */
 #include "client_login.h"
 
 #include <assert.h>
@@ -136,7 +136,8 @@ static bool login_may_cure(const struct client *client, const char *error_text)
 {
     static const char *const texts[] = {"user name is empty", "invalid auth token"};
 
-    /* Retry even without a login: etcd also says this to a user who is known by certificate. */
+    /* Retry even without a login: etcd also sends this error to a user whom it identifies by a
+     * client certificate. */
     if (strstr(error_text, "revision of auth store is old") != NULL)
         return true;
     if (client->login == NULL)

@@ -85,7 +85,8 @@ enum grpc_status client_lease_keep_alive(struct client *client, int64_t lease, u
 struct observation {
     bool (*take)(void *context, const V3electionpb__LeaderResponse *response);
     void *context;
-    /* These revisions identify the last proclaimed value that was passed to take(). */
+    /* These revisions identify the last value of the election's leader that was passed to
+     * take(). */
     int64_t create_revision, mod_revision;
 };
 

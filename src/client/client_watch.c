@@ -92,7 +92,8 @@ static enum grpc_status explain_end(struct watch *watch,
     return response->compact_revision != 0 ? GRPC_OUT_OF_RANGE : code;
 }
 
-/* etcd 3.4 reports an invalid token as a denial, so the first denial leads to a login too. */
+/* etcd 3.4 reports an invalid token as "permission denied", so the first such error also leads to a
+ * new login. */
 static bool watch_should_log_in_again(struct watch *watch, const char *reason)
 {
     if (client_should_log_in_again(watch->client, reason, &watch->login_repeats))
