@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* aside.c -- the names of files that were set aside after damage. */
+/* aside.c -- names the damaged files that were set aside, that is, renamed and kept. */
 #include "aside.h"
 
 #include <assert.h>

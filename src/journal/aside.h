@@ -19,7 +19,7 @@ struct aside {
     uint64_t sequence;
 };
 
-/* The files that were set aside, oldest first. */
+/* The damaged files that were set aside (renamed and kept), oldest first. */
 struct aside_list {
     struct aside *files;
     size_t count, capacity;
@@ -31,7 +31,7 @@ void aside_name(const struct aside *aside, char *name);
 /* Lists the files that were set aside. The caller frees ret_list->files. Errors: IO, NOMEM. */
 int aside_find(const struct directory *directory, struct aside_list *ret_list);
 
-/* Sets a file aside durably, if it exists. Errors: IO, NOMEM. */
+/* Sets the file `original` aside, if it exists, by a durable rename. Errors: IO, NOMEM. */
 int aside_add(const struct directory *directory, const char *original);
 
 /* Renames all files that were set aside to NAME.NUMBER.kept, durably. The newest is renamed

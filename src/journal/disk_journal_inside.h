@@ -129,7 +129,8 @@ static inline struct end_mark disk_journal_end_mark(const struct disk_journal *j
     return (struct end_mark){journal->synced, journal->last_slot};
 }
 
-/* Notes the slot and the position of a record, if it is an accept. */
+/* If the record is a vote (an accept record), this notes its slot and its position in the
+ * journal. */
 void disk_journal_note_record(struct disk_journal *journal, const struct decree_record *record,
                               uint64_t position);
 

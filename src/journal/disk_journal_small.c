@@ -66,7 +66,7 @@ int disk_journal_condemn(struct fs *fs, const char *directory, uint64_t folder,
         result = fs_find_numbered(fs, directory, SEGMENT_ENDING, SEGMENT_NUMBER_MAX / 2,
                                   &order.number, ret_error);
     for (uint32_t done = 0; result == 0 && done < count; done += frame.record_count) {
-        /* The lsns in one frame must have no gaps. */
+        /* The records in one frame must have consecutive log sequence numbers (lsns). */
         uint32_t run = 1;
 
         while (done + run < count && records[done + run].lsn == records[done].lsn + run)

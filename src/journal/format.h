@@ -136,7 +136,8 @@
 #define SEGMENT_SEAL_AT 4096u
 #define SEGMENT_SEAL_BYTES 24u
 #define SEGMENT_FRAMES_AT 8192u
-/* A reused segment stores one old byte (an edge) for each sector of this size. */
+/* For each sector of this size, a reused segment file records the last byte of the old contents
+ * (the sector's "edge"). That shows which sectors may not have been overwritten yet. */
 #define SEGMENT_EDGE_UNIT 512u
 #define SEGMENT_EDGE_COUNT_BYTES 4u
 #define SEGMENT_NUMBER_MAX UINT32_MAX
@@ -228,7 +229,8 @@ bool segment_header_decode(const uint8_t *data, struct segment_header *ret_heade
 void seal_encode(uint64_t incarnation, uint64_t segment, uint64_t synced, uint8_t *data);
 bool seal_decode(uint64_t incarnation, uint64_t segment, const uint8_t *data, uint64_t *ret_synced);
 
-/* Encodes a frame's header. Returns its checksum, which is the seed for the first record. */
+/* Encodes a frame's header. Returns its checksum, which seeds the checksum of the frame's first
+ * record. */
 uint64_t frame_header_encode(const struct frame_header *header, uint64_t incarnation,
                              uint64_t position, uint8_t *data);
 bool frame_header_decode(const uint8_t *data, uint64_t incarnation, uint64_t position,

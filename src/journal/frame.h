@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* frame.h -- putting a batch of records together for one write, without copying large values.
+/* frame.h -- encodes a batch of journal records as a frame, which is the unit of one write. Large
+ * values are not copied.
  *
- *     plan()   how many of the records fit, and how long the frame will be
- *     build()  headers, checksums and small values into one buffer; pieces that point into it and
- *              at the large values, in the order of the file
+ *     frame_plan()    decides how many of the records fit, and how long the frame will be.
+ *     frame_build()   writes headers, checksums and small values into one buffer. It then lists
+ *                     the parts of that buffer and the large values as iovecs ("pieces"), in
+ *                     the order in which they go to the file.
  *
- * All memory is kept for the next frame.
+ * A struct frame keeps its buffers, and reuses them for the next batch.
  */
 #ifndef DECREE_STORE_FRAME_H
 #define DECREE_STORE_FRAME_H

@@ -33,7 +33,7 @@ struct trial_file {
 
 struct trial_handle {
     bool is_open;
-    struct trial_file *file; /* NULL if the handle is that of a lock */
+    struct trial_file *file; /* NULL if the handle stands for a file lock */
     int inner;               /* the real file, or NO_FILE */
 };
 

@@ -44,7 +44,8 @@ int identity_write(struct fs *fs, const char *directory, const struct identity *
 
 bool identity_has(const struct identity *identity, enum identity_feature feature);
 
-/* Adds a feature durably, unless the identity has it. Only the version changes. Error: IO. */
+/* Adds a feature of the format to the file "identity", durably, unless the file has it. Only the
+ * file's version changes. Error: IO. */
 int identity_add(struct fs *fs, const char *directory, struct identity *identity,
                  enum identity_feature feature, struct store_error *ret_error);
 

@@ -33,8 +33,9 @@ struct held_value {
 };
 
 struct journal_driver {
-    struct journal port;    /* This must be the first field. */
-    struct journal_ops ops; /* the executor adds close() */
+    struct journal port; /* This must be the first field. */
+    /* The code that runs the jobs (struct journal_executor) fills in close(). */
+    struct journal_ops ops;
     struct journal_executor executor;
     struct journal_jobs jobs;
     /* The workers may have results for the owner. While this is false, driver_poll() need not take
@@ -70,7 +71,8 @@ uint64_t driver_work(struct journal_driver *driver, enum worker worker);
  * trouble() alone does not count. */
 bool driver_poll(struct journal_driver *driver);
 
-/* The owner calls this to delete the segments that stay only for peers or for reuse. */
+/* The journal's owner calls this to delete the old segments that are kept only for peers or for
+ * reuse. */
 void driver_trim(struct journal_driver *driver);
 
 /* Waits for a direct write that the owner's thread has begun, and tells the workers to end. Call it

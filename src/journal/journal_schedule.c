@@ -635,7 +635,8 @@ struct job *schedule_next(struct journal_schedule *schedule, enum worker worker,
     /* After a failure, only JOB_FAIL runs (rule 3 in journal_schedule.h). */
     if (worker == WORKER_WRITER && schedule->failure.code != 0)
         end = JOB_FAIL + 1;
-    /* The writer and the owner never use the segments together (rule 2 in journal_schedule.h). */
+    /* The writer's thread and the owner's thread never use the segment files at the same time (rule
+     * 2 in journal_schedule.h). */
     if (worker == WORKER_WRITER && is_lent(schedule)) {
         until_ns = lender_sleeps_until(schedule, now_ns);
         end = first;

@@ -59,7 +59,8 @@ struct schedule_limits {
     /* If not 0, a checkpoint is due when the journal has grown by this much. With 0, the
      * threshold depends on the size of the last checkpoint. */
     uint64_t checkpoint_bytes;
-    /* Each byte counts this many times towards a checkpoint; see checkpoint_policy.h. */
+    /* When deciding whether a checkpoint is due, each byte counts this many times; see
+     * checkpoint_policy.h. */
     uint64_t weight;
     /* This many bytes of replaced segments are kept for members that are a little behind. */
     uint64_t tail_bytes;
@@ -133,7 +134,7 @@ struct checkpoint_order {
     /* The piece is borrowed until schedule_take_news() reports the result. NULL means that the
      * checkpoint is to be finished. */
     const struct decree_value *piece;
-    bool first;           /* the piece begins a file */
+    bool first;           /* This piece is the first of a checkpoint file. */
     struct cut_order cut; /* the segments to delete when the checkpoint is finished */
     /* An older checkpoint that a reader has open; see checkpoint_writer_step(). */
     uint64_t read_number;
@@ -277,7 +278,8 @@ struct journal_schedule {
     struct members_order members;
     struct cut_order cut;
     decree_lsn needed_lsn; /* the first_lsn of the last checkpoint */
-    /* This many bytes of replaced segments are kept for peers that are receiving a stream. */
+    /* This many bytes of the segments that a checkpoint has replaced are kept for peers that are
+     * still catching up. */
     uint64_t kept_bytes;
     bool wants_permit;
     bool may_have_spares;
@@ -337,7 +339,7 @@ void schedule_write(struct journal_schedule *schedule);
 void schedule_fetch(struct journal_schedule *schedule, const struct decree_fetch *fetch);
 void schedule_send(struct journal_schedule *schedule, const struct send_order *order);
 void schedule_keep_tail(struct journal_schedule *schedule, uint64_t bytes);
-/* Deletes the segments that stay only for peers or for reuse. */
+/* Deletes the old segments that are kept only for peers or for reuse. */
 void schedule_trim(struct journal_schedule *schedule);
 void schedule_permit(struct journal_schedule *schedule);
 void schedule_checkpoint(struct journal_schedule *schedule, const struct checkpoint_order *order);
@@ -348,7 +350,7 @@ void schedule_members(struct journal_schedule *schedule, const struct journal_me
 /* Returns true if the last contents for the file "members" are durable. */
 bool schedule_has_kept_members(const struct journal_schedule *schedule);
 
-/* Makes the journal fail, because a request has found no memory. */
+/* Puts the journal into its failed state, because memory for a request could not be allocated. */
 void schedule_lack_memory(struct journal_schedule *schedule);
 
 /* Tells the workers to end. They first write the queued records if the disk allows that, and drop

@@ -141,7 +141,8 @@ int journal_thread_start(struct journal_thread **ret_thread, struct disk_journal
         .tail_bytes = chosen != 0 && chosen < CHECKPOINT_DUE_BYTES ? chosen : CHECKPOINT_DUE_BYTES,
         .spare_bytes = chosen != 0 && chosen < SPARE_BYTES / 2 ? 2 * chosen : SPARE_BYTES,
         .fill_bytes = SEGMENT_STEP_BYTES,
-        /* 3750 records within idle_ns, which is 50 ms, are a rate of 75,000 a second. */
+        /* The journal counts as busy (pace.is_hasty) from 75,000 records a second, which are 3750
+         * within the 50 ms of idle_ns. */
         .hasty_records = 3750,
         /* With this size, writes of about 20 MB a second also count as 75,000 records a second. */
         .record_bytes = 256,

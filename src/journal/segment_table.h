@@ -19,7 +19,8 @@ struct segment_table { /* a zeroed struct is an empty table */
 
 void segment_table_release(struct segment_table *table);
 
-/* Makes room up to the segment with this number. Returns false if memory runs out. */
+/* Grows the table, so that it can hold the segments up to `number`. Returns false if memory runs
+ * out. */
 bool segment_table_reserve(struct segment_table *table, uint64_t number);
 
 /* Adds a segment at the end of the table. Room must have been reserved. If `number` skips some

@@ -40,7 +40,7 @@ static bool slot_index_grow(struct slot_index *index, uint64_t place)
     return true;
 }
 
-/* The first chunk grows in steps, because a process may have thousands of short logs. */
+/* The first chunk grows in steps, to save memory: a process may have thousands of short logs. */
 static bool slot_index_grow_low(struct slot_index *index, decree_slot slot)
 {
     uint32_t count = 64;
