@@ -49,17 +49,19 @@ struct early_message {
 };
 
 struct holdback_origin {
-    uint64_t incarnation;        /* 0 until a message of this origin is decided */
-    uint64_t next;               /* the sequence to be delivered next */
-    struct early_message **ring; /* the early messages, by sequence; NULL until there is one */
-    uint32_t count;              /* the number of early messages */
+    uint64_t incarnation; /* 0 until a message of this origin is decided */
+    uint64_t next;        /* the sequence to be delivered next */
+    /* the held-back messages, by sequence number; NULL until there is one */
+    struct early_message **ring;
+    uint32_t count; /* the number of early messages */
 };
 
 struct holdback {
     struct holdback_origin origins[DECREE_MEMBERS_MAX + 1]; /* indexed by the origin's seat */
-    /* This is the message that came last, if it is due. Otherwise its origin is 0. */
+    /* The message that was decided last, if it can be delivered at once. Otherwise ready.origin is
+     * 0. */
     struct envelope ready;
-    decree_node_id current; /* the origin whose early messages may be due now, or 0 */
+    decree_node_id current; /* the sender whose held-back messages may be deliverable now, or 0 */
     /* The held message that holdback_next() has returned last. The caller borrows it until the next
      * call. */
     struct early_message *given;

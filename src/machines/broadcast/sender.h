@@ -15,7 +15,8 @@
 
 #include "envelope.h"
 
-/* This limits the bytes under way, but a single message may be larger. */
+/* This limits the total size of the messages that are broadcast but not yet delivered at this node.
+ * A single message may be larger. */
 #define SENDER_BYTES_MAX (UINT64_C(64) << 20)
 
 struct sender {

@@ -78,7 +78,7 @@ enum command_flag {
     COMMAND_IGNORE_LEASE = 0x04, /* put: keep the lease that is there; no lease is sent */
     COMMAND_HAS_LEASE = 0x08,    /* put: a lease follows the value */
     COMMAND_KEYS_ONLY = 0x10,    /* range: without values */
-    COMMAND_COUNT_ONLY = 0x20,   /* range: without pairs */
+    COMMAND_COUNT_ONLY = 0x20,   /* range: returns only the count, and no key-value pairs */
     /* alarm: raises the alarm; without this flag, the command disarms it */
     COMMAND_ACTIVATE = 0x40,
     COMMAND_HAS_CALLER = 0x80 /* A CALLER follows. Ops inside a txn never have this flag. */
@@ -252,7 +252,7 @@ enum command_caller_kind { CALLER_NOBODY = 0, CALLER_USER, CALLER_SERVER };
 struct command_caller {
     enum command_caller_kind kind;
     struct kv_bytes user; /* `user` and `revision` are set only for CALLER_USER. */
-    uint64_t revision;    /* the auth revision at which the caller's proof was checked */
+    uint64_t revision;    /* the auth revision at which the caller's credentials were checked */
 };
 
 struct command {

@@ -94,7 +94,7 @@ struct kv_pair {
     int64_t lease;   /* the id of the key's lease, or 0 for none */
 };
 
-struct kv_options { /* members that are NULL or 0 take their defaults */
+struct kv_options { /* fields that are NULL or 0 take their defaults */
     void *context;
     /* Acts as realloc(), or as free() if size is 0. Default: libc's. */
     void *(*resize)(void *context, void *memory, size_t size);
@@ -177,8 +177,8 @@ struct kv_reader {
     bool has_place;
     /* The reader continues with the key of the record at this position in the store. */
     uint64_t place;
-    /* The position of the pair that is being visited, for kv_pair_at(). The visitor may read this
-     * field. */
+    /* The position in the store of the key-value pair that is being visited, for kv_pair_at(). The
+     * visitor may read this field. */
     uint64_t shown;
     uint32_t keys_per_step;
     size_t bytes_per_step;
@@ -286,7 +286,8 @@ void kv_reader_rewind(struct kv_reader *reader);
  * the first step of a reader of a past revision, or after a rewind. */
 void kv_reader_know_count(struct kv_reader *reader, uint64_t count);
 
-/* Makes the following slices smaller. A slice still has one key, however large its pair is. */
+/* Limits each following step of the reader to this many keys and bytes. A step still visits at
+ * least one key, however large its value is. */
 void kv_reader_narrow(struct kv_reader *reader, uint32_t keys, size_t bytes);
 
 /* Returns the next key that the reader would visit, so that another reader can continue there. Call
@@ -444,7 +445,8 @@ struct kv_custody {
     /* Data are being copied between this store and the other one, so a delta cannot bring a member
      * up to date. */
     bool is_in_transit;
-    /* The owner must replace the store with a new one, before the next command: see kv_extension_pass_on(). */
+    /* The store's owner must replace it with a new one before the next command; see
+     * kv_extension_pass_on(). */
     bool needs_store;
     /* If holds_history is set, compactions free nothing after the revision `floor`. */
     bool holds_history;

@@ -38,7 +38,8 @@ struct kv_scrub {
     uint32_t checked;
     struct slab_walk walk;
     size_t indexed; /* records of the slab that were found in the index */
-    /* How many records had been marked as waste in the store when the scrub began this slab. */
+    /* How many records compaction had discarded in the whole store when the background check began
+     * this slab. */
     uint64_t wastes;
     /* kv_digest_prepare() sets this to kv->forgotten + 1 when it has summed all compacted records.
      * Any other value means that it has work to do. */
@@ -66,10 +67,10 @@ struct compaction_note {
 
 /* How a command treats a damaged value that it needs. */
 enum damage_use {
-    /* The store searches for the true bytes. Without them, the command returns
-                   * KV_DAMAGED. */
+    /* The store tries to reconstruct the value from its checksum. If that fails, the command
+     * returns KV_DAMAGED. */
     DAMAGE_IS_SEARCHED = 1,
-    DAMAGE_COUNTS /* If that search fails, the command uses the damaged bytes. */
+    DAMAGE_COUNTS /* If the value cannot be reconstructed, the command uses the damaged bytes. */
 };
 
 struct kv {
@@ -193,7 +194,7 @@ enum kv_error kv_check_key(const struct kv *kv, const struct command_put *put);
 uint64_t kv_delete_range(struct kv *kv, const struct command_delete_range *delete_range,
                          uint64_t *ret_unread);
 
-/* Deletes the key at the cursor, but does not take it from its lease. */
+/* Deletes the key at the cursor, but does not detach it from its lease. */
 void kv_delete_at(struct kv *kv, struct index_cursor *cursor, struct key_index *key_index,
                   struct kv_bytes key);
 

@@ -98,7 +98,7 @@ static size_t save_item(struct log_save *save, uint64_t index)
     return dropped.origin == 0 ? 0 : STATE_HEAD_BYTES_MAX + size;
 }
 
-/* Adds the next element. Returns the number of bytes that it has read. */
+/* Adds the next element to the saved state. Returns the number of bytes that it has read. */
 static size_t save_element(struct log_save *save)
 {
     switch (save->phase) {

@@ -6,7 +6,8 @@
 #include "kv_inside.h"
 
 #define ODD_FACTOR UINT64_C(0x9e3779b97f4a7c15)
-#define WASTE_WORK (UINT64_C(1) << 20) /* One slice sums this many bytes of compacted records. */
+/* One call adds up the checksums of this many bytes of compacted records. */
+#define WASTE_WORK (UINT64_C(1) << 20)
 
 /* A digest must be quick. So above these limits it covers only how many leases, users and roles
  * there are, and not their contents. */

@@ -64,7 +64,8 @@ bool delta_sum_some(struct delta_sum *sum, const struct kv *kv);
 /* ---- delta_switch.c ---- */
 
 struct delta_switch {
-    /* The new state, without records. After the switch it holds what is left of the old state. */
+    /* The store that the delta leads to, without its records. After the switch to that state, this
+     * holds what is left of the old state. */
     struct kv *rest;
     struct delta_walk walk;
     bool has_begun;

@@ -11,7 +11,7 @@
 
 enum taker_phase {
     TAKER_READS_REST = 1,
-    TAKER_SUMS, /* sums the store's own records */
+    TAKER_SUMS, /* adds up the checksums of the store's own records */
     TAKER_READS_KEPT,
     TAKER_READS_RECORDS,
     TAKER_HAS_END,
@@ -29,13 +29,13 @@ struct delta_taker {
     struct reader contents;   /* the part of a complete chunk that is not taken yet */
     enum delta_kind kind;     /* that chunk's kind; 0 while it is incomplete */
 
-    struct delta_sum sum; /* the sum of the store's own records that remain */
+    struct delta_sum sum; /* the checksum of the store's own records that survive the delta */
     struct delta_walk walk;
     /* The current run from the sender's list of kept records. If its count is 0, the next run must
      * be read. */
     struct delta_run run;
-    /* The last revision of the previous run; in the phase of records, that of the previous
-     * record. */
+    /* The last revision of the previous run in the sender's list of kept records. Once the delta's
+     * records arrive, it is the revision of the previous record. */
     struct revision last;
     uint32_t first_slab; /* the first slab of the new records */
     uint64_t tombstones_sum;
@@ -84,7 +84,7 @@ static bool taker_has_list(const struct delta_taker *taker)
     return taker->next.rest->compacted > taker->kv->revision;
 }
 
-/* Returns the sum of all records that the taker has appended. */
+/* Returns the sum of the checksums of all records that the delta has appended to the store. */
 static uint64_t taker_added_sum(const struct delta_taker *taker)
 {
     const struct store *store = &taker->kv->store;

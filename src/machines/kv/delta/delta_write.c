@@ -19,8 +19,9 @@ struct delta_writer {
     struct snapshot_writer *rest; /* writes the snapshot without records; NULL when that is done */
     struct delta_sum sum; /* the checksum, with the delta's revision and compacted revision */
     struct delta_walk walk;
-    struct delta_run run; /* the run that is not written yet; its count may be 0 */
-    int64_t last_main;    /* the last main revision of the previous run */
+    /* consecutive revisions of kept records, not written yet; the count may be 0 */
+    struct delta_run run;
+    int64_t last_main; /* the last main revision of the previous run */
     struct byte_buffer chunk;
     /* `ready` is the size of a complete chunk, or 0. `sent` is how much of it the reader has
      * got. */

@@ -4,7 +4,8 @@
 
 #define SLAB_NS 200u /* the estimated time to write an entry */
 #define EMPTY_NS 4u
-/* The entries of a file and a slab take at most this size, without the bitmap of dead records. */
+/* The entries for one file and one slab in a checkpoint's list take at most this many bytes,
+ * without the bitmap of compacted records. */
 #define ENTRY_BYTES_MAX (2u + 2u * 8u + 14u * VARINT_BYTES_MAX)
 
 void image_list_init(struct image_list *list, struct kv *kv)

@@ -22,8 +22,8 @@ struct image_list {
     int64_t trimmed;
 };
 
-/* Begins a list of the slabs that the store has now. The store must be pinned, and must have a
- * folder. */
+/* Begins a checkpoint's list of the slabs that the store has now. The store must be pinned
+ * (kv_pin()), and must have a folder for slab files. */
 void image_list_init(struct image_list *list, struct kv *kv);
 
 /* Call the next three functions in this order, each until it returns false. Each call does a slice

@@ -24,12 +24,13 @@ struct image_leased { /* a slab's records that belong to a lease */
     uint32_t count, capacity;
 };
 
-struct image_damage {            /* the loader's state for damaged values; see DAMAGE in image.h */
-    bool is_allowed;             /* The version of the image allows damaged values. */
-    struct kv *const *present;   /* the store that will be replaced; may be NULL */
-    struct spare_values *spares; /* the values that this store has not applied; may be NULL */
-    struct byte_buffer sums;     /* the checksums of the values in the slab that is being filled */
-    struct lost_value *lost;     /* the damaged values in the slab that is being filled */
+struct image_damage {          /* the loader's state for damaged values; see DAMAGE in image.h */
+    bool is_allowed;           /* The version of the image allows damaged values. */
+    struct kv *const *present; /* the store that will be replaced; may be NULL */
+    /* copies of values from commands that the old store has not applied; may be NULL */
+    struct spare_values *spares;
+    struct byte_buffer sums; /* the checksums of the values in the slab that is being filled */
+    struct lost_value *lost; /* the damaged values in the slab that is being filled */
     size_t lost_count, lost_capacity;
 };
 
@@ -62,7 +63,7 @@ struct image_index {
     uint64_t key_count;
 };
 
-/* The slab files that a list names. */
+/* The slab files that a checkpoint lists. */
 struct image_files {
     struct kv *kv;
     struct slab_file **all;

@@ -5,7 +5,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#define BYTES_PER_NS 4u /* the estimated speed of copying to a reader */
+#define BYTES_PER_NS 4u /* the estimated speed of copying the image's bytes to the caller */
 
 static bool make_room(struct image_out *out, size_t needed)
 {

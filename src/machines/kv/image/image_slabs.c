@@ -23,8 +23,8 @@
 #define BYTES_PER_NS 4u    /* the estimated speed of copying and summing */
 #define SLABS_AHEAD 8u     /* This many slabs are read from their files in advance. */
 
-/* The bitmap `lacking` has one bit for this many bytes of a slab. No record is shorter, so no
- * two records share a bit. */
+/* The bitmap `lacking` marks the records that the image leaves out. It has one bit for this many
+ * bytes of a slab. No record is shorter, so no two records share a bit. */
 #define UNIT_BYTES 4u
 
 struct image_gap {

@@ -168,8 +168,8 @@ void index_next(struct index_cursor *cursor)
     cursor->at++;
 }
 
-/* Prefetches the latest record of each key. That takes three passes, because each needs what the
- * previous one has fetched. */
+/* Prefetches the latest record of each key. That takes three passes over the keys, because each
+ * pass follows pointers that the previous one has prefetched. */
 static void prefetch_last_records(const struct index *index, const struct key_index *keys,
                                   unsigned count)
 {

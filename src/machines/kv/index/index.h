@@ -92,7 +92,8 @@ void index_prefetch_keys(const struct index *index, const struct kv_bytes *keys,
 /* Returns true if two cursors are at the same place. index_at() must have been called for both. */
 bool index_same(const struct index_cursor *a, const struct index_cursor *b);
 
-/* Adds a live key. The cursor must be as index_seek() left it when it did not find the key. */
+/* Adds a key that is not deleted. The cursor must be as index_seek() left it when it did not find
+ * the key. */
 void index_insert(struct index *index, struct index_cursor *cursor, struct kv_bytes key,
                   struct key_index key_index);
 

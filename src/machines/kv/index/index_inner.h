@@ -62,8 +62,8 @@ void inner_remove(struct inner *inner, struct allocator *allocator, unsigned at)
  * comparisons. */
 unsigned inner_middle(const struct inner *inner);
 
-/* Moves the children from at on to a new node, which is returned. The separator between the two
- * nodes goes to ret_separator. */
+/* Moves the child with the index `at`, and all later ones, to a new node, and returns that node.
+ * *ret_separator gets the separator key between the two nodes. */
 struct inner *inner_split(struct inner *inner, struct allocator *allocator, unsigned at,
                           struct separator **ret_separator);
 

@@ -183,7 +183,8 @@ static unsigned run_end(const struct leaf *leaf, unsigned low, uint32_t hint)
     return hint == UINT32_MAX ? leaf->count : first_hint(leaf, hint + 1);
 }
 
-/* Returns the first key from `low` on that has the tag, or `high` if no key has it. */
+/* Returns the index of the first key from `low` on that has this tag (a byte of the key's
+ * checksum), or `high` if no key has it. */
 static unsigned first_tagged(struct leaf *leaf, unsigned low, unsigned high, uint8_t tag)
 {
     const uint8_t *at = memchr(leaf_tags(leaf) + low, tag, high - low);
@@ -380,7 +381,7 @@ void leaf_remove(struct leaf **leaf, struct allocator *allocator, unsigned at)
         leaf_resize(leaf, allocator, capacity_for(from->count));
 }
 
-/* Makes the prefix as long as it can be. */
+/* Extends the leaf's common prefix to all the leading bytes that its keys share. */
 static void lengthen_prefix(struct leaf *leaf, const struct store *store)
 {
     uint32_t shared;

@@ -140,7 +140,8 @@ void key_index_prefetch_last(struct key_index key_index)
         __builtin_prefetch(&list_of(key_index)->marks[list_of(key_index)->count - 1]);
 }
 
-/* Returns how many of the `count` marks existed at the horizon. */
+/* Returns how many of these `count` revisions of a key existed at the moment that `horizon`
+ * describes. */
 static uint32_t marks_visible(const uint64_t *marks, uint32_t count, const struct store *store,
                               const struct horizon *horizon)
 {
@@ -157,8 +158,8 @@ static uint32_t marks_visible(const uint64_t *marks, uint32_t count, const struc
     return low;
 }
 
-/* Returns the key's marks, and their number in *ret_count. A single mark is stored in the key_index
- * itself. */
+/* Returns the key's marks, one word for each revision, and their number in *ret_count. A single
+ * mark is stored in the key_index itself. */
 static uint64_t *marks_of(struct key_index *key_index, uint32_t *ret_count)
 {
     *ret_count = 1;

@@ -30,7 +30,7 @@
 #define ENTRY_BYTES_MAX (18u + KEY_COPY_BYTES)
 #define KEYS_AHEAD 8u /* A key's bytes are prefetched this many keys ahead. */
 #define BYTES_AHEAD 128u
-/* The open batch reserves this many bytes per record for copies of keys. */
+/* The batch that is being filled reserves this many bytes per record for copies of keys. */
 #define NEAR_BYTES 80u
 
 #define DIGIT_BYTES 6u
@@ -63,13 +63,13 @@ struct player {
 
 struct key_merge {
     const struct store *store;
-    /* These fields hold the open batch. */
+    /* These fields hold the batch of records that is being filled, and is not sorted yet. */
     struct kv_bytes *keys;
     struct added *added;
     struct key_place *places;
     uint8_t *near; /* copies of the keys, side by side for the cache */
     size_t count, capacity, near_size;
-    /* These fields hold the closed batches. */
+    /* These fields hold the sorted batches of records, which wait to be merged. */
     struct batch *batches;
     size_t batch_count, batch_capacity;
     /* The tree of losers. Entry 0 is the overall winner, and each other entry is the loser of

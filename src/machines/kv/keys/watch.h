@@ -27,7 +27,8 @@ struct watch_set {
     struct allocator *allocator;
     struct watch_range *root;
     size_t range_count, watch_count;
-    /* Set this before the first watch. A seed that nobody can guess keeps the tree flat. */
+    /* The seed for the priorities in the treap. Set it before the first watch is added. If clients
+     * cannot guess it, they cannot unbalance the tree. */
     uint64_t seed;
 };
 

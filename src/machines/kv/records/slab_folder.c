@@ -447,8 +447,8 @@ void slab_folder_release(struct slab_folder *folder)
 
 /* ---- lists ---- */
 
-/* If the previous list has failed, its planned holes are kept. Their records are dead in the new
- * list too. */
+/* If the previous checkpoint has failed, the holes that were planned for it stay planned. The
+ * records in those holes are discarded in the new checkpoint too. */
 uint64_t slab_folder_begin_list(struct slab_folder *folder)
 {
     folder->has_whole_list = false;

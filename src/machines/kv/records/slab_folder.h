@@ -61,7 +61,8 @@ struct slab_file {
     uint64_t number, size, values_at;
     const uint8_t *mapped;
     uint64_t disk_bytes, live_bytes;
-    uint64_t unpunched_bytes; /* the size of the dead values whose blocks may still be freed */
+    /* the size of the compacted values whose disk blocks can still be freed by punching holes */
+    uint64_t unpunched_bytes;
     /* The number of the last checkpoint's list (image.h) that has named this file, or 0. */
     uint64_t listed;
     uint32_t list_index; /* the file's index in that list */
@@ -162,7 +163,7 @@ void slab_folder_start(struct slab_folder *folder);
 /* Notes that the last saved checkpoint, or one from a peer, is durable. */
 void slab_folder_on_durable(struct slab_folder *folder);
 
-/* Returns true if a checkpoint would free much space, or shorten the next start. */
+/* Returns true if a checkpoint would free much space, or shorten the member's next start. */
 bool slab_folder_wants_list(const struct slab_folder *folder);
 
 /* Returns how many bytes a second writers may add, so that the folder does not outgrow its data.

@@ -50,7 +50,7 @@ struct slab_source {
      * memory. It is NULL if none is dead. */
     uint64_t *dead;
     size_t dead_count;
-    uint64_t sum; /* the sum of all records, for a slab in memory */
+    uint64_t sum; /* for a slab in memory: the sum of the checksums of all its records */
     /* The damaged values of a slab in memory. The array is borrowed, and sorted by the records'
      * offsets (lost_value.name). */
     const struct lost_value *lost;
@@ -84,7 +84,7 @@ struct slab_job {
      * process, whose range begins at `number` and has the length SLAB_RUN_NUMBERS. */
     uint64_t *kept;
     size_t kept_count;
-    /* These describe the file. A job that writes sets all of them but the number. */
+    /* These describe the slab file. A job that writes the file sets all of them except `number`. */
     uint64_t number, size, disk_bytes, values_at;
     const uint8_t *mapped;
     int error;

@@ -124,7 +124,8 @@ static struct slab *add_slab(struct store *store, uint32_t size, uint64_t expect
     return store_push_slab(store, &slab);
 }
 
-/* Adds an entry to store->marks, if one is due, for a record that was added to the newest slab. */
+/* Adds the offset and revision of a new record to store->marks, if an entry is due. These entries
+ * speed up the search for recent revisions in the newest slab. */
 static void note_mark(struct store *store, const struct slab *slab, uint32_t offset,
                       int64_t revision)
 {

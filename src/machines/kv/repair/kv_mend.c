@@ -136,7 +136,8 @@ struct choice {                  /* a record for the new slab */
     struct revision revision;
     uint64_t sum;
     uint32_t name; /* its offset in the old slab, unless is_guess is set */
-    /* Another store has offered this record in place of a damaged item. */
+    /* This record came from another member's store, to replace a damaged entry of the slab's
+     * table. */
     bool is_guess;
 };
 
@@ -410,7 +411,7 @@ struct sifting {
     size_t kept_count;
     uint64_t kept_sum;
     struct revision last; /* the revision of the last kept record */
-    struct kv_loss run;   /* lost records without a key, which are not reported yet */
+    struct kv_loss run;   /* consecutive lost records whose keys are unknown; not reported yet */
     void (*report)(void *context, const struct kv_loss *loss);
     void *context;
 };

@@ -8,7 +8,8 @@
 #include "arithmetic.h"
 #include "checksum.h"
 
-#define TAG_IS_OPEN UINT64_C(1) /* The key must get another step (is_last_forbidden). */
+/* The key's last change so far must be followed by another; see is_last_forbidden. */
+#define TAG_IS_OPEN UINT64_C(1)
 #define TAG_IS_USED UINT64_C(2)
 #define FIRST_PLACES_MAX 64u
 #define GROWTH 4u

@@ -183,8 +183,8 @@ static uint8_t *chunk_room(struct chunk *chunk, size_t size)
     return chunk->data + SNAPSHOT_CHUNK_HEAD_BYTES + chunk->entries;
 }
 
-/* Counts entries that have `size` bytes in all. In the second walk it returns where to write them.
- * It returns NULL in the first walk, and without memory. */
+/* Counts entries that have `size` bytes in all. Returns where to write them. Returns NULL while the
+ * snapshot's size is only being measured, and when out of memory. */
 static uint8_t *add_entries(struct snapshot_writer *writer, uint32_t count, size_t size)
 {
     uint8_t *room = NULL;
@@ -430,7 +430,7 @@ void snapshot_writer_free(struct snapshot_writer *writer)
     free(writer);
 }
 
-/* Begins the second walk, whose first bytes are the header. */
+/* Ends the pass that measures the snapshot, and begins the pass that writes it, header first. */
 static void begin_reading(struct snapshot_writer *writer)
 {
     uint8_t *data = chunk_room(&writer->chunk, SNAPSHOT_HEADER_BYTES);
