@@ -15,8 +15,8 @@ static inline uint64_t max_u64(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
-/* Returns the wait before a request is sent again, and doubles the next wait. *doublings is 0 for a
- * new request. */
+/* Returns how long to wait before a request is sent again: first_ns, doubled *doublings times. It
+ * then increments *doublings, up to doublings_max. *doublings is 0 for a new request. */
 static inline uint64_t backoff_next_ns(uint64_t first_ns, uint32_t *doublings,
                                        uint32_t doublings_max)
 {

@@ -107,7 +107,8 @@ static inline size_t varint_bytes(uint64_t number)
     return size;
 }
 
-/* If the longest varint fits, one check of the bounds is enough for all bytes. */
+/* Writes a number as a varint. If the writer has room for the longest varint, the bounds are
+ * checked only once, and not for each byte. */
 static inline void write_varint(struct writer *writer, uint64_t number)
 {
     uint8_t *at = writer->at;

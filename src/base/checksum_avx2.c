@@ -14,7 +14,8 @@ uint64_t checksum_avx2(const void *data, size_t size, uint64_t seed)
     return XXH3_64bits_withSeed(data, size, seed);
 }
 
-/* The state of XXH3 has the same layout for all instruction sets, so one stream may use both. */
+/* Adds bytes to a running checksum. The state of XXH3 has the same layout for all instruction sets,
+ * so one checksum may be continued both with and without AVX2. */
 void checksum_avx2_add(struct checksum_stream *stream, const void *data, size_t size)
 {
     (void)XXH3_64bits_update((XXH3_state_t *)(void *)stream->state, data, size);

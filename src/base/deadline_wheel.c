@@ -31,8 +31,8 @@ void deadline_disarm(struct deadline_wheel *wheel, struct deadline *deadline)
     wheel->count--;
 }
 
-/* Reports the expired deadlines of one slot. The slot also holds deadlines for later revolutions of
- * the wheel, which stay in it. */
+/* Reports the expired deadlines in one slot (bucket) of the timing wheel. The slot also holds
+ * deadlines for later revolutions of the wheel, which stay in it. */
 static void turn_slot(struct deadline_wheel *wheel, struct list_link *slot, uint64_t now_ms,
                       void (*expired)(void *context, struct deadline *deadline), void *context)
 {

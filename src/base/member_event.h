@@ -23,9 +23,10 @@
 
 /* Each comment says what has happened. The words in capitals are the fields that the event has. */
 enum member_event_kind {
-    MEMBER_STARTED = 1,         /* NODE has started. */
-    MEMBER_LINK_DOWN,           /* The link to the peer with the id NUMBER has ended. */
-    MEMBER_LINK_REPLACED,       /* Commands to the peer with the id NUMBER got no answer. */
+    MEMBER_STARTED = 1, /* NODE has started. */
+    MEMBER_LINK_DOWN,   /* The link to the peer with the id NUMBER has ended. */
+    /* The link to the peer with the id NUMBER is replaced, because commands got no answer. */
+    MEMBER_LINK_REPLACED,
     MEMBER_LEADER_CHANGED,      /* PEER leads in round NUMBER. */
     MEMBER_RESIGNED,            /* NODE has given up the lead, and TEXT says why. */
     MEMBER_VOTERS_CHANGING,     /* Configuration NUMBER, with the voters TEXT, is under way. */

@@ -87,7 +87,7 @@ static inline decree_node_id membership_self(const struct membership *members)
     return members->ids[members->self];
 }
 
-/* These functions return the set of all members, and the set of all members but this node. */
+/* These two return bit masks by member index: of all members, and of all members but this node. */
 static inline uint32_t membership_all(const struct membership *members)
 {
     return (1u << members->count) - 1;

@@ -6,8 +6,8 @@
 
 #include <stdint.h>
 
-/* The work of a scrub is measured in bytes. Checking a record counts as its size plus this
- * amount. */
+/* The work of a scrub, which verifies the checksums of a state, is measured in bytes. Checking a
+ * record counts as its size plus this amount. */
 #define SCRUB_RECORD_WORK 512u
 
 struct scrub_slice {

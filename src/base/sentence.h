@@ -6,7 +6,7 @@
 
 #define SENTENCE_BYTES 1400u /* The size of a buffer for an error's text. Longer texts are cut. */
 
-/* Formats an error's text into `sentence`, which has SENTENCE_BYTES, and returns `error`. */
+/* Formats an error's text into `sentence`, a buffer of SENTENCE_BYTES, and returns `error`. */
 __attribute__((format(printf, 3, 4))) int sentence_fail(char *sentence, int error,
                                                         const char *format, ...);
 

@@ -10,7 +10,8 @@
 
 #include "sentence.h"
 
-/* A struct_size above this is taken for an uninitialized field. */
+/* A struct_size above this is refused, because it suggests that the program has not initialized
+ * that field. */
 #define STRUCT_BYTES_MAX 4096u
 
 static bool size_is_plausible(size_t size)

@@ -29,11 +29,12 @@ struct state_writer { /* initialise it with zeros */
     uint64_t sum;
 };
 
-/* Begins an element: the caller writes its head, and then calls state_add(). */
+/* Begins an element of the saved state. The caller writes the element's head (its numbers) to the
+ * returned writer, and then calls state_add(). */
 struct writer state_head(struct state_writer *state);
 
-/* Completes the element with its body, which may be NULL if size is 0. The previous element must
- * have been written completely. */
+/* Completes the element that state_head() has begun, with the bytes of its body. `body` may be NULL
+ * if size is 0. state_write() must have written all of the previous element. */
 void state_add(struct state_writer *state, const struct writer *head, const void *body,
                size_t size);
 
@@ -49,7 +50,7 @@ struct state_reader {         /* initialise it with zeros */
     struct byte_buffer bytes; /* input that no element has consumed yet */
     size_t wanted;            /* bytes that the next element needs, if known */
     uint64_t sum;
-    bool has_ended; /* The sum was read, and is right. */
+    bool has_ended; /* The final checksum was read, and is right. */
     int error;      /* After an error, no more bytes are taken. */
 };
 
@@ -64,7 +65,7 @@ typedef int state_take(void *context, struct reader *input);
 int state_read(struct state_reader *state, const uint8_t *data, size_t size, state_take *take,
                void *context);
 
-/* Returns true if the input so far is one whole state, with the right sum. */
+/* Returns true if the input so far is one whole saved state, and its final checksum is right. */
 static inline bool state_is_whole(const struct state_reader *state)
 {
     return state->has_ended && state->error == 0;
@@ -75,11 +76,12 @@ static inline bool state_is_whole(const struct state_reader *state)
  * be incomplete, and CORRUPT if enough bytes for any head were available. */
 int state_incomplete(size_t available);
 
-/* A state_take function calls this to add the bytes of a head or a body to the sum. */
+/* A state_take function calls this to add the bytes of an element's head or body to the running
+ * checksum. */
 void state_sum(struct state_reader *state, const uint8_t *data, size_t size);
 
-/* A state_take function calls this to read the sum. Returns 0, STATE_MORE, or CORRUPT if the sum is
- * wrong. */
+/* A state_take function calls this to read the checksum at the end of the state. Returns 0,
+ * STATE_MORE, or CORRUPT if the checksum is wrong. */
 int state_take_sum(struct state_reader *state, struct reader *input);
 
 void state_reader_release(struct state_reader *state);

@@ -8,19 +8,20 @@
 /* A turn ends after this time or this many steps, so that the loop soon reads its sockets again. */
 #define TURN_NS UINT64_C(1000000)
 #define TURN_STEPS 4096u
-/* The loop pauses after this much time of bulk work. Sending the results takes about as long
- * again, so the core is busy for twice this time. */
+/* The loop pauses after this much time of bulk work, such as making a large answer. Sending the
+ * results takes about as long again, so the CPU core is busy for twice this time. */
 #define BULK_NS UINT64_C(300000)
-#define WRITES_MS 200u /* Bulk work gets pauses only if a client has written within this time. */
-/* While clients write, bulk work that is not urgent gets 1 / TIME_PER_WORK of the time. */
+#define WRITES_MS 200u /* Bulk work gets no pauses when no client has written for this long. */
+/* While clients write, bulk work that is not urgent may use only 1 / TIME_PER_WORK of the loop's
+ * time. */
 #define TIME_PER_WORK 3u
 /* The longest rest that tasks_rest_ms() asks for. A rest is proportional to the work before it,
  * so without this limit a slice that has waited for the disk would cause a very long one. */
 #define REST_NS_MAX (10 * MS_NS)
 #define SLICE_NS UINT64_C(100000) /* the unit of tasks_bulk_slices() */
-/* A timed task may be late by its delay divided by LATE_PARTS, and at most by LATE_MS_MAX. That
- * often saves a wake-up: at 100 calls a second, a call wakes the owner within that time in nine
- * cases of ten. */
+/* A timed task may be late by 1 / LATE_PARTS of its delay, up to LATE_MS_MAX, so that it often
+ * needs no wake-up of its own. At 100 client calls a second, a call wakes the loop within that time
+ * in nine cases of ten. */
 #define LATE_PARTS 4u
 #define LATE_MS_MAX 25u
 
@@ -255,7 +256,8 @@ bool tasks_take_pause(struct tasks *tasks)
     return true;
 }
 
-/* Returns the time of the next turn. at_ms is the time at which the timed tasks need a turn. */
+/* Returns when the next turn is due: 0 if a task can run at once, and otherwise the earlier of the
+ * next poll and at_ms. at_ms is when the timed tasks need a turn. */
 static uint64_t tasks_turn_ms(const struct tasks *tasks, uint64_t at_ms)
 {
     if (!list_alone(&tasks->round) || !list_alone(&tasks->due) || !list_alone(&tasks->retries))

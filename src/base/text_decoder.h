@@ -44,7 +44,8 @@ struct text_decoder { /* begins as all zero */
     unsigned returns;  /* 0 normally, 1 after a CR, 2 while a further CR is held back */
 };
 
-/* Takes the next byte, or TEXT_END, and replaces the output. */
+/* Takes the next byte of the input, or TEXT_END after the last one. It overwrites decoder->output
+ * with the bytes that are decoded now. */
 void text_decoder_push(struct text_decoder *decoder, int byte);
 
 /* Decodes a whole text into a buffer of TEXT_DECODED_BYTES(size), and ends it with its only zero

@@ -9,7 +9,8 @@
 
 enum peer_protocol { PEER_PAXOS = 1, PEER_SYNOD, PEER_REGISTER };
 
-/* One more than the highest type of a synod's messages. */
+/* PEER_SYNOD_TYPES is one more than the highest type of a synod's messages. PEER_COUNT adds 1 for
+ * each row of their table. */
 #define PEER_COUNT(name, text, fields) +1
 enum { PEER_SYNOD_TYPES = 1 DECREE_SYNOD_MESSAGE_TABLE(PEER_COUNT) };
 #undef PEER_COUNT
@@ -48,7 +49,7 @@ struct peer_letter {
     } u;
 };
 
-/* Returns a peer_message that points into the letter. */
+/* Returns a peer_message that points to the message stored in `letter`. */
 static inline struct peer_message peer_letter_message(const struct peer_letter *letter)
 {
     struct peer_message message = {.protocol = letter->protocol};
@@ -125,8 +126,8 @@ static inline bool peer_message_is_urgent(const struct peer_message *message)
     return false;
 }
 
-/* Returns true for a greeting (member/messages.h), the only message that an unknown node may
- * send. */
+/* Returns true for a greeting, by which a node introduces itself to a peer (member/messages.h). It
+ * is the only message that an unknown node may send. */
 static inline bool peer_message_is_greeting(const struct peer_message *message)
 {
     return message->protocol == PEER_PAXOS && message->u.paxos->type == DECREE_HEARTBEAT_ACK &&
