@@ -59,8 +59,8 @@ static uint64_t quota_of_group(const char *root, const char *group, bool is_vers
     return lowest;
 }
 
-/* Returns the quota for a line of /proc/self/cgroup, which is "NUMBER:CONTROLLERS:GROUP". Version 2
- * names no controllers. */
+/* Returns the CPU quota of the cgroup that a line of /proc/self/cgroup names. The line is
+ * "NUMBER:CONTROLLERS:GROUP", and in cgroup v2 CONTROLLERS is empty. */
 static uint64_t quota_of_line(const char *root, char *line)
 {
     char *controllers, *name;

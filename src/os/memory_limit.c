@@ -79,7 +79,8 @@ static void limit_of_folder(struct memory_limit *limit, const char *folder, bool
         return;
     }
     limit_lower(limit, limit_read(limit, folder, "memory.limit_in_bytes", ""), MEMORY_CGROUP_V1);
-    /* This limit includes those of parent groups that the mount does not show. */
+    /* hierarchical_memory_limit also covers the limits of parent cgroups that are not visible in
+     * this mount. */
     limit_lower(limit, limit_read(limit, folder, "memory.stat", "hierarchical_memory_limit "),
                 MEMORY_CGROUP_V1);
 }
@@ -119,8 +120,8 @@ static bool limit_names_memory(char *list)
     return false;
 }
 
-/* Notes the group in a line of /proc/self/cgroup, which is "NUMBER:CONTROLLERS:GROUP". Version 2
- * names no controllers. */
+/* Notes the cgroup that a line of /proc/self/cgroup names. The line is "NUMBER:CONTROLLERS:GROUP",
+ * and in cgroup v2 CONTROLLERS is empty. */
 static void limit_take_group(struct limit_search *search, char *line)
 {
     char *controllers;

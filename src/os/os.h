@@ -33,7 +33,7 @@ int os_sync_whole(int file);
  * make them durable. */
 int os_write_back(int file);
 
-/* Lets the system begin to write this part to the disk. */
+/* Asks the system to start writing this range of the file to the disk, without waiting. */
 void os_begin_write_back(int file, uint64_t offset, uint64_t size);
 
 /* Writes the pieces at this offset. Returns the number of bytes written, which may be fewer than
@@ -128,7 +128,8 @@ void os_trim_heap(void);
 
 /* ---- sockets ---- */
 
-/* Returns a new socket of this type. On failure it returns -1 and sets errno, as socket() does. */
+/* Creates a socket, which is non-blocking unless `blocks` is set. Like socket(), it returns -1 and
+ * sets errno on failure. */
 int os_socket(int family, int type, bool blocks);
 
 /* Like send(), but a closed connection raises no signal. */

@@ -120,8 +120,8 @@ int os_direct_open(const char *path)
     return file;
 }
 
-/* This returns false before Linux 6.6. In those versions, ext4 may block the caller of an
- * asynchronous write that does not consist of whole blocks. */
+/* Writes of single 512-byte sectors are never allowed before Linux 6.6. On those kernels, ext4 may
+ * block the caller of an asynchronous write that does not consist of whole blocks. */
 bool os_direct_takes_sectors(int file)
 {
 #ifdef STATX_DIOALIGN
@@ -210,7 +210,7 @@ ssize_t os_direct_end(struct os_direct_queue *queue, bool wait)
     do
         count = syscall(SYS_io_getevents, queue->context, 1L, 1L, &event, wait ? NULL : &no_time);
     while (count < 0 && errno == EINTR);
-    if (count < 0) /* the outcome is unknown */
+    if (count < 0) /* the outcome of the write is unknown */
         return -EIO;
     return count == 0 ? -EINPROGRESS : (ssize_t)event.res;
 }

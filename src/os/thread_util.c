@@ -11,7 +11,7 @@
 /* thread_start() gives at least this much stack. The default is only 128 KiB with musl, and 512 KiB on
  * macOS. */
 #define STACK_BYTES_MIN ((size_t)1 << 20)
-/* A deadline is limited to this, because time_t may have 32 bits. */
+/* The deadline of a wait is capped at this many seconds, because time_t may have only 32 bits. */
 #define WAIT_S_MAX UINT64_C(0x7fffffff)
 
 uint64_t thread_now_ns(void)
