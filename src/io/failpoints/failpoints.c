@@ -287,8 +287,8 @@ static void on_close(struct transport *port, void (*closed)(void *context), void
     failpoints->transport->ops->close(failpoints->transport, closed, context);
 }
 
-/* Sends the decision to the receivers that the point names. The core would announce it only with
- * its next message. */
+/* Sends a slot's decision to the receivers that were named when the failpoint "decision" was armed.
+ * The core would announce it only with its next message. */
 static void tell_named(struct failpoints *failpoints, decree_slot slot)
 {
     struct transport *transport = failpoints->transport;

@@ -26,7 +26,7 @@
 #include "logger.h"
 #include "transport.h"
 
-/* Each row is X(name, text, whether the point sends messages, help). */
+/* The table of failpoints. Each row is X(name, text, whether the point sends messages, help). */
 #define FAILPOINT_TABLE(X)                                                               \
     X(P1A, "p1a", true, "asks for promises: phase 1 of its own ballot")                  \
     X(P1B, "p1b", true, "answers a p1a with its promise")                                \
@@ -73,7 +73,8 @@ void failpoints_arm(struct failpoints *failpoints, enum failpoint point, enum fa
                     uint32_t receivers);
 void failpoints_disarm(struct failpoints *failpoints, enum failpoint point);
 
-/* Returns when the point fires, or NEVER if it is not armed. ret_receivers may be NULL. */
+/* Returns whether the failpoint fires BEFORE or AFTER its step, or NEVER if it is not armed.
+ * ret_receivers may be NULL. */
 enum failpoint_when failpoints_armed(const struct failpoints *failpoints, enum failpoint point,
                                      uint32_t *ret_receivers);
 
@@ -116,11 +117,12 @@ struct transport *failpoints_transport(struct failpoints *failpoints, struct tra
                                                       struct decree_status *ret_status),
                                        void *status_context);
 
-/* Wraps the sink for incoming messages, to note which peers answer. `sink` is copied. */
+/* Wraps the receiver of incoming messages (the sink), to note which peers answer heartbeats. `sink`
+ * is copied. */
 struct transport_sink failpoints_sink(struct failpoints *failpoints,
                                       const struct transport_sink *sink);
 
-/* Fires the armed points that depend on this slot being decided. Call this from the engine's hook
+/* Fires the failpoints that are due when this slot is decided. Call this from the engine's hook
  * on_decision. */
 void failpoints_on_decision(struct failpoints *failpoints, decree_slot slot);
 

@@ -24,8 +24,8 @@ struct failpoints {
     struct failpoint_arm arms[FAILPOINTS];
     atomic_bool dead;
     enum failpoint_harm harm;
-    /* The point that has been reached, if any. The process dies there as soon as this turn's
-     * messages are flushed. */
+    /* The failpoint that has been reached, if any. The process dies there once the messages of this
+     * turn are flushed. */
     enum failpoint reached;
     decree_slot delivered; /* the last slot whose decision was reported */
 
@@ -44,7 +44,7 @@ struct failpoints {
 
 void failpoints_die(struct failpoints *failpoints, enum failpoint point, enum failpoint_when when);
 
-/* Fills in fs and fs_ops. */
+/* Fills in failpoints->fs and fs_ops, the file operations that fire the journal's failpoints. */
 void failpoints_init_fs(struct failpoints *failpoints);
 
 #endif

@@ -157,7 +157,7 @@ void host_turn(struct host *host)
     engine_set_now(host->engine, began_ns);
     if (host->common.journal_thread != NULL)
         poll_journal(host);
-    if (host->failure != 0) /* host_notify() ends the node */
+    if (host->failure != 0) /* after a failure, host_notify() ends the node */
         return;
     if (host->poll_transport != NULL)
         (void)host->poll_transport(host->common.transport);

@@ -87,7 +87,8 @@ struct host_options {
     bool scout_on_demand;       /* as in decree_config */
     /* A checkpoint is due when the journal has grown by this much. The default is 64 to 192 MiB. */
     uint64_t journal_bytes;
-    /* The limit for a journal segment, unless a record needs more. 0 means no limit. */
+    /* The size of a journal segment is at most this, unless one record needs more. 0 means no
+     * limit. */
     uint64_t segment_bytes_max;
     bool announces_promptly, peers_poll; /* as in engine_config */
     bool cached_writes;  /* the journal uses the page cache, and only its thread writes */
@@ -147,11 +148,11 @@ int host_submit_waking(struct host *host, struct request *request);
  * host is closing or its node has ended (host_members.h). */
 struct engine *host_engine(struct host *host);
 
-/* Returns the version of the machine that is in force; see engine_version(). */
+/* Returns the version of the state machine's code that is in force; see engine_version(). */
 uint32_t host_machine_version(const struct host *host);
 
-/* Returns the newest machine version that a member supports; see engine_member_versions(). Unlike
- * host_engine(), this causes no turn. */
+/* Returns the newest version of the state machine's code that a member supports; see
+ * engine_member_versions(). Unlike host_engine(), this causes no further turn of the loop. */
 uint32_t host_member_version(const struct host *host, decree_node_id member);
 
 /* Returns the approximate size of all registers. Unlike host_engine(), it causes no further
@@ -178,11 +179,12 @@ void host_unconnected_members(const struct host *host, char *ret_text, size_t si
  * cluster, or repairs itself. */
 bool host_catching_up(const struct host *host, char *ret_text, size_t size);
 
-/* Returns a text about the node's end, an error of the journal, a state that differs from the
- * peers', or a running repair. It is NULL when all is well, and borrowed until the next turn. */
+/* Returns a text that describes this member's trouble: the node has ended, the journal has an
+ * error, the state differs from the peers', or a repair is running. It is NULL when all is well,
+ * and borrowed until the next turn. */
 const char *host_trouble(const struct host *host);
 
-/* Returns true if the journal waits for space, so that this member votes for nothing. */
+/* Returns true if the journal waits for disk space. This member casts no votes meanwhile. */
 bool host_disk_is_full(const struct host *host);
 
 /* These functions are for the code that watches the free space of the disk. All but the first only

@@ -17,7 +17,7 @@
 
 struct host;
 
-/* What the carrier gets from a host that has read its data directory. */
+/* The parts that a host hands to its carrier once it has read its data directory. */
 struct host_carried {
     struct engine *engine;
     decree_node_id self;
@@ -62,7 +62,7 @@ bool host_carried_turn(struct host *host);
 bool host_carried_is_busy(struct host *host);
 bool host_carried_has_ended(const struct host *host);
 
-/* Frees the host. Returns true if its directory is to be erased. */
+/* Frees the host. Returns true if its data directory is to be erased. */
 bool host_carried_close(struct host *host);
 
 #endif

@@ -40,9 +40,9 @@ struct host_common {
     void *closed_context;
 };
 
-/* Initializes `common`, which must be all zero and a part of its owner. When everything else is
- * closed, free_owner() calls host_common_release() and frees the owner. Errors, each with a text:
- * IO. */
+/* Initializes `common`, which must be all zero and embedded in its owner's struct. When everything
+ * else is closed, free_owner() is called. It must call host_common_release() and free the owner.
+ * Errors, each with a text: IO. */
 int host_common_init(struct host_common *common, uv_loop_t *loop, void (*free_owner)(void *owner),
                      void *owner, char *sentence);
 

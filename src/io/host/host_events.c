@@ -11,7 +11,8 @@
 
 #define NAMES_BYTES (DECREE_MEMBERS_MAX * ROSTER_NAME_BYTES)
 
-/* Writes the names of a set of members into `text`, which has NAMES_BYTES, and returns it. */
+/* Writes the names of the members in the bit mask `set` into `text`, a buffer of NAMES_BYTES, and
+ * returns `text`. */
 static const char *names_of_set(const struct host *host, uint32_t set, char *text)
 {
     const struct roster *roster = host_roster(host);

@@ -34,8 +34,10 @@ struct host_start {
     /* `done` counts the bytes or records that this step has read. reported_ns is the time of the
      * last progress report. */
     uint64_t done, reported_ns;
-    struct roster answer;   /* the roster that a peer has sent */
-    const char *other_kind; /* why the checkpoint is not for this kind of machine */
+    struct roster answer; /* the roster (list of members) that a peer has sent */
+    /* An error text if the checkpoint is from a state machine on disk and this one is in memory, or
+     * the reverse. */
+    const char *other_kind;
     /* The roster from a peer that lists the founders in another order. Its count is 0 if none
      * came. */
     struct roster other_order;
@@ -84,7 +86,7 @@ struct host {
     char repair[HOST_TROUBLE_BYTES];
     /* A text about a state that differs from the peers' (engine_compare.h), or empty. */
     char dispute[HOST_TROUBLE_BYTES];
-    int failure; /* see host_failure() */
+    int failure; /* the errno of the failure that has ended the node, or 0 */
     struct fs *fs;
     const struct pages *pages;
     char *data_dir;     /* NULL if nothing is stored on disk */
@@ -145,7 +147,8 @@ int host_open_transport(struct host *host, const struct host_start *start, char 
 /* Opens the journal of a node without a data directory. Errors, without a text: NOMEM. */
 int host_open_volatile_journal(struct host *host);
 
-/* Runs the started engine, without the loop, until the new cluster is durable. */
+/* During a recovery, runs the engine without the event loop until the new cluster is durable. The
+ * engine must be started already. */
 int host_await_recovery(struct host *host, char *error_text);
 
 /* These return the size of a register's largest value, which is 0 without registers, and the size
@@ -161,7 +164,8 @@ const char *host_name_of(const struct host *host, decree_node_id id);
 void host_on_event(void *context, const struct engine_event *event);
 void host_update_links(struct host *host);
 
-/* Calls on_roster() and on_fate() if they are due. They may close the host. */
+/* Calls the owner's callbacks on_roster() (the members have changed) and on_fate() (the node has
+ * ended), if they are due. They may close the host. */
 void host_notify(struct host *host);
 
 /* Fails all requests that the engine has not taken yet. Their error is LOST. */

@@ -16,9 +16,9 @@ struct host;
  * lists them. */
 struct host_member_options {
     bool can_change;
-    /* If set, a new folder must join a running cluster instead of founding one. The node asks the
-     * other members of host_options.cluster for the roster, and finds itself there by its
-     * address. */
+    /* If set, a node with a new data directory must join a running cluster instead of founding one.
+     * The node asks the other members of host_options.cluster for the roster, and finds itself
+     * there by its address. */
     bool join;
     /* With `join`, host_options.cluster must list all present members, as etcd demands. */
     bool join_exactly;
@@ -33,7 +33,8 @@ struct host_member_options {
     decree_node_id id;
     const char *name;
     bool force_new_cluster; /* makes a new cluster of this node alone, if it has data */
-    /* This founder's machine begins with a state that is not in the log. */
+    /* This founder's state machine begins with a state that is not in the log, such as a restored
+     * snapshot. That state is called the base. */
     bool has_base;
     /* This flag applies only with has_base. It says that the machine starts empty this time,
      * because a checkpoint has replaced its initial state. */
@@ -41,7 +42,8 @@ struct host_member_options {
     /* The ids that clients see for the cluster and the founders. With 0, they see the internal
      * ids. */
     uint64_t public_id, public_ids[DECREE_MEMBERS_MAX];
-    bool saves_slots; /* see engine_members_config */
+    /* If set, a cluster of one writes no roster to the log until its members change. */
+    bool saves_slots;
     enum engine_rank rank;
     enum refusal_wording wording;
     /* The founders normally get their ids from their order in host_options.cluster. With
@@ -84,7 +86,7 @@ struct engine_progress host_progress(const struct host *host, decree_node_id mem
 
 struct host_recovery {
     struct engine_recovery log;
-    /* The members before the recovery. Its count is 0 if the folder does not know them. */
+    /* The members before the recovery. Its count is 0 if the data directory does not list them. */
     struct roster before;
     struct roster now;
 };
@@ -96,7 +98,8 @@ struct host_recovery {
 int host_recover(const char *data_dir, uint64_t (*public_id)(const char *token, const char *name),
                  const struct logger *logger, struct host_recovery *recovery, char *error_text);
 
-/* Works like host_recover() on another file system, without public ids and without a log. */
+/* Works like host_recover(), but on the file system `fs`. It sets no ids for clients to see (public
+ * ids), and logs nothing. */
 int host_recover_on(struct fs *fs, const char *data_dir, struct host_recovery *recovery,
                     char *error_text);
 

@@ -14,7 +14,8 @@
 void host_metrics_init(struct host *host)
 {
     histogram_init(&host->turn_ns, TURN_FIRST_NS, 2, TURN_BOUNDS);
-    memset(host->traces, 0, sizeof(host->traces)); /* drop what the replay has counted */
+    /* The events that were counted while the journal was replayed are dropped. */
+    memset(host->traces, 0, sizeof(host->traces));
     host->votes = 0;
     host->leader_changes = 0;
 }

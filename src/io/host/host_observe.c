@@ -92,7 +92,7 @@ void host_on_trace(void *context, const struct decree_trace *trace)
     case DECREE_TRACE_PROMISED:
     case DECREE_TRACE_ACCEPTED:
     case DECREE_TRACE_DECIDED:
-        break; /* too frequent for a log */
+        break; /* these events are too frequent to be logged */
     }
 }
 

@@ -78,7 +78,8 @@ static bool folder_has_given_order(const struct host *host, const struct host_op
                order_wire_id(options, &options->cluster);
 }
 
-/* Errors are ignored here, because the start reads the files again and reports them. */
+/* Chooses the order of the founders, which determines their ids. Errors in reading the data
+ * directory are ignored here, because the start reads the same files again and reports them. */
 int host_choose_order(struct host *host, struct host_options *options)
 {
     struct store_error failure = {.code = DECREE_NOT_FOUND};

@@ -102,7 +102,8 @@ static int describe_base(const struct directory *directory, struct host_member_o
     return error == DECREE_NOT_FOUND ? 0 : error;
 }
 
-/* Completes the options from the data directory. */
+/* Fills in the missing host options of the member that is being recovered, from the files in its
+ * data directory. */
 static int describe_survivor(struct host_options *options,
                              uint64_t (*public_id)(const char *token, const char *name),
                              char *error_text)

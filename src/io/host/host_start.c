@@ -323,7 +323,9 @@ static void describe_start(struct host *host, struct host_start *start)
         .can_load = options->machine.load_begin != NULL || options->disk_machine != NULL,
         .disk = &host->common.disk,
         .engine = &host->engine};
-    if (options->carrier != NULL) /* a large record gets a segment of its own size */
+    /* With a carrier, a record that is too large for a journal segment gets a segment of its own
+     * size. */
+    if (options->carrier != NULL)
         start->run.files = (struct disk_journal_options){
             .fs = host->fs,
             .segment_bytes = options->carrier->first_segment_bytes,

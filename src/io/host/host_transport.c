@@ -14,8 +14,8 @@
 
 /* ---- links ---- */
 
-/* Works like engine_peer(), but takes the addresses from host_roster(). The result may be this node
- * itself. */
+/* Returns the id of the peer with this index, like engine_peer(), but takes its addresses from
+ * host_roster(). The result may be this node itself. */
 static decree_node_id peer_at(const struct host *host, uint32_t index,
                               const struct roster_contact **ret_contact)
 {

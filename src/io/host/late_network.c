@@ -11,7 +11,8 @@
 #include "loop_part.h"
 #include "name_lookup.h"
 
-/* The name is looked up again at this interval, and the wait is logged once in LOG_EVERY_MS. */
+/* The name to listen on is looked up again at this interval. That the node is still waiting for it
+ * is logged once in LOG_EVERY_MS. */
 #define AGAIN_MS 250u
 #define LOG_EVERY_MS 30000u
 

@@ -31,7 +31,8 @@ void *request_blocks_take(struct request_blocks *blocks, size_t size,
 /* Frees one piece of the block. Call this once for each piece. */
 void request_block_give_back(struct request_block *block);
 
-/* Closes the open block. Pieces that are still in use stay valid. */
+/* Gives up the block from which new pieces are allocated. Pieces that are still in use stay
+ * valid. */
 void request_blocks_release(struct request_blocks *blocks);
 
 #endif

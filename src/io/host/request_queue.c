@@ -15,8 +15,8 @@
 
 /* Proposals are allocated in blocks once the queue holds this many bytes. */
 #define BURST_BYTES 1024u
-/* Popped requests are subtracted from the queue's size in portions. A portion is the queue's limit
- * divided by PORTIONS. */
+/* The bytes of popped requests are subtracted from the queue's size in batches. One batch is
+ * 1/PORTIONS of the queue's limit. */
 #define PORTIONS 1024u
 
 static size_t charge_of(const struct request *request)

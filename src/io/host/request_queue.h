@@ -48,7 +48,8 @@ struct request_queue {
     atomic_size_t bytes;              /* the size of the queued requests, for the limit */
     size_t bytes_max;
     struct request_blocks blocks;
-    uint8_t apart[64]; /* keeps the threads' fields in separate cache lines */
+    /* Padding, so that the pushing threads and the loop write to different cache lines. */
+    uint8_t apart[64];
     /* the collected requests, oldest first; only the loop uses these */
     struct request *first, **last;
     /* popped_bytes is the size of the requests that were popped, but still count in `bytes`. When
@@ -89,7 +90,8 @@ int request_queue_push(struct request_queue *queue, struct request *request, boo
  * following functions are for the loop's thread. */
 int request_queue_append(struct request_queue *queue, struct request *request);
 
-/* Moves the pushed requests to the list, in the order in which they were pushed. */
+/* Moves the requests that other threads have pushed to the loop's own list, in the order in which
+ * they were pushed. */
 void request_queue_collect(struct request_queue *queue);
 
 /* Returns the oldest request of the list, or NULL. */

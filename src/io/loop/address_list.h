@@ -23,7 +23,7 @@ bool address_list_parse(struct address_list *ret_addresses, const char *host, ui
  * Returns 0, or libuv's error and an empty list. */
 int address_list_look_up(struct address_list *ret_addresses, const char *host, uint16_t port);
 
-/* Writes "address:port" of the other end of a connection, into ret_text, which has
+/* Writes "address:port" of the other end of a connection into ret_text, a buffer of
  * ADDRESS_TEXT_BYTES. */
 void address_of_peer(const uv_tcp_t *socket, char *ret_text);
 

@@ -17,7 +17,7 @@ bool listen_address_is_loopback(const char *host);
 int listen_address_find(uv_loop_t *loop, const char *host, uint16_t port,
                         struct sockaddr_storage *ret_address);
 
-/* Writes the first address of `host` that this machine has into ret_numeric, which has
+/* Writes the first address of `host` that this machine has into ret_numeric, a buffer of
  * ADDRESS_TEXT_BYTES. Returns 0 or libuv's error, such as EADDRNOTAVAIL. */
 int listen_address_find_own(const char *host, uint16_t port, char *ret_numeric);
 

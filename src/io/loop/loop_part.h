@@ -37,7 +37,8 @@ struct loop_part { /* the owner keeps this memory until closed() is called */
     void *context;
     uint32_t holds; /* counts the open handles, plus the owner's loop_part_hold() calls */
     bool is_closing;
-    /* If the part was never started, loop_part_stay_awake() only sets this flag. */
+    /* loop_part_stay_awake() sets this flag. If the part was never started, that call has no other
+     * effect. */
     bool wants_turn;
     void (*closed)(void *context);
     void *closed_context;
@@ -71,7 +72,8 @@ void loop_part_let_go(struct loop_part *part);
 /* A uv_close_cb that releases one hold on the part in handle->data. */
 void loop_part_handle_closed(uv_handle_t *handle);
 
-/* A closed() callback for a nested part. It releases one hold on the part `outer`. */
+/* A closed() callback for a loop_part that another one, `outer`, owns. It releases one hold on
+ * `outer`, which cannot finish closing while it is held. */
 void loop_part_inner_closed(void *outer);
 
 /* Begins to close the part. The callbacks turn() and timer() are not called again. closed() is

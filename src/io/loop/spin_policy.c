@@ -2,8 +2,8 @@
 /* spin_policy.c -- see spin_policy.h. */
 #include "spin_policy.h"
 
-/* A short wait earns one credit, and a long one costs LONG_WAIT_COST. The loop polls while it has
- * at least CREDIT_TO_SPIN. */
+/* The loop polls instead of sleeping while it has at least CREDIT_TO_SPIN credits. A short wait for
+ * an event earns one credit, and a long wait costs LONG_WAIT_COST. */
 #define CREDIT_TO_SPIN 32u
 #define CREDIT_MAX 64u
 #define LONG_WAIT_COST 3u
@@ -16,8 +16,8 @@
 /* The core counts as contended if a yield lasts this long. This time is longer than another member
  * on the same core needs for a request, and shorter than the scheduler's time slice. */
 #define CONTENDED_NS UINT64_C(600000)
-/* After contention, polling stops for PAUSE_MIN_NS at first. The pause doubles up to
- * PAUSE_MAX_NS. */
+/* When other threads compete for the CPU core, the loop stops polling for PAUSE_MIN_NS at first.
+ * The pause doubles up to PAUSE_MAX_NS. */
 #define PAUSE_MIN_NS UINT64_C(1000000)
 #define PAUSE_MAX_NS UINT64_C(1000000000)
 /* The core counts as free again when the loop has polled for this long without contention. Time

@@ -12,7 +12,7 @@ static uint64_t spinner_limit_ns(const struct spinner *spinner)
     return atomic_load_explicit(&spinner->limit_ns, memory_order_relaxed);
 }
 
-/* Yields the core, and returns the time afterwards. */
+/* Yields the CPU core to other threads, and returns the time at which this thread runs again. */
 static uint64_t spinner_yield(struct spinner *spinner, uint64_t before_ns)
 {
     uint64_t now_ns;

@@ -40,7 +40,8 @@ void spinner_set_limit(struct spinner *spinner, uint64_t limit_ns);
  * while the loop sleeps. */
 void spinner_set_look(struct spinner *spinner, bool (*look)(void *context), void *context);
 
-/* Passes the owner's calls to spin_policy_note_calls(). now_ns is a time of uv_hrtime(). */
+/* Reports how many client calls have begun and how many are open; see spin_policy_note_calls().
+ * now_ns is a time of uv_hrtime(). */
 void spinner_note_calls(struct spinner *spinner, uint64_t begun, uint64_t open, uint64_t now_ns);
 
 /* Offers the CPU core to other threads with sched_yield(), but only while the policy lets the loop

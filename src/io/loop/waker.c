@@ -17,7 +17,8 @@ static void on_readable(uv_poll_t *poll, int status, int events)
     (void)status;
     (void)events;
     os_event_clear(&waker->event);
-    /* The exchange makes the earlier writes of the waking thread visible here. */
+    /* This is an atomic exchange and not a store, so that the earlier writes of the waking thread
+     * become visible here. */
     (void)atomic_exchange_explicit(&waker->asked, false, memory_order_acq_rel);
 }
 

@@ -30,7 +30,8 @@ void waker_wake(struct waker *waker);
 /* Stops waking the loop. Calls closed() later, with the handle `poll`. */
 void waker_close(struct waker *waker, uv_close_cb closed);
 
-/* Call this after closed() was called, when no thread can call waker_wake() again. */
+/* Frees what is left of the waker. Call this after closed() was called, when no thread can call
+ * waker_wake() again. */
 void waker_release(struct waker *waker);
 
 #endif

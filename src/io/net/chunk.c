@@ -55,8 +55,9 @@ void inbox_release(struct inbox *inbox)
     *inbox = (struct inbox){0};
 }
 
-/* Returns the capacity for the frame at `start`. It is at least CHUNK_BYTES, and at most twice the
- * bytes that have arrived of this frame or of the largest earlier one. */
+/* Returns the size of the buffer (chunk) for the frame at inbox->start. It is at least CHUNK_BYTES.
+ * Above that, it is at most twice the bytes that have arrived of this frame, or twice the largest
+ * earlier frame, because the size that a frame claims is not trusted. */
 static size_t capacity_wanted(const struct inbox *inbox)
 {
     size_t pending = inbox->used - inbox->start;
@@ -68,7 +69,8 @@ static size_t capacity_wanted(const struct inbox *inbox)
     return inbox->expected < twice ? inbox->expected : twice;
 }
 
-/* Moves the remaining bytes to the beginning of the chunk, which no value references. */
+/* Moves the unconsumed bytes to the beginning of the chunk. No value may still point into the
+ * chunk. */
 static void inbox_slide(struct inbox *inbox)
 {
     size_t pending = inbox->used - inbox->start;
@@ -80,7 +82,7 @@ static void inbox_slide(struct inbox *inbox)
     inbox->used = pending;
 }
 
-/* Grows a chunk that no value references. */
+/* Enlarges the inbox's chunk. No value may still point into the chunk. */
 static bool chunk_grow(struct inbox *inbox, size_t capacity)
 {
     uint8_t *data = realloc(inbox->chunk->data, capacity);
@@ -110,8 +112,8 @@ static bool move_to_new(struct inbox *inbox, size_t capacity)
     return true;
 }
 
-/* Returns true if the frame at `start` fits into the chunk, and the chunk has enough room for the
- * next read. */
+/* Returns true if the frame at inbox->start fits into the chunk, with enough room for the next
+ * read. */
 static bool room_is_fit(const struct inbox *inbox)
 {
     size_t room = inbox->chunk->capacity - inbox->used;
@@ -140,7 +142,8 @@ uint8_t *inbox_space(struct inbox *inbox, size_t *ret_size)
     struct chunk *chunk = inbox->chunk;
     bool idle = inbox->start == inbox->used;
 
-    /* A chunk that was made for one large frame is not kept for others. */
+    /* When all bytes are consumed, a chunk of the normal size is reused if no value points into it.
+     * A chunk that was made for one large frame is released. */
     if (chunk != NULL && idle && chunk->refs == 1 && chunk->capacity == CHUNK_BYTES)
         inbox->start = inbox->used = 0;
     else if (chunk != NULL && idle && chunk->capacity != CHUNK_BYTES) {

@@ -78,8 +78,10 @@
 #define FRAME_VERSION 1u
 #define FRAME_HEADER_BYTES 16u
 #define FRAME_HELLO 0u
-#define FRAME_SYNOD 32u    /* A synod's frame has this type plus that of its message. */
-#define FRAME_REGISTER 64u /* A register's frame has this type plus that of its message. */
+/* The frame type of a synod's message is its message type plus this number. */
+#define FRAME_SYNOD 32u
+/* The frame type of a register's message is its message type plus this number. */
+#define FRAME_REGISTER 64u
 #define HELLO_PAYLOAD_BYTES 24u
 #define HELLO_FRAME_BYTES (FRAME_HEADER_BYTES + HELLO_PAYLOAD_BYTES)
 #define FRAME_BYTES_MAX_DEFAULT (64u << 20)

@@ -61,8 +61,8 @@ static inline void run_expected_init(struct run_expected *expected, struct decre
     *expected = (struct run_expected){.ballot = ballot, .slot = slot};
 }
 
-/* Returns the step from one pvalue of a run to the next. Slots and sequences rise by one, but 0
- * means unset and stays 0. */
+/* Returns the difference between the slots, or the sequence numbers, of two successive pvalues in a
+ * run (codec.h). They rise by one, but 0 means unset and stays 0. */
 static inline uint64_t run_step(uint64_t slot)
 {
     return slot == 0 ? 0 : 1;
@@ -94,7 +94,8 @@ struct decree_ballot read_ballot(struct reader *reader);
 void write_synod_fields(struct writer *writer, const struct decree_synod_message *message);
 void write_register_fields(struct writer *writer, const struct decree_register_message *message);
 
-/* These read the fields of a message, and return true if a value follows. */
+/* These read the fields of a synod's or a register's message. They return true if the message's
+ * value follows the fields. */
 bool read_synod_fields(struct reader *reader, struct decree_synod_message *message);
 bool read_register_fields(struct reader *reader, struct decree_register_message *message);
 

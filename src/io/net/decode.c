@@ -115,7 +115,8 @@ static uint32_t read_size(struct reader *reader)
     return size;
 }
 
-/* Fills in a run of `count` pvalues, deriving each from the run's first pvalue. */
+/* Expands a run (codec.h) into `count` pvalues, of which `first` is the first, and reads the sizes
+ * of their values. */
 static void read_run(struct reader *reader, struct decree_pvalue *pvalues, uint32_t *sizes,
                      const struct decree_pvalue *first, uint32_t count, bool with_values)
 {
@@ -132,7 +133,7 @@ static void read_run(struct reader *reader, struct decree_pvalue *pvalues, uint3
     }
 }
 
-/* Reads all runs of count pvalues. Errors: CORRUPT, NOMEM. */
+/* Reads runs of pvalues (codec.h) until `count` pvalues are decoded. Errors: CORRUPT, NOMEM. */
 static int read_runs(struct decoder *decoder, struct reader *reader,
                      const struct decree_message *message)
 {
@@ -267,7 +268,8 @@ static int decode_register(struct reader *reader, struct chunk *chunk,
     return decode_value(reader, with_value, chunk, &message->value);
 }
 
-/* Fills in protocol, type and addresses. Returns false if the type is unknown. */
+/* Fills in the message's protocol, type, sender and receiver. Returns false if the type is
+ * unknown. */
 static bool begin_decoded(struct peer_letter *decoded, uint8_t type, decree_node_id from,
                           decree_node_id to)
 {

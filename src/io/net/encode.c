@@ -72,8 +72,8 @@ static void write_fields(struct writer *writer, const struct decree_message *mes
     write_field(writer, message->pvalue_count);
 }
 
-/* Returns true if the pvalue `next` continues a run in which slots and sequences rise by these
- * steps. */
+/* Returns true if `next` can follow `previous` in one run of pvalues (codec.h), in which slots and
+ * sequence numbers rise by the given steps. */
 static bool follows(const struct decree_pvalue *next, const struct decree_pvalue *previous,
                     uint64_t slot_step, uint64_t sequence_step)
 {
@@ -190,7 +190,7 @@ static struct frame *frame_new(const struct layout *layout, uint8_t **ret_bytes)
 
 static void add_piece(struct frame *frame, const uint8_t *data, size_t size)
 {
-    /* The cast drops const, which is safe because pieces are only read. */
+    /* The cast drops const, which is safe because the frame's iovecs are only read. */
     if (size > 0)
         frame->pieces[frame->piece_count++] = (struct iovec){(void *)(uintptr_t)data, size};
 }
@@ -214,7 +214,8 @@ static struct decree_value *value_at(const struct peer_message *message, uint32_
     return NULL;
 }
 
-/* Copies the small values behind the fields, and adds the large ones as pieces, in order. */
+/* Copies the small values into the frame, after the message's fields. Each large value becomes an
+ * iovec of its own instead. The values keep their order. */
 static void place_values(struct frame *frame, const struct peer_message *message, uint8_t *begin,
                          uint8_t *at)
 {
@@ -236,8 +237,8 @@ static void place_values(struct frame *frame, const struct peer_message *message
     add_piece(frame, begin, (size_t)(at - begin));
 }
 
-/* Returns the checksum of all bytes after the frame's header. The header is at the start of the
- * first piece. */
+/* Returns the checksum of all bytes of the frame after its header. The header is at the start of
+ * the first iovec. */
 static uint64_t pieces_checksum(const struct frame *frame, uint64_t seed)
 {
     const uint8_t *first = (const uint8_t *)frame->pieces[0].iov_base + FRAME_HEADER_BYTES;

@@ -4,20 +4,19 @@
 
 #include "arithmetic.h"
 
-/* A link first expects a line of this speed, about 1 MB a second. */
+/* A new link assumes that the network has this bandwidth, about 1 MB a second. */
 #define FAST_BYTES_PER_MS 1024u
 
 /* Only calls of at least this size count as large. The duration of a smaller call depends more
  * on the peer's speed and distance than on the bandwidth. */
 #define LARGE_BYTES (32u << 10)
 
-/* Each timeout raises link_pace.slowness by this step. So after one timeout a link expects 64 KB a
- * second, and after two 4 KB. */
+/* Each timeout raises link_pace.slowness by this step, which divides the expected bandwidth by 16.
+ * So after one timeout a link expects 64 KB a second, and after two 4 KB. */
 #define SLOWNESS_STEP 4u
 #define SLOWNESS_MAX 8u
 
-/* A link assumes only 1 / RESERVE of the speed that it has measured, because the speed of a line
- * varies. */
+/* The bandwidth of a network varies, so a link expects only a quarter of what it has measured. */
 #define RESERVE 4u
 
 static uint64_t transfer_ms(uint64_t bytes, uint32_t slowness)

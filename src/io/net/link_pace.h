@@ -19,8 +19,8 @@
 
 /* A link's estimate of the speed of its network path. It starts as all zeros. */
 struct link_pace {
-    /* The link assumes that its bandwidth is at least that of a fast line, halved this many
-     * times. */
+    /* The link expects a bandwidth of at least about 1 MB a second, divided by 2 to the power of
+     * this number. */
     uint32_t slowness;
     /* The size of the largest call that has begun since the link was last idle. */
     uint64_t largest_bytes;
@@ -28,7 +28,8 @@ struct link_pace {
     uint64_t oldest_ms;
 };
 
-/* Starts the measurement again. Call this before the first call of an idle link. */
+/* Restarts the measurement of how long an answer takes. Call this before the first call of an idle
+ * link. */
 void link_pace_restart(struct link_pace *pace, uint64_t now_ms);
 void link_pace_note_call(struct link_pace *pace, uint64_t bytes);
 void link_pace_note_answer(struct link_pace *pace, uint64_t bytes, uint64_t now_ms);
@@ -37,7 +38,8 @@ void link_pace_note_answer(struct link_pace *pace, uint64_t bytes, uint64_t now_
  * all calls that have no answer yet. */
 void link_pace_note_timeout(struct link_pace *pace, uint64_t pending_bytes);
 
-/* Returns the time that the next answer may take beyond the usual timeout. It is 0 on a fast line. */
+/* Returns the time that the next answer may take beyond the usual timeout. It is 0 while the
+ * network is assumed to be fast. */
 uint64_t link_pace_delay_ms(const struct link_pace *pace, uint64_t pending_bytes);
 
 #endif

@@ -14,8 +14,8 @@
  * ordinary link too. */
 #define WITNESSED_CHECKS 3u
 
-/* The assumed throughput of a slow line, in bytes between two checks. With the default timeout,
- * that is 64 KiB a second. */
+/* A slow network is assumed to carry this many bytes between two checks of a link. With the default
+ * timeout, that is 64 KiB a second. */
 #define SLOW_BYTES_PER_CHECK (48u << 10)
 #define SLOW_CHECKS_MAX (8u * LINK_CHECKS)
 

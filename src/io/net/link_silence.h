@@ -26,8 +26,8 @@
 struct link_silence {
     /* The number of checks since something last came back. */
     uint32_t checks;
-    /* Counts the consecutive checks, up to now, at which the peer was answering on the urgent
-     * link. */
+    /* Counts the consecutive checks, up to now, at which the peer was answering on the other
+     * connection, the one for urgent messages. */
     uint32_t witnessed;
     /* The bytes that were sent since something last came back. */
     uint64_t sent_bytes;
@@ -44,8 +44,8 @@ struct link_facts {
 enum link_verdict {
     LINK_STAYS = 1,
     LINK_IS_DEAD,
-    /* The connection probably works, but nothing proves that. The link reconnects without a log
-     * line. */
+    /* The connection probably works, but nothing from the peer proves it. It is replaced with a new
+     * one, without a log line. */
     LINK_IS_UNPROVED
 };
 

@@ -96,7 +96,8 @@ static bool link_has_more_urls(const struct peer_link *link)
     return link->more_urls[0] != '\0';
 }
 
-/* Switches to the address with this index. After the last address it wraps around to the first. */
+/* Switches the link to the peer's address with this index. An index past the last address selects
+ * the first. */
 static void link_take_url(struct peer_link *link, uint32_t index)
 {
     struct peer_address address = link->address;
@@ -211,8 +212,9 @@ void peer_link_ready(struct peer_link *link)
     set_link_timer(link, next_check_ms(links->config.delivery_timeout_ms));
     remember_address(link);
     if (!links->wire->has_answers && !link->has_receipts)
-        /* This peer sends neither answers nor receipts (peer_links.h). So the peer's hello is
-         * accepted as proof that the connection works. */
+        /* This peer sends neither answers to calls nor receipts for what it reads (peer_links.h).
+         * So its hello, the first frame that it sends, must do as proof that the connection
+         * works. */
         link->is_doubted = false;
     if (link->is_doubted)
         links->wire->probe(link);
@@ -302,7 +304,7 @@ void peer_link_closed(struct peer_link *link, bool is_refused, const char *reaso
 
 /* ---- timeouts ---- */
 
-/* Returns true if something that was sent has arrived since the last check. */
+/* Returns true if some of the sent bytes have reached the peer since the last check. */
 static bool is_arriving(struct peer_link *link)
 {
     const struct peer_wire *wire = link->links->wire;

@@ -17,8 +17,8 @@
 #define NO_CERTIFICATE \
     "this member has no peer certificate; restart this member with a certificate, its key and the members' CA"
 
-/* Logs why TLS has failed. Only the urgent link does that, and only once for each reason until the
- * peer answers. */
+/* Logs why TLS has failed. Of the two links to a peer, only the one for urgent messages logs that.
+ * It logs each reason only once until the peer answers. */
 static void link_log_tls_failure(struct peer_link *link, const char *reason)
 {
     uint64_t sum = checksum(reason, strlen(reason), 0);

@@ -54,7 +54,8 @@
 #include "transport.h"
 #include "value_source.h"
 
-/* The limit for peers leaves room for the members, and for nodes that are joining or have left. */
+/* A transport has links to at most this many peers. That leaves room for the members, and for nodes
+ * that are joining or have left. */
 #define PEER_LINKS_MAX (2 * DECREE_MEMBERS_MAX)
 #define PEER_LISTENERS_MAX 8u
 #define PEER_MORE_URLS_BYTES 512u
@@ -67,8 +68,8 @@ struct peer_address {
     const char *more_urls; /* further addresses: ",http://b:1,https://c:2"; may be NULL */
 };
 
-/* A callback that tells the owner when the ordinary link to a peer has lost its connection, or has
- * failed to connect. */
+/* A callback that tells the transport's owner when a peer's link for ordinary (not urgent) messages
+ * has lost its connection, or has failed to connect. */
 struct link_watch {
     void (*on_failure)(void *context, decree_node_id peer); /* may be NULL */
     void *context;
@@ -124,8 +125,8 @@ struct peer_links_counters {
     uint64_t connects; /* attempts to connect */
     uint64_t refused;  /* times that a peer was reported as unreachable */
     uint64_t accepted; /* accepted connections, over tcp */
-    /* Counts the connections or calls that were closed or refused because of what they sent, or
-     * because they sent nothing. */
+    /* Counts the connections and calls that were closed or refused, because they sent something
+     * invalid or stayed silent. */
     uint64_t rejected;
 };
 
@@ -161,7 +162,8 @@ uint16_t peer_links_port(const struct transport *transport);
 void peer_links_traffic(const struct transport *transport, decree_node_id peer,
                         struct peer_traffic *ret_traffic);
 
-/* Returns the bytes of ordinary messages that have not reached the peer yet. */
+/* Returns the total size of the messages, other than urgent ones, that have not reached the peer
+ * yet. */
 uint64_t peer_links_waiting_bytes(struct transport *transport, decree_node_id peer);
 
 void peer_links_counters(const struct transport *transport,

@@ -64,7 +64,7 @@ struct peer_wire {
     bool (*is_looking_up)(const struct peer_link *link);
     /* Closes the connection, or gives up connecting; peer_link_closed() follows. reason is copied. */
     void (*disconnect)(struct peer_link *link, const char *reason);
-    /* Takes messages from link->queue, which is not empty, and sends as many as may go now. */
+    /* Takes messages from link->queue, which is not empty, and sends as many as it can now. */
     void (*send)(struct peer_link *link);
     /* Queues a vote on a connection that the peer has opened, for flush() to write. Returns false
      * if the vote cannot go that way. May be NULL. */
@@ -119,8 +119,8 @@ struct peer_link {
     enum peer_link_state state;
     uv_timer_t timer; /* the next time to connect, or to check the connection */
     uint64_t timer_due_ms;
-    bool has_timer; /* the handle is not closed yet */
-    /* A connection or an attempt exists, so peer_link_closed() will follow. */
+    bool has_timer; /* the libuv handle of `timer` is not closed yet */
+    /* A connection is open or being made, so peer_link_closed() is still to be called. */
     bool has_connection;
     bool was_up;       /* the connection that is closing had been UP */
     bool has_answered; /* the peer has answered on this connection */
@@ -128,8 +128,8 @@ struct peer_link {
     bool has_receipts; /* for tcp: the peer confirms what it reads on this connection */
     /* A connection has timed out, and the peer has not answered on a later one yet. */
     bool is_doubted;
-    /* The connection is being replaced only because nothing has come back on it lately. This does
-     * not count as an outage. */
+    /* The connection is being replaced only as a precaution, because the peer has sent nothing back
+     * on it lately. That does not count as an outage. */
     bool is_renewing;
     struct link_silence quiet; /* for tcp: how long the peer has been silent here */
     struct link_pace pace;     /* for http and grpc: how slow the network path may be */
@@ -177,8 +177,8 @@ int peer_links_init(struct peer_links *links, const struct peer_wire *wire, uv_l
                     const struct loop_part_calls *calls, const struct peer_links_config *config,
                     const struct transport_sink *sink);
 
-/* Writes the text of an error of libuv into error_text, which has PEER_LINKS_ERROR_BYTES, and
- * returns IO. */
+/* Writes the text of libuv's error for a failed listen into error_text, a buffer of
+ * PEER_LINKS_ERROR_BYTES. Returns DECREE_IO. */
 int peer_links_listen_failed(const struct peer_links *links, int error, char *error_text);
 
 /* peer_links_more_policy() returns the TLS policy for one address of config.more_listen.
@@ -199,7 +199,8 @@ struct peer_pair *peer_links_find(struct peer_links *links, decree_node_id peer)
  * one. */
 bool peer_links_admits(struct peer_links *links, decree_node_id sender);
 
-/* Returns true if this message of an admitted sender should go to the sink. */
+/* Returns true if this message should be delivered to the node. Its sender must have passed
+ * peer_links_admits(). */
 bool peer_links_wants(struct peer_links *links, const struct peer_message *message);
 
 /* Encodes a probe, which tests a connection, or a receipt, which answers a probe. Both are the same
@@ -207,7 +208,8 @@ bool peer_links_wants(struct peer_links *links, const struct peer_message *messa
 struct frame *peer_links_encode_probe(struct peer_links *links, decree_node_id peer);
 bool peer_links_is_probe(const struct peer_message *message);
 
-/* Hands a message other than a probe to the sink, which may change the peers or close the transport. */
+/* Delivers a message to the node's callback (the sink), unless it is a probe. That callback may
+ * change the peers or close the transport. */
 void peer_links_deliver(struct peer_links *links, const struct peer_message *message);
 
 /* Limits the rate of log lines about faults of the remote side, such as rejected connections.
@@ -260,7 +262,8 @@ void peer_link_note_sent(struct peer_link *link, uint64_t bytes);
 /* Reports that something has reached the peer. */
 void peer_link_note_progress(struct peer_link *link);
 
-/* Reports that something has come from the peer itself on this connection, other than its hello. */
+/* Reports that bytes other than the opening hello have come from the peer on this connection.
+ * Unlike TCP acknowledgements, they prove that the peer itself is there. */
 void peer_link_note_proof(struct peer_link *link);
 
 void peer_link_note_dropped(struct peer_link *link, uint64_t messages);

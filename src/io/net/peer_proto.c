@@ -254,7 +254,8 @@ static const char *unwrap_paxos(struct arena *arena, const Decree__V1__PaxosMess
     return unwrap_pvalues(arena, paxos, message);
 }
 
-/* Makes the value, if the message has one. Returns an error text, or NULL. */
+/* Copies a protobuf message's value into a decree_value, if has_value is set. Returns an error
+ * text, or NULL. */
 static const char *unwrap_value(bool has_value, const ProtobufCBinaryData *bytes,
                                 struct decree_value **ret_value)
 {

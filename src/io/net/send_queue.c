@@ -40,7 +40,8 @@ uint32_t send_queue_trim(struct send_queue *queue, uint64_t bytes_max)
 
     if (queue->bytes <= bytes_max || queue->first == queue->last)
         return 0;
-    if (written > 0) { /* set the partly written frame aside */
+    /* A partly written frame must not be dropped, so it is set aside while others are freed. */
+    if (written > 0) {
         queue->bytes += written;
         queue->written = 0;
         partial = take_first(queue);

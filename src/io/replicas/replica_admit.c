@@ -7,7 +7,8 @@
 #include <stdlib.h>
 
 #define CHANGE_TIMEOUT_NS UINT64_C(5000000000)
-/* After an attempt to admit a replica has ended, its queries are ignored for this long. */
+/* After an attempt to add a replica to the cluster has ended, that replica's requests to join are
+ * ignored for this long. */
 #define AGAIN_MS 100u
 #define REFUSAL_EVERY_MS 10000u
 
@@ -42,7 +43,9 @@ static void admission_on_changed(void *argument, int error, const struct roster_
 {
     struct replica_admission *admission = argument;
 
-    if (error != 0) { /* the replica's next query shows whether the change was made */
+    /* An error needs no retry here. The replica asks to join again, and that shows whether the
+     * change of members was made. */
+    if (error != 0) {
         admission_end(admission);
     } else if (outcome->refusal != ROSTER_ACCEPTED) {
         admission_refuse(admission, "the members cannot change now", outcome->text);
@@ -122,7 +125,7 @@ void replica_admitter_open(struct replica_admitter *admitter, uv_loop_t *loop, s
         admitter->admissions[i].admitter = admitter;
 }
 
-/* Changes that are under way are not cancelled here, because the host completes them. */
+/* Changes of members that are under way are not cancelled here, because the host completes them. */
 void replica_admitter_close(struct replica_admitter *admitter)
 {
     for (uint32_t i = 0; i < DECREE_MEMBERS_MAX; i++)

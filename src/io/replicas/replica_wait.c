@@ -13,8 +13,8 @@
 #include "replica_call.h"
 #include "tls_watch.h"
 
-/* Each pause between two rounds of questions to the other replicas is this much longer than the
- * last. */
+/* A waiting replica asks the other replicas for their state in rounds. Each pause between two
+ * rounds is this much longer than the one before. */
 #define PAUSE_STEP_MS 50u
 #define PAUSE_MS_MAX 1000u
 /* The pause between two rounds for a process that only asks replica 0 to found the cluster. It

@@ -172,10 +172,12 @@ bool client_socket_open(struct client_socket *socket, uv_loop_t *loop,
     socket->calls = calls;
     socket->context = context;
     loop_part_start(&socket->part, loop, &calls->part, context);
-    loop_part_hold(&socket->part); /* This hold lasts until the attempt to connect has ended. */
+    /* This hold keeps the socket from being freed until the attempt to connect has ended. */
+    loop_part_hold(&socket->part);
     error = channel_init(&socket->channel, loop);
     assert(error == 0);
     socket->channel.tcp.data = socket;
-    loop_part_hold(&socket->part); /* This hold lasts until the channel is closed. */
+    /* This hold keeps the socket from being freed until the channel is closed. */
+    loop_part_hold(&socket->part);
     return true;
 }

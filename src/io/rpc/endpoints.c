@@ -35,8 +35,8 @@ static bool is_port(const char *text, size_t size)
     return number > 0 && number <= 65535;
 }
 
-/* Splits one item into host and port, and removes the brackets. Returns false if the item does not
- * have that form. */
+/* Splits "host:port", "[IPv6 address]:port" or ":port" into host and port. The host is stored
+ * without the brackets. Returns false if `item` has none of these forms. */
 static bool split(const char *item, size_t size, struct endpoint *endpoint)
 {
     const char *end = item + size, *colon, *host = item;
@@ -63,8 +63,8 @@ static bool split(const char *item, size_t size, struct endpoint *endpoint)
            copy_text(endpoint->port, sizeof(endpoint->port), colon + 1, (size_t)(end - colon - 1));
 }
 
-/* Returns true if the item names a unix socket. "unix:2379" does not, because it is a host with a
- * port. */
+/* Returns true if this item of a list of endpoints names a unix socket. "unix:2379" does not,
+ * because it is a host with a port. */
 static bool is_socket(const char *item, size_t size)
 {
     size_t scheme_size = strcspn(item, ":") + 1;

@@ -33,8 +33,9 @@ struct endpoint {
     struct tls_context *tls;
     /* The name that the certificate must have; NULL means `host`. It is borrowed like `tls`. */
     const char *tls_host;
-    enum endpoint_scheme scheme;    /* 0 if the address was written without a scheme */
-    char url[ENDPOINT_URL_BYTES];   /* `name`, with https:// before it if it was given */
+    enum endpoint_scheme scheme; /* 0 if the address was written without a scheme */
+    /* `name`, preceded by https:// if the address was written with that scheme. */
+    char url[ENDPOINT_URL_BYTES];
     char given[ENDPOINT_URL_BYTES]; /* the address as it was written */
 };
 

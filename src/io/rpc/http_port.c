@@ -18,15 +18,17 @@
 #define TIMER_MS 1000u
 #define KEEPALIVE_SECONDS 30u
 #define SNIFFED_BYTES 4u
-/* One turn of the loop accepts at most this many connections, and passes at most this many to the
- * sink. So ten thousand new clients do not stall the existing clients. */
+/* One turn of the loop accepts at most this many connections, and hands at most this many to the
+ * HTTP servers. That keeps ten thousand new clients from stalling the existing ones. */
 #define ACCEPTS_PER_TURN 128u
 #define GREETINGS_PER_TURN 128u
 
 static const char PREFACE[SNIFFED_BYTES + 1] = "PRI ";
 
 struct newcomer {
-    struct channel channel; /* must be first, because the sink frees this address */
+    /* This must be first, because the server that takes over the channel calls free() on its
+     * address. */
+    struct channel channel;
     struct http_port *port;
     struct list_link link;
     uint64_t accepted_ms;
@@ -286,8 +288,8 @@ static void listener_on_connection(uv_stream_t *stream, int status)
     accept_or_owe(listener);
 }
 
-/* Resets the limits for this turn, and serves the connections that the limits of earlier turns have
- * delayed. */
+/* Resets the counts of connections that one turn of the loop may accept and hand on. Then it serves
+ * the connections that had to wait for this turn. */
 static void http_port_on_turn(void *context)
 {
     struct http_port *port = context;

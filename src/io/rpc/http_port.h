@@ -69,7 +69,8 @@ struct http_port {
     struct refusal_log refusals;
     struct http_port_listener listeners[HTTP_PORT_LISTENERS_MAX];
     size_t listener_count;
-    /* How many more connections this turn may accept, and how many more it may pass to the sink. */
+    /* How many more connections this turn of the loop may accept, and how many it may hand to the
+     * HTTP servers. */
     uint32_t accepts_left, greetings_left;
     struct list_link waiting;   /* new connections whose first bytes wait for a later turn */
     struct list_link newcomers; /* connections whose protocol is not known yet, oldest first */
@@ -77,7 +78,7 @@ struct http_port {
     uint8_t read_bytes[HTTP_PORT_READ_BYTES];
 };
 
-/* The time that a closing server gives its connections. */
+/* The grace period in which a closing server lets its connections finish. */
 struct http_grace {
     uint64_t began_ms;
     uint32_t ms;
@@ -108,11 +109,12 @@ void http_port_init(struct http_port *port, uv_loop_t *loop, const struct http_p
 int http_port_listen(struct http_port *port, const char *host, uint16_t number,
                      const struct tls_policy *tls, uint16_t *ret_number);
 
-/* Closes the listeners, and the connections that were not passed to the sink yet. closed(context)
- * is called from the loop. */
+/* Closes the listeners, and the new connections that have not been handed to a server yet.
+ * closed(context) is called from the loop. */
 void http_port_close(struct http_port *port, void (*closed)(void *context), void *context);
 
-/* Logs that a connection is closed for a limit or a broken protocol. */
+/* Logs that a connection is closed because its client has exceeded a limit or violated the
+ * protocol. */
 void http_port_log_dropped(struct http_port *port, const struct channel_peer *peer,
                            const char *reason);
 
@@ -120,7 +122,7 @@ void http_port_log_dropped(struct http_port *port, const struct channel_peer *pe
 void http_port_log_refused(struct http_port *port, const struct channel_peer *peer,
                            const char *reason);
 
-/* Returns the number of connections that were not passed to the sink yet. */
+/* Returns the number of accepted connections that have not been handed to a server yet. */
 uint32_t http_port_newcomers(const struct http_port *port);
 
 #endif

@@ -265,7 +265,8 @@ void budget_claim_trim(struct budget_claim *claim, struct byte_buffer *body)
     size_t capacity = body->size > BUDGET_FREE_BYTES ? body->size : BUDGET_FREE_BYTES;
 
     if (body->capacity > capacity)
-        (void)body_resize(body, capacity); /* after a failure, the old capacity is counted */
+        /* If shrinking the buffer fails, its old capacity is counted below. */
+        (void)body_resize(body, capacity);
     budget_claim_set(claim, claim->pool, body->capacity > BUDGET_FREE_BYTES ? body->capacity : 0);
 }
 

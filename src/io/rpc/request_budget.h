@@ -93,21 +93,24 @@ void request_budget_init(struct request_budget *budget, size_t bytes_max);
  * the loop. */
 void request_budget_turn(struct request_budget *budget);
 
-/* Returns the bytes that requests use, without the pool BURST. */
+/* Returns the memory that requests use. The pool BURST is left out, because it only reserves room
+ * for bytes that clients may still send. */
 size_t request_budget_used(const struct request_budget *budget);
 
-/* Returns true if the pool LOOSE is full. Connections are then read in pieces of
- * BUDGET_SMALL_BYTES. */
+/* Returns true if the pool LOOSE, for bodies that clients send without waiting, is full.
+ * Connections are then read in pieces of BUDGET_SMALL_BYTES. */
 bool request_budget_is_tight(const struct request_budget *budget);
 
-/* Returns the most bytes that one connection may request from the pool BURST. */
+/* Returns the most that one connection may reserve in the pool BURST. That pool covers what a
+ * client may still send before it learns that it must wait. */
 size_t request_budget_burst_bytes(const struct request_budget *budget);
 
 /* Initializes the account of a connection. It needs no release of its own, once its claims are
  * released. */
 void budget_account_init(struct budget_account *account, struct request_budget *budget);
 bool budget_account_is_over(const struct budget_account *account);
-/* Returns true if the account has no body and waits for none. */
+/* Returns true if the connection of this account has no request body in memory, and waits for no
+ * room in the budget. */
 bool budget_account_is_idle(const struct budget_account *account);
 
 /* Returns true if the client has stalled: it has sent next to nothing for some seconds, while
@@ -116,11 +119,12 @@ bool budget_account_is_idle(const struct budget_account *account);
 bool budget_account_check_stall(struct budget_account *account, bool is_awaited);
 
 void budget_claim_init(struct budget_claim *claim, struct budget_account *account);
-/* Releases the claim's memory, and ends its wait. The claim may be used again. */
+/* Gives the memory that a request has claimed back to the budget, and ends the claim's wait for
+ * room. The claim may be used again. */
 void budget_claim_release(struct budget_claim *claim);
 
-/* Records that the claim has `bytes` of memory in this pool, instead of its earlier amount. The
- * memory is allocated already. */
+/* Records that the claim now uses `bytes` in `pool`, instead of its earlier amount. It checks no
+ * limit, because the memory is allocated already. */
 void budget_claim_set(struct budget_claim *claim, enum budget_pool pool, size_t bytes);
 
 /* Appends to the claim's body, and counts its memory. expected_bytes is the size that the client
@@ -128,7 +132,8 @@ void budget_claim_set(struct budget_claim *claim, enum budget_pool pool, size_t 
 bool budget_claim_append(struct budget_claim *claim, struct byte_buffer *body, const void *data,
                          size_t size, size_t expected_bytes);
 
-/* Frees the memory that the body does not use, and counts the rest in the claim's pool. */
+/* Shrinks the body's buffer to what it needs, and counts the remaining memory in the claim's pool
+ * of the budget. */
 void budget_claim_trim(struct budget_claim *claim, struct byte_buffer *body);
 
 /* Call this when the body is complete. The claim stops waiting, and gives back the part of its

@@ -79,7 +79,8 @@ static void *sync_all(void *argument)
 {
     struct late_syncs *late = argument;
 
-    /* Start to write all files before the first sync, so that the disk never waits for work. */
+    /* Start the write-back of all files before the first sync, so that the disk never waits for
+     * work. */
     for (size_t i = late->synced; i < late->added; i++)
         (void)sync_file_range(late->files[i % LATE_SYNCS_MAX], 0, 0, SYNC_FILE_RANGE_WRITE);
     while (late->synced < late->added)

@@ -40,7 +40,8 @@ struct late_syncs {
 /* The arguments are borrowed until late_syncs_release(). */
 void late_syncs_init(struct late_syncs *late, struct fs *fs, const char *directory);
 
-/* Returns true until late_syncs_begin(). Until then, the caller need not sync the directory. */
+/* Returns true while syncs are still being postponed, which is until late_syncs_begin(). Until
+ * then, the caller need not sync the directory. */
 bool late_syncs_are_open(struct late_syncs *late);
 
 /* Promises to sync the file, whose descriptor the caller may then close. If too many files wait, it

@@ -34,13 +34,14 @@
 /* When too many pages of the files are resident, each check releases the pages of 1/TRIMS_PER_ROUND
  * of the mappings. */
 #define TRIMS_PER_ROUND 8u
-/* An urgent write may have at most this many bytes of write-back in flight. */
+/* The limit for the bytes of an urgent write that are on their way to the disk at one time. */
 #define HURRIED_BYTES (UINT64_C(4) << 20)
 /* The process's count of disk reads is checked at most once in LOOK_NS. After a read, the files
  * count as not cached for COLD_NS. */
 #define LOOK_NS UINT64_C(1000000)
 #define COLD_NS UINT64_C(10000000000)
-/* Jobs pause for the sake of clients only if a client has written within this time. */
+/* The background jobs on slab files pause to let clients' writes go first. They stop pausing when
+ * no client has written for this long. */
 #define QUIET_NS UINT64_C(100000000)
 /* A job's short pauses are saved up until together they reach REST_NS_MIN. No pause exceeds
  * REST_NS_MAX. */
@@ -246,8 +247,8 @@ static int files_measure(void *context, int file, uint64_t *ret_size, uint64_t *
     return 0;
 }
 
-/* Punches a hole, unless it exists already. Most holes do exist, and checking costs less than
- * punching. */
+/* Frees the disk space of a range of a file by punching a hole. Most ranges that it gets are holes
+ * already, so it checks that first, which costs less than punching. */
 static int files_punch(void *context, int file, uint64_t offset, uint64_t size)
 {
     const struct slab_files *files = context;
@@ -402,7 +403,7 @@ static void files_discard(void *context, uint8_t *bytes, size_t size, bool has_f
         advise_inner_pages(bytes, size, MADV_DONTNEED);
 }
 
-/* Returns how many bytes of mapped files are resident in the process, or 0 if that is unknown. */
+/* Returns how many bytes of mapped files are resident in this process, or 0 if that is unknown. */
 static uint64_t resident_file_bytes(void)
 {
     FILE *file = fopen("/proc/self/statm", "re");
@@ -510,7 +511,8 @@ static void files_report(void *context, const struct slab_event *event)
         report_damage(files, event, path, "calls that need these values fail");
         break;
     case SLAB_TABLE_DAMAGED:
-        /* A missing file reads as zeros, and has been logged already. */
+        /* A missing file reads as zeros, and so looks damaged. That it is missing has been logged
+         * already, so it is not reported again. */
         if (event->error != 0 || !is_missing(path))
             report_damage(files, event, path, "the member cannot serve");
         break;
@@ -662,8 +664,8 @@ int slab_files_lock(const struct slab_files *files, int *ret_file)
     return -fs_system()->ops->lock(fs_system(), path, ret_file);
 }
 
-/* If the test file cannot be created, this returns 0, and leaves it to the journal to report
- * that problem. */
+/* Tests mmap() on a temporary file in the directory. If that file cannot be created, this returns
+ * 0, and leaves it to the journal to report the problem. */
 int slab_files_try_mapping(const char *directory)
 {
     int file = unnamed_file_open_empty(directory), error;

@@ -55,7 +55,8 @@ int slab_files_open(struct slab_files **ret_files, const struct slab_files_optio
  * slab. */
 void slab_files_set_calm(struct slab_files *files, bool is_calm);
 
-/* Reports that a client has written, so that jobs pause for a while. */
+/* Reports that a client has written. For a while, the background jobs on slab files then pause
+ * between their steps. */
 void slab_files_note_write(struct slab_files *files);
 
 /* Reports that a whole store is being loaded, and that another part of it has arrived. Values
@@ -67,7 +68,8 @@ void slab_files_note_load(struct slab_files *files);
  * durable. Call this before the first job. `late` is borrowed until slab_files_close(). */
 void slab_files_sync_late(struct slab_files *files, struct late_syncs *late);
 
-/* Takes the journal's lock on the directory, until the file is closed. Returns 0 or an errno. */
+/* Locks the data directory with the same lock that the journal uses. The lock is held until
+ * *ret_file is closed. Returns 0 or an errno. */
 int slab_files_lock(const struct slab_files *files, int *ret_file);
 
 /* Tests whether the directory supports mapping an unnamed file. Returns 0, or the errno with which

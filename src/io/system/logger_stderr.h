@@ -9,7 +9,8 @@
 
 #include "logger.h"
 
-/* A line has room for the details of logger_write(), even if every byte needs an escape. */
+/* The size of a buffer for one log line. It has room for the longest key=value details that
+ * logger_write() makes, even if every byte needs an escape. */
 #define LOG_LINE_BYTES 8192u
 
 enum log_format {

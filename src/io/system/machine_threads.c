@@ -12,7 +12,7 @@
 struct machine_threads {
     pthread_mutex_t lock;
     pthread_cond_t has_work, has_done;
-    struct list_link lanes; /* the lanes whose jobs are waiting */
+    struct list_link lanes; /* the engines (one lane each) whose jobs are waiting */
     bool stops;
     uint32_t count, count_max;
     uint32_t jobs; /* the jobs that wait or run */

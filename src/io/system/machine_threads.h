@@ -18,7 +18,7 @@
 
 struct machine_threads;
 
-/* The connection of one engine to the threads. */
+/* A lane connects one engine to the shared threads, which run the jobs of its state machine. */
 struct machine_lane {
     struct list_link link;
     struct machine_threads *threads;

@@ -31,7 +31,9 @@ static struct channel_tls *channel_add_tls(struct channel *channel, struct tls_c
         return NULL;
     tls->channel = channel;
     tls->group = group;
-    tls->phase = CHANNEL_ENDED; /* in this phase the group does not count the channel yet */
+    /* The group of channels does not count a channel in the phase ENDED, so a new channel begins in
+     * it. */
+    tls->phase = CHANNEL_ENDED;
     tls->wire.output = &tls->wire.unsent;
     list_init(&tls->link);
     list_init(&tls->session_link);

@@ -40,8 +40,8 @@ static bool group_is_handshake(enum channel_phase phase)
     return phase != CHANNEL_OPEN && phase != CHANNEL_ENDED;
 }
 
-/* Returns the counter in struct tls_status in which the channel is counted now, or NULL if there
- * is none. */
+/* Returns the counter in struct tls_status that includes this channel in its present phase, or NULL
+ * if there is none. */
 static uint32_t *group_counter_of(const struct channel_tls *tls)
 {
     struct tls_status *status = &tls->group->shared->status;

@@ -176,7 +176,9 @@ void channel_handshake_step(struct channel_step *step)
         step->outcome = CHANNEL_STEP_FAILED;
         tls_session_explain(tls->session, step->reason);
     }
-    (void)channel_wire_keep(&tls->wire); /* this cannot fail, because the input is already a copy */
+    /* This cannot fail. It allocates only to copy input out of a shared buffer, and the input is a
+     * copy already. */
+    (void)channel_wire_keep(&tls->wire);
 }
 
 /* Opens the channel after its handshake. The CRL is checked again, because it may have changed

@@ -127,8 +127,10 @@ struct channel_group {
     /* The channels in phase QUEUED. Those in first_steps have no TLS session yet, and those in
      * next_steps have one. */
     struct list_link first_steps, next_steps;
-    struct list_link open;     /* channels in phase OPEN that have TLS */
-    struct list_link sessions; /* accepted channels in their handshake, by session_link */
+    struct list_link open; /* channels in phase OPEN that have TLS */
+    /* Accepted channels that have a TLS session and are still in their handshake. They are linked
+     * by session_link. */
+    struct list_link sessions;
     uint32_t session_count;
     bool takes_newest;
     struct channel_job jobs[CHANNEL_JOBS];

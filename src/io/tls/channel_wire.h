@@ -17,26 +17,27 @@ struct channel_wire {
      * buffer. */
     const uint8_t *input;
     size_t input_size;
-    /* How many more reads the session may make before it has to wait. Each TLS record takes two
-     * reads. */
+    /* How many more times OpenSSL may read from this BIO before it has to wait. One TLS record
+     * takes two reads. */
     uint32_t reads_left;
-    /* The number of TLS records read and written so far. Counting stops when the session counts as
-     * busy; see channel_wire_count_record(). */
+    /* The number of TLS records read and written. It serves only to recognize a busy connection, so
+     * counting stops there; see channel_wire_count_record(). */
     uint32_t records;
     struct byte_buffer kept;
     struct byte_buffer *output; /* points to `unsent`, or to a shared buffer */
     struct byte_buffer unsent;
 };
 
-/* Returns a method that the caller frees with BIO_meth_free(), or NULL when out of memory. */
+/* Returns the BIO_METHOD through which OpenSSL reads and writes a channel's bytes, or NULL when out
+ * of memory. The caller frees it with BIO_meth_free(). */
 BIO_METHOD *channel_wire_method(void);
 
 /* channel_wire_attach(), channel_wire_add() and channel_wire_keep() return false when out of
  * memory. */
 bool channel_wire_attach(struct channel_wire *wire, const BIO_METHOD *method, SSL *session);
 bool channel_wire_add(struct channel_wire *wire, const uint8_t *bytes, size_t size);
-/* Copies the remaining input from a shared buffer into `kept`. If no input remains, it frees
- * `kept`. */
+/* Copies the unread input out of the buffer that all channels share, so that it survives the next
+ * read. If the input is such a copy and is used up, this frees it. */
 bool channel_wire_keep(struct channel_wire *wire);
 
 /* Counts a record. After enough records the session counts as busy, and keeps its two buffers of

@@ -174,7 +174,9 @@ bool tls_certificate_allow_signing(X509 *certificate)
     const EVP_PKEY *key = X509_get0_pubkey(certificate);
     ASN1_OCTET_STRING *usage = at >= 0 ? X509_EXTENSION_get_data(X509_get_ext(certificate, at))
                                        : NULL;
-    uint8_t bits[5]; /* a BIT STRING: tag, size, unused bits, one or two bytes */
+    /* This holds the key usage as a DER BIT STRING: tag, length, the count of unused bits, and one
+     * or two bytes of flags. */
+    uint8_t bits[5];
     int size = usage != NULL ? ASN1_STRING_length(usage) : 0;
 
     if (key == NULL || !EVP_PKEY_is_a(key, "EC") || size < 4 || size > (int)sizeof(bits))

@@ -30,8 +30,8 @@ struct search {
     struct tls_chain_verdict verdict;
 };
 
-/* Stores `error` as the verdict, unless an earlier error is stored. Returns true unless `error` is
- * X509_V_OK. */
+/* Records `error` as the verdict of the search for a chain, unless an earlier error is recorded.
+ * Returns true unless `error` is X509_V_OK. */
 static bool search_refuses(struct search *search, X509 *certificate, int error)
 {
     if (error != X509_V_OK && search->verdict.error == TLS_CHAIN_UNKNOWN_CA)
@@ -185,7 +185,8 @@ static bool list_has(const STACK_OF(X509) *list, const X509 *certificate)
     return false;
 }
 
-/* Appends `issuer` to the chain, if the chain's last certificate names it as its issuer. */
+/* Appends `issuer` to the chain, if its subject is the issuer's name in the chain's last
+ * certificate. Returns true if it was appended. */
 static bool search_add(struct search *search, X509 *issuer)
 {
     X509 *last = sk_X509_value(search->chain, sk_X509_num(search->chain) - 1);

@@ -35,7 +35,7 @@ static int check_read_file(struct tls_check *check, struct tls_file *file, size_
     return tls_file_copy(&pipes[index], file, check->error_text);
 }
 
-/* Adds the bytes to the check's digest. */
+/* Adds the bytes to the hash of all TLS files, by which a check detects that they have changed. */
 static void check_digest(struct tls_check *check, const void *bytes, size_t size)
 {
     struct tls_digest both[2] = {check->digest};

@@ -16,7 +16,9 @@ struct tls_digest { /* A hash of all files, or of the error if reading them has 
     uint8_t bytes[32];
 };
 
-struct tls_pipes { /* files that the first check has read, and that cannot be read again */
+/* TLS files that are pipes. They can be read only once, so their contents are kept from the first
+ * check. */
+struct tls_pipes {
     struct tls_file files[TLS_FILE_COUNT];
 };
 

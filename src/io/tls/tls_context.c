@@ -21,7 +21,8 @@ struct tls_context {
     struct tls_pipes pipes;
     struct tls_shared shared;
     struct tls_set *set;
-    /* `taken` is the digest of the files in use, and `seen` is the digest at the last check. */
+    /* Hashes of the TLS files: `taken` of the contents that are in use, and `seen` of the contents
+     * at the last check. */
     struct tls_digest taken, seen;
     uint64_t checks;
     int64_t next_build;

@@ -25,7 +25,7 @@ struct tls_settings {
     const char *label;                /* "client" or "peer", for log lines and metrics */
     const char *cert_file, *key_file; /* needed to accept connections */
     const char *client_cert_file,
-        *client_key_file; /* presented when connecting; default: the first pair */
+        *client_key_file; /* presented when connecting; default: cert_file and key_file */
     const char *ca_file;  /* default: the system's roots */
     const char *ca_label; /* names the CA file in messages; default: its path */
     const char *crl_file;
@@ -71,7 +71,7 @@ struct tls_status {
      * seconds since 1970. A field is 0 if there is nothing of its kind. */
     int64_t certificate_expiry, ca_expiry, crl_expiry;
     struct tls_ending leaf, chain, ca, crl;
-    bool is_refusing; /* the present files are unusable */
+    bool is_refusing; /* the files on disk are unusable, so older certificates stay in use */
     uint64_t reloads, reloads_refused;
     uint64_t handshakes, resumed, handshakes_refused; /* these count accepted connections only */
     uint32_t handshakes_open;

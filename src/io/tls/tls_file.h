@@ -27,8 +27,9 @@ int tls_file_copy(struct tls_file *file, const struct tls_file *original, char *
 /* Wipes and frees the file's contents. */
 void tls_file_release(struct tls_file *file);
 
-/* Writes "the ROLE PATH " and the text into error_text, which has SENTENCE_BYTES, and returns
- * INVALID. */
+/* Writes an error text into error_text, a buffer of SENTENCE_BYTES, and returns INVALID. The text
+ * begins with the file's role and path, such as "the key file a.pem ", and the formatted text
+ * follows. */
 __attribute__((format(printf, 3, 4))) int tls_file_refuse(const struct tls_file *file,
                                                           char *error_text, const char *format,
                                                           ...);

@@ -12,7 +12,8 @@
 #include "tls_form.h"
 #include "tls_session_inside.h"
 
-/* Returns a reference to the context's present certificates, or NULL if they need no check. */
+/* Returns a reference to the context's present certificates. Returns NULL if they are self-signed
+ * ones from auto_folder, which need no check, or if memory runs out. */
 static struct tls_set *fitness_hold_set(struct tls_context *context)
 {
     SSL *session = tls_session_accept(context, false);

@@ -6,8 +6,9 @@
 
 #include "tls_context.h"
 
-/* Checks the form, the extended key usage, and that a SAN exists. is_peer says that the context
- * also connects to other members, so it acts as a client too. */
+/* Warns if the context's own certificate is malformed, lacks the needed extended key usage, or has
+ * no subject alternative name. is_peer says that the context also connects to other members, so it
+ * acts as a client too. */
 void tls_fitness_check(struct tls_context *context, bool is_peer);
 
 /* Warns if the context's certificate has subject alternative names, but none for this host.

@@ -232,7 +232,8 @@ const char *tls_names_unreadable(const X509 *certificate)
 
 bool tls_names_has_unhandled_critical(const X509 *certificate)
 {
-    int names_flag, constraints_flag; /* 1 if the extension is critical */
+    /* X509_get_ext_d2i() sets each of these to 1 if its extension is critical. */
+    int names_flag, constraints_flag;
     GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, &names_flag, NULL);
     NAME_CONSTRAINTS *constraints = X509_get_ext_d2i(certificate, NID_name_constraints,
                                                      &constraints_flag, NULL);
@@ -360,7 +361,8 @@ static int name_judge(const GENERAL_NAME *name, const NAME_CONSTRAINTS *constrai
 
 int tls_names_judge(const X509 *certificate, const X509 *ca)
 {
-    int names_flag, constraints_flag; /* -1 if the extension is absent */
+    /* X509_get_ext_d2i() sets each of these to -1 if its extension is absent. */
+    int names_flag, constraints_flag;
     NAME_CONSTRAINTS *constraints = X509_get_ext_d2i(ca, NID_name_constraints, &constraints_flag,
                                                      NULL);
     GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, &names_flag, NULL);

@@ -29,7 +29,8 @@ struct tls_set {
     struct tls_expiry leaf_expiry, chain_expiry;
     int64_t start; /* when the last of this side's certificates becomes valid */
     const char *start_path;
-    /* Describes a file in which a block was skipped. It is usually empty. */
+    /* Describes a damaged PEM block that was skipped in one of the files. It is empty if none was
+     * skipped. */
     char flaw[SENTENCE_BYTES];
 };
 

@@ -17,7 +17,8 @@ int tls_system_check(char *error_text);
  * bits of security unless the policy demands more. Errors: INVALID, NOMEM. */
 int tls_system_restrict(SSL_CTX *side, const struct tls_rules *rules, char *error_text);
 
-/* Returns a text that advises which keys are strong enough for such a context. */
+/* Returns a text for the user that says which keys are strong enough for the security level of
+ * `side`. */
 const char *tls_system_key_advice(const SSL_CTX *side);
 
 /* Trusts the roots that OpenSSL or Go would find. Returns false if there is no memory. */

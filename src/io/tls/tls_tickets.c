@@ -23,7 +23,8 @@ struct tls_tickets {
     uint32_t next;
 };
 
-/* The time is stored in the machine's byte order, because only this process can read the ticket. */
+/* Stores `end`, the time from which the session may not be resumed, in its ticket. It is in the
+ * machine's byte order, because only this process can read the ticket. */
 bool tls_tickets_limit(SSL *session, int64_t end)
 {
     return SSL_SESSION_set1_ticket_appdata(SSL_get_session(session), &end, sizeof(end)) == 1;

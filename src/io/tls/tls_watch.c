@@ -51,8 +51,8 @@ static void watch_work_done(struct side_work *work)
     if (watch->is_closing)
         tls_set_drop(watch->check.set);
     else
-        tls_context_finish_check(watch->context,
-                                 &watch->check); /* its callbacks may close the watch */
+        /* The callbacks that this runs may close the watch. */
+        tls_context_finish_check(watch->context, &watch->check);
     watch->is_checking = false;
     watch_schedule(watch);
 }

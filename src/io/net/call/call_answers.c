@@ -101,8 +101,8 @@ void call_note_ended(struct call_link *link, uint64_t bytes, uint32_t messages, 
     }
     if (link->base.state == PEER_LINK_CLOSED)
         return;
-    /* Mark the link if the peer refuses calls, or has left several calls unanswered. A single
-     * unanswered call may only mean that the peer has just ended. */
+    /* If the peer refuses calls, or has left more than one unanswered, its address may belong to
+     * another node now. One unanswered call may only mean that its process has just ended. */
     link->base.is_unwelcome = is_answer ? fault != NULL : link->base.silences > 1;
     if (is_answer)
         note_answer(link, fault);

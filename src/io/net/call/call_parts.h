@@ -56,7 +56,8 @@ int call_transport_new(struct transport **ret_transport, size_t struct_bytes,
                        const struct peer_links_config *config, const struct transport_sink *sink,
                        char *error_text);
 
-/* Frees the contents of the struct. The wire's release() calls this. */
+/* Frees the contents of the struct, but not the struct itself. The release() function of the http
+ * or grpc transport calls this. */
 void call_transport_release(struct call_transport *transport);
 
 enum call_fault { CALL_MALFORMED = 1, CALL_STRANGER, CALL_ELSEWHERE };
@@ -87,8 +88,8 @@ void call_server_close(struct peer_links *links);
 bool call_may_begin(const struct call_link *link);
 void call_note_begun(struct call_link *link, uint64_t bytes, uint32_t messages);
 
-/* Returns a frame that tests the connection (a probe), or NULL if a call is under way. A probe does
- * not count as a message. */
+/* Returns a probe, which is a message that only tests the connection, or NULL if a call is under
+ * way. A probe is not counted as a sent message. */
 struct frame *call_new_probe(struct call_link *link);
 
 /* Reports that a call with this many messages has ended. `fault` says why they were not

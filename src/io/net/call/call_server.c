@@ -36,8 +36,8 @@ static void http_refuse(struct http_call *call, unsigned status, const char *rea
     http_call_fail(call, status, reason);
 }
 
-/* Reads the message with this index. Returns 0, or the HTTP status with which to refuse the
- * call. */
+/* Decodes the message with this index in the JSON document. Returns 0, or the HTTP status with
+ * which the call is refused. */
 static unsigned read_message(struct call_transport *transport,
                              const struct protobuf_json_document *document, size_t index,
                              struct peer_letter *ret_decoded, char *reason)
@@ -54,7 +54,7 @@ static unsigned read_message(struct call_transport *transport,
     return http_status_of_fault(fault);
 }
 
-/* Delivers all messages of the document, or none. */
+/* Delivers all messages of the JSON document, or none if one of them is refused. */
 static void take_all(struct call_transport *transport, struct http_call *call,
                      const struct protobuf_json_document *document)
 {

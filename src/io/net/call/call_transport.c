@@ -83,7 +83,9 @@ void call_note_refused(struct call_transport *transport, const char *reason)
 
     links->counters.rejected++;
     if (links->config.roster != NULL && strcmp(reason, STRANGER_TEXT) == 0)
-        return; /* This is normal for a member that has not yet learned that it was removed. */
+        /* This is not logged, because it is normal for a removed member to keep sending until it
+         * learns of its removal. */
+        return;
     if (peer_links_may_log(links, &suppressed))
         log_warn(links->config.logger, "message_refused",
                  "transport=%s reason=\"%s\" suppressed=%u", links->wire->name, reason, suppressed);

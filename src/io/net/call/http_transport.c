@@ -102,7 +102,8 @@ static const uv_tcp_t *http_wire_socket(const struct peer_link *link)
 
 /* ---- calls ---- */
 
-/* Turns an untrusted reason into one line without quotes. */
+/* Copies the reason for a failed call from an answer's body, which is untrusted. Control characters
+ * and double quotes become spaces, so that it fits into one log line. */
 static void copy_reason(char *ret_text, size_t text_size, unsigned status, const uint8_t *body,
                         size_t size)
 {
@@ -136,7 +137,7 @@ static void on_http_answer(void *context, unsigned status, const uint8_t *body, 
     free(post);
 }
 
-/* Puts the oldest messages into a list, as many as one call takes. */
+/* Writes the oldest messages of the queue as a JSON list, as many as fit into one call. */
 static void write_list(struct byte_buffer *text, const struct send_queue *queue,
                        uint32_t *ret_count)
 {

@@ -33,7 +33,8 @@ struct memory_transport {
     struct encoded_queue inbox;
     uint64_t dropped;
     struct drop_log drops;
-    /* The first told_count entries of `absent` have been reported to the sink. */
+    /* absent_count is the number of entries in `absent`. The first told_count of them have been
+     * reported to the node as unreachable. */
     uint32_t absent_count, told_count;
     /* the peers that were not on the hub when this node last sent to them */
     decree_node_id absent[DECREE_MEMBERS_MAX];
@@ -147,7 +148,8 @@ static void hub_note_absent(struct memory_transport *memory, decree_node_id peer
         if (memory->absent[i] == peer)
             return;
     }
-    /* The list may fill up with members that have left, so the oldest entry is dropped. */
+    /* The list of absent peers may fill up with members that have left the cluster. If it is full,
+     * the oldest entry is dropped. */
     if (memory->absent_count == DECREE_MEMBERS_MAX)
         hub_forget_absent(memory, memory->absent[0]);
     memory->absent[memory->absent_count++] = peer;

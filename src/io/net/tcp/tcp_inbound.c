@@ -120,7 +120,7 @@ static const char *take_hello(struct inbound *inbound, const struct frame_header
     hello = (struct hello){hello.cluster_id, hello.to, hello.from,
                            hello.urgent,     false,    hello.has_receipts};
     hello_write(&hello, data);
-    /* A new connection always has room for these few bytes. */
+    /* The write cannot be partial, because a new connection always has room for these few bytes. */
     if (channel_try_write(&inbound->channel, &buffer, 1) != (int)sizeof(data))
         inbound_close(inbound);
     return NULL;
@@ -232,7 +232,8 @@ static void on_inbound_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *
 {
     struct inbound *inbound = stream->data;
     struct peer_pair *pair = peer_links_find(&inbound->tcp->links, inbound->peer);
-    /* The flag is read before the frames are handled, so that the hello itself gets no receipt. */
+    /* This is read before the frames are handled, because handling the peer's hello sets it. So no
+     * receipt is sent back for the hello itself. */
     bool takes_receipts = inbound->takes_receipts;
 
     (void)buffer;

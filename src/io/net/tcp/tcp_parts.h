@@ -36,8 +36,10 @@ struct inbound { /* an accepted connection */
     struct inbox inbox;
     struct send_queue votes;
     bool takes_votes, takes_receipts;
-    uint64_t receipt_due_ms; /* For bytes that are read after this time, a receipt is sent back. */
-    bool has_backlog;        /* the last flush could not write all votes */
+    /* When bytes are read after this time, a receipt is sent back, to show the peer that its
+     * connection works. */
+    uint64_t receipt_due_ms;
+    bool has_backlog; /* the last flush could not write all votes */
 };
 
 struct inbounds {

@@ -79,8 +79,8 @@ bool votes_send_back(struct peer_links *links, decree_node_id peer, struct frame
     return true;
 }
 
-/* Sends a receipt, unless votes are queued. A vote proves just as well that the connection
- * works. */
+/* Sends a receipt, which shows the peer that its connection works. None is sent if votes are
+ * queued, because those show it just as well. */
 void votes_send_receipt(struct inbound *inbound)
 {
     struct peer_links *links = &inbound->tcp->links;

@@ -143,7 +143,8 @@ static void take_answer(struct tcp_link *link)
     }
     base->has_receipts = hello.has_receipts;
     link->received.size = 0;
-    link->addresses.count = 0; /* the next connection goes to endpoint.host */
+    /* The looked-up addresses are dropped, because the next connection goes to endpoint.host. */
+    link->addresses.count = 0;
     if (peer_link_note_answer(base))
         log_info(base->links->config.logger, "link_up", "peer=%u transport=%s host=%s port=%u",
                  base->peer, base->links->wire->name, base->host, base->port);

@@ -93,7 +93,7 @@ uint32_t user_batch_add(struct user_batch *batch, const struct user_frame_head *
         batch->size = head->batch_size;
         same = true;
     }
-    /* The frame is a duplicate, or the piece before it is missing. */
+    /* The frame is dropped if it is a duplicate, or if an earlier piece of its batch is missing. */
     if (!same || head->offset != batch->got) {
         encoded_message_free(frame);
         return dropped + 1;
@@ -108,7 +108,7 @@ bool user_batch_is_whole(const struct user_batch *batch)
     return batch->got > 0 && batch->got == batch->size;
 }
 
-/* Returns the chunk of a batch that has only one piece, without a copy. */
+/* Returns the buffer of a batch that has arrived in a single frame, without copying it. */
 static struct chunk *take_only_piece(struct user_batch *batch, size_t *ret_offset)
 {
     struct encoded_message *piece = encoded_queue_pop(&batch->pieces);

@@ -34,7 +34,8 @@ struct user_frame_head {
     uint64_t cluster_id, number;
 };
 
-/* Writes the head of a frame of size bytes. The bytes after the head must be filled in already. */
+/* Writes the header of a frame whose total size is `size`. The bytes after the header must be
+ * filled in already. */
 void user_frame_write(const struct user_frame_head *head, uint8_t *frame, size_t size);
 
 /* Parses a frame's head. Returns false if the bytes are not a frame, or if its batch is longer than

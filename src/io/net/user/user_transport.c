@@ -25,7 +25,8 @@
  * or a message of this size. */
 #define FRAME_BYTES_MOST (32u << 20)
 #define HEAD_BYTES USER_FRAME_HEAD_BYTES
-/* This many peers can be tracked at a time, which covers all members and some strangers. */
+/* This many peers can be tracked at a time, which covers all members and some nodes that are not
+ * members. */
 #define PEERS_MAX 48u
 
 /* The encoded messages that wait for the next flush to one peer. */
@@ -337,8 +338,8 @@ void decree_transport_unreachable(struct decree_transport *transport, decree_nod
     user_unlock(transport);
 }
 
-/* Delivers one message of a batch in chunk. Returns its size, or 0 if the bytes are not a
- * message. */
+/* Delivers one message of a batch, whose bytes lie in `chunk`. Returns the message's size, or 0 if
+ * the bytes are not a message. */
 static size_t user_take_message(struct decree_transport *user, struct chunk *chunk,
                                 const uint8_t *at, size_t size, decree_node_id from)
 {

@@ -18,7 +18,8 @@
 #define GRPC_CLIENT_WINDOW_BYTES (16 * 1024 * 1024)
 
 struct grpc_client {
-    /* socket.part keeps the loop from sleeping while nghttp2 may have output. */
+    /* socket.part, the socket's handle on the event loop, keeps the loop from sleeping while
+     * nghttp2 may have output. */
     struct client_socket socket;
     struct grpc_client_sink sink;
     nghttp2_session *session; /* NULL until the socket is connected */
@@ -389,7 +390,7 @@ static void grpc_client_report_room(struct grpc_client *client)
         call->wants_room = false;
         if (call->writable != NULL) {
             call->writable(call);
-            /* start again, because the callback may have ended any call */
+            /* Start again at the head of the list, because the callback may have ended any call. */
             link = client->calls.next;
         }
     }

@@ -47,7 +47,8 @@ struct grpc_client_sink {
  * done(). Unused fields must be zero. */
 struct grpc_client_call {
     const char *path; /* "/package.Service/Method" */
-    /* The framed message. For a stream it is the first message, or NULL. */
+    /* The request message, with gRPC's 5-byte prefix. For a stream it is the first message, or
+     * NULL. */
     const uint8_t *body;
     size_t body_size;
     /* The timeout is only sent to the server, so the caller needs its own timer. 0 means none. */

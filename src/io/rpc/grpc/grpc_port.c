@@ -179,7 +179,7 @@ static bool wire_take(struct grpc_call *call, struct byte_buffer *buffer)
         return false;
     byte_buffer_release(&stream->out);
     stream->out = *buffer;
-    /* The buffer starts as empty, because wire_more() adds the message's size. */
+    /* The buffer counts as empty here, because wire_more() below adds the message's size. */
     stream->out.size = stream->out_sent = 0;
     *buffer = (struct byte_buffer){0};
     wire_more(call, size);
@@ -455,8 +455,8 @@ static bool grpc_inflate_request(struct grpc_call *call)
     return has_room;
 }
 
-/* Checks a message's length prefix, so that a bad message is refused before the rest arrives.
- * Returns false if the call was answered. */
+/* Checks the 5-byte gRPC prefix of a message before the rest has come, and refuses the call if the
+ * prefix is not acceptable. Returns false if the call was answered. */
 static bool grpc_check_prefix(struct grpc_call *call, size_t at)
 {
     const uint8_t *prefix = stream_of(call)->in.data + at;
@@ -504,7 +504,8 @@ static int hand_on_message(struct grpc_call *call, size_t at)
     return error;
 }
 
-/* Hands on the complete messages, and moves the rest to the front of the buffer. */
+/* Passes a stream's complete messages to its handler, and moves the remaining bytes to the front of
+ * the buffer. */
 static void hand_on_messages(struct grpc_call *call)
 {
     struct http2_stream *stream = stream_of(call);
@@ -607,8 +608,8 @@ static void answer_now(struct grpc_call *call)
 
     call->answer = NULL;
     answer(call);
-    /* Charge the answer's size as work. Otherwise all waiting answers of a connection would be
-     * built in one turn. */
+    /* Charge the finished answer to the connection's limit of work for this turn. Otherwise all
+     * waiting answers of a connection would be made in one turn. */
     if (call->is_over)
         http2_charge(stream_of(call), call->out->size);
     arena_reset(&call->server->arena);

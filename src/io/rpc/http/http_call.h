@@ -86,8 +86,8 @@ void http_call_keep(struct http_call *call);
  * called. */
 void http_call_wait(struct http_call *call, const struct http_stream_events *events, void *context);
 
-/* Ends an http_call_keep(). If it returns true, the client still waits, and the handler answers
- * now. Otherwise the handler must forget the call. */
+/* Takes up a call that was kept with http_call_keep(). If this returns true, the client still
+ * waits, and the handler answers now. Otherwise the handler must forget the call. */
 bool http_call_resume(struct http_call *call);
 
 /* ---- streams ---- */

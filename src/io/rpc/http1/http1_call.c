@@ -32,7 +32,9 @@ static void call_on_answer(void *context, unsigned status, const uint8_t *body, 
 {
     struct http1_call *call = context;
 
-    if (status == 0) /* call_on_closed() follows, and has the reason */
+    /* Without an answer there is nothing to do here. call_on_closed() follows, and gets the
+     * reason. */
+    if (status == 0)
         return;
     byte_buffer_append(&call->body, body, size);
     call->status = call->body.failed ? 0 : status;

@@ -27,8 +27,8 @@ size_t http1_connection_unsent(const struct http1_connection *connection)
     return connection->out.size + connection->writing.size - connection->writing_at;
 }
 
-/* Is called when the budget has room for the body. The request's time limit restarts, because the
- * wait was not the client's fault. */
+/* Is called when the port's memory budget has room for the request's body. The request's time limit
+ * restarts, because the wait was not the client's fault. */
 static void on_granted(struct budget_claim *claim)
 {
     struct http1_connection *connection = list_owner(claim, struct http1_connection, claim);

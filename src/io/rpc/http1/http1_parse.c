@@ -73,7 +73,8 @@ static int on_url(void *context, const char *bytes, size_t size)
     return add_text(context, bytes, size);
 }
 
-/* Counts a new header, and ends the previous string in `head` with a NUL. Returns 0 or STOP. */
+/* Begins a new header: checks the limit on their number, and appends a NUL to end the URL or the
+ * previous header's value. Returns 0 or STOP. */
 static int begin_header(struct http1_connection *connection)
 {
     uint32_t limit = connection->server->limits.header_count_max;
@@ -88,7 +89,8 @@ static int on_header_name(void *context, const char *bytes, size_t size)
     struct http1_connection *connection = context;
     size_t start;
 
-    if (connection->part == HTTP1_DONE) /* This field is a trailer. Trailers are ignored. */
+    /* Trailers, which are header fields after the body, are ignored. */
+    if (connection->part == HTTP1_DONE)
         return 0;
     if (connection->part != HTTP1_NAME && begin_header(connection) != 0)
         return STOP;
@@ -146,7 +148,8 @@ static int on_headers_complete(void *context, struct http1_head *head)
     struct http_call *call = &connection->call;
 
     connection->part = HTTP1_DONE;
-    byte_buffer_append(&connection->head, "\0", 2); /* ends the last value, and the list */
+    /* Two NULs end the last header's value and the list of headers. */
+    byte_buffer_append(&connection->head, "\0", 2);
     if (connection->head.failed)
         return wrong(connection, 503, "out of memory");
     call->headers = strchr((const char *)connection->head.data, '\0') + 1;

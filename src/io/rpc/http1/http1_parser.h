@@ -17,7 +17,8 @@ void http1_parser_init(struct http1_reader *reader);
  * bytes. */
 size_t http1_parser_feed(struct http1_reader *reader, const char *bytes, size_t size);
 
-/* Notes the result of a callback, and returns it. */
+/* Takes the result of one of the reader's callbacks, notes in `reader` whether it asks to stop, and
+ * returns it. */
 static inline int http1_parser_note(struct http1_reader *reader, int result)
 {
     if (result != 0)

@@ -43,7 +43,8 @@ static void parser_refuse(struct http1_reader *reader)
     reader->fault = "not the answer of a member";
 }
 
-/* Returns the rest of the line, or NULL if the line has another beginning. */
+/* Returns the rest of the line after `prefix`, or NULL if the line does not begin with that. Case
+ * is ignored. */
 static const char *line_after(const char *line, const char *prefix)
 {
     return strncasecmp(line, prefix, strlen(prefix)) == 0 ? line + strlen(prefix) : NULL;

@@ -45,7 +45,7 @@ struct http2_stream {
     struct list_link send_link;  /* in one of the connection's lists of streams with output */
     struct http2_stream *next_in_bucket;
     struct byte_buffer in, out; /* the request's body; the answer's body */
-    size_t out_sent;            /* bytes of out that have gone into frames */
+    size_t out_sent;            /* bytes of `out` that have been put into DATA frames */
     /* The trailers that follow the body. They must live as long as the stream. */
     const struct http2_field *trailers;
     size_t trailer_count;
@@ -183,7 +183,8 @@ void http2_free(struct http2_server *server);
 
 void http2_counters(const struct http2_server *server, struct http2_counters *ret_counters);
 
-/* Logs that a request is refused for lack of room, at a bounded rate. */
+/* Logs that a request is refused because a limit of the server is reached. The rate of these lines
+ * is limited. */
 void http2_log_refused(struct http2_server *server, const struct channel_peer *peer,
                        const char *reason);
 

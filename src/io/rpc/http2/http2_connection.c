@@ -17,7 +17,8 @@
 
 #include "socket_progress.h"
 
-/* A write of this size counts as a large part of an answer. */
+/* After a write of at least this size, the client may still have much to read. The connection notes
+ * the time in bulk_ms. */
 #define BULK_BYTES 16384u
 /* After a large write, a client may need this long to read what its kernel has received. During
  * that time, a closing server only shuts down its sending side; see take_leave(). */
@@ -279,7 +280,8 @@ static void http2_server_on_dropped(uv_handle_t *handle)
     http2_server_connection_gone(server);
 }
 
-/* Closes a connection that the port has handed on, but that this server cannot serve. */
+/* Closes a new connection that the listening port has passed to this server, if neither HTTP/2 nor
+ * HTTP/1 can take it. */
 void http2_server_drop(struct http2_server *server, struct channel *channel)
 {
     server->counters.connections++;

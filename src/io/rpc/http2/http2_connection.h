@@ -198,13 +198,15 @@ void http2_server_close_without_connections(struct http2_server *server);
 size_t http2_flow_window_bytes(const struct http2_server *server);
 bool http2_flow_keep(struct http2_stream *stream, const uint8_t *data,
                      size_t size); /* false if out of memory */
-/* Renews the stream's window, or makes it wait for room in the budget. */
+/* Sends a WINDOW_UPDATE for the stream if one is due, or makes the stream wait for room in the
+ * port's memory budget. */
 void http2_flow_pace(struct http2_stream *stream);
 /* Returns true if the stream's window allows this many more bytes. */
 bool http2_flow_allows(const struct http2_stream *stream, size_t size);
 void http2_flow_on_settings_ack(struct http2_connection *connection);
 void http2_flow_renew_connection(struct http2_connection *connection);
-/* Returns false while the connection waits for room in the budget. */
+/* Returns false while the socket must not be read, because the connection waits for room in the
+ * port's memory budget. */
 bool http2_flow_may_read(struct http2_connection *connection);
 size_t http2_flow_read_bytes(const struct http2_connection *connection);
 void http2_flow_check(struct http2_connection *connection); /* call it once a second */

@@ -50,7 +50,8 @@ static void flow_add_window(struct http2_stream *stream, int64_t bytes)
 
     assert(bytes > 0);
     if (bytes > NGHTTP2_MAX_WINDOW_SIZE / 2)
-        /* The rest of the window is added later, when these bytes have arrived. */
+        /* One WINDOW_UPDATE adds at most this much. The rest is added when the client has sent
+         * these bytes. */
         bytes = NGHTTP2_MAX_WINDOW_SIZE / 2;
     http2_write_number(&connection->writer, NGHTTP2_WINDOW_UPDATE, stream->id, (uint32_t)bytes);
     stream->unconsumed -= bytes;
@@ -88,8 +89,8 @@ static void flow_pace_narrow(struct http2_stream *stream)
     }
 }
 
-/* In the state WIDE, a stream's window is renewed only after a quarter of it is used. So most
- * requests need no WINDOW_UPDATE. */
+/* While the connection has large windows (the state WIDE), a stream's window is renewed only after
+ * a quarter of it is used. So most requests need no WINDOW_UPDATE. */
 void http2_flow_pace(struct http2_stream *stream)
 {
     const struct http2_connection *connection = stream->connection;

@@ -142,7 +142,8 @@ static uint8_t *put_table_field(struct http2_writer *writer, uint8_t *at, unsign
         writer->places[number] = ++writer->place_count;
         return put_literal(at, FIELD_ENTERS_TABLE, &TABLE_FIELDS[number]);
     }
-    /* The newest entry of the table has the lowest index. */
+    /* Refer to the field by its index in HPACK's dynamic table. These indexes follow those of the
+     * static table, and the newest entry has the lowest. */
     *at = (uint8_t)(FIELD_INDEXED | (STATIC_FIELDS + 1 + writer->place_count - place));
     return at + 1;
 }

@@ -56,7 +56,7 @@ void http2_write_goaway(struct http2_writer *writer, int32_t last_id, uint32_t c
 void http2_write_fields(struct http2_writer *writer, int32_t id, const struct http2_field *fields,
                         size_t count, bool ends_stream);
 
-/* Reports that the client has set the size of its table of header fields. */
+/* Reports that the client has set the size of its HPACK table, with SETTINGS_HEADER_TABLE_SIZE. */
 void http2_writer_limit_table(struct http2_writer *writer, uint32_t bytes);
 
 static inline bool http2_writer_is_empty(const struct http2_writer *writer)

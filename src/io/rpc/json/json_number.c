@@ -59,8 +59,9 @@ static bool is_long_integer(const char *token, size_t size)
     return at == size && size - first >= LONG_DIGITS_MIN && token[first] != '0';
 }
 
-/* Copies the text, and turns each long integer into a string that begins with a zero byte. Returns
- * the size of the copy, which is less than twice the size of the text. */
+/* Copies a JSON text, and turns each long integer into a string of a zero byte and the digits, so
+ * that jansson accepts it. Returns the size of the copy, which is less than twice that of the
+ * text. */
 static size_t quote_long_integers(const char *text, size_t size, char *ret_copy)
 {
     char *end = ret_copy;

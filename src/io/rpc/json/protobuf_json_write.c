@@ -84,8 +84,8 @@ static bool is_plain(uint8_t character, bool escapes_html)
     return character >= 0x20 && character < 0x80 && character != '"' && character != '\\';
 }
 
-/* Writes one character that may need an escape or a replacement. Returns the number of bytes that
- * it has in `text`. */
+/* Writes one character of a JSON string that may need an escape, or that is not ASCII. Returns how
+ * many bytes of `text` it has consumed. */
 static size_t put_special(struct byte_buffer *out, const uint8_t *text, bool escapes_html)
 {
     size_t size = utf8_character(text, SIZE_MAX);
@@ -247,7 +247,7 @@ size_t protobuf_json_value_size(const ProtobufCFieldDescriptor *field)
     return 0;
 }
 
-/* Returns true if this is the field's default value, which proto3 leaves out. */
+/* Returns true if the field has its default value, such as 0 or "", which proto3 leaves out. */
 static bool is_zero(const ProtobufCFieldDescriptor *field, const void *value)
 {
     const uint8_t *bytes = value;
