@@ -41,10 +41,11 @@ enum engine_fate {
     /* The data directory is an old copy: a peer knows of records that it lacks. The next start
      * repairs the node. */
     ENGINE_FATE_OUTDATED,
-    /* The node differs from a majority (engine_compare.h). The next start repairs it. */
+    /* The node's checksums differ from a majority's (engine_compare.h). The next start repairs
+     * it. */
     ENGINE_FATE_DIVERGED,
-    /* The scrub has found damage in the node's state in memory. The next start builds that state
-     * again. */
+    /* The background check of the state (the scrub) has found damage in memory. The next start
+     * builds that state again. */
     ENGINE_FATE_ROTTEN,
     ENGINE_FATE_FAILED, /* a sync or a machine on disk has failed, or memory has run out */
     ENGINE_FATE_UNFIT   /* its program cannot run a version of the machine (versions.h) */
@@ -129,12 +130,12 @@ static inline bool version_range_has(struct version_range range, uint32_t versio
 
 struct engine_versions { /* see versions.h; all zero: the machine has only version 1 */
     struct decree_machine_versions machine;
-    /* The machine is only a placeholder for the program's real one, as in a recovery. It accepts
-     * all versions, and agrees to no switch. */
+    /* The machine is only a placeholder for the program's real one, as in a recovery. It claims to
+     * run all versions, but never agrees to a switch to another version. */
     bool is_stand_in;
 };
 
-struct engine_switch { /* how far a switch to some version has come */
+struct engine_switch { /* how far a switch of the state machine to some version has come */
     bool is_done, is_under_way;
     decree_node_id obstacle; /* a member that delays the switch; 0: none */
     /* The versions that the member `obstacle` can run. They are all zero if that member is
@@ -160,7 +161,7 @@ struct engine_numbers {
     uint64_t sequences; /* for commands and register proposals; below 2^60 */
     uint64_t rounds;    /* for heartbeats and reads; below 2^32 */
     uint64_t requests;  /* for requests of the registers; below 2^40 */
-    uint64_t ballots;   /* below 2^16 */
+    uint64_t ballots;   /* for the ballots of the registers; below 2^16 */
 };
 
 /* The progress of a member, as this node sees it. */
@@ -189,8 +190,8 @@ struct engine_recovery {
     /* The number of commands after `decided` that the recovery has kept, because the node had voted
      * for them. */
     uint64_t kept;
-    /* The number of slots between the kept commands for which the node has no vote. They stay
-     * empty. */
+    /* The number of slots, between the commands counted in `kept`, for which the node has no vote.
+     * They stay empty. */
     uint64_t missing;
     decree_slot first_missing; /* the first such slot; 0: none */
     bool damaged;              /* the folder has lost records */

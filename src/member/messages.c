@@ -331,7 +331,8 @@ struct decree_value *stream_encode(const struct stream_message *message)
     return bytes;
 }
 
-/* The message also carries the piece's index, so that traces can show it. */
+/* If `bytes` is a piece of a state transfer, the message also carries the piece's index outside of
+ * them, so that traces can show it. */
 struct packed stream_pack(decree_node_id to, struct decree_value *bytes, bool is_again)
 {
     struct reader reader;

@@ -76,7 +76,7 @@
 #define PIECE_BYTES (128u << 10)
 #define STAMP_RUN_MASK ((UINT64_C(1) << 28) - 1)
 
-struct packed { /* a message for a peer; it can be copied until packed_seal() */
+struct packed { /* a message for a peer; the struct may be copied until packed_seal() */
     struct decree_message message;
     /* This pvalue carries the message's bytes, if it has any, and holds a reference on them. */
     struct decree_pvalue carrier;
@@ -139,15 +139,17 @@ struct greeting { /* what a node reports of itself to a peer, and what it rememb
 struct sample {
     decree_slot slot;
     uint64_t digests[SAMPLE_PARTS];
-    /* In a message, bit i is set if a majority of the voters has the same digests[i]. */
+    /* In a message, bit i is set if a majority of the voters has the same checksum as
+     * digests[i]. */
     uint32_t backed;
 };
 
 struct samples_note {
     uint64_t run, epoch; /* the id of the sender's start, and its roster's epoch */
-    /* The sums cover the commands after this slot. Only sums with the same base can be compared. */
+    /* The checksums over commands cover those after this slot. Two of them can be compared only if
+     * they have the same base. */
     decree_slot base;
-    uint64_t kind; /* Only digests of equal kinds can be compared. */
+    uint64_t kind; /* identifies how digests are computed; only equal kinds can be compared */
     uint32_t count;
     struct sample samples[SAMPLES_IN_NOTE];
 };
@@ -247,11 +249,13 @@ bool piece_unpack(const struct decree_message *message, struct journal_piece *pi
 /* ---- a state transfer as a stream; see taker.h ---- */
 
 #define STREAM_HEAD_BYTES 42u
-/* A message of a stream has at most this many bytes in its body. */
+/* A message of a state transfer has at most this many bytes in its body. */
 #define STREAM_BODY_BYTES (PIECE_BYTES - STREAM_HEAD_BYTES)
 /* The sender of a state sends this many pieces before the first STREAM_ASK. */
 #define STREAM_PIECES_FIRST 2u
-#define STREAM_PIECES_MAX 32u /* At most this many pieces are under way, or wait for the machine. */
+/* At most this many pieces of a state transfer are in flight, or wait for the machine to load
+ * them. */
+#define STREAM_PIECES_MAX 32u
 
 enum stream_kind {
     /* The receiver of the state sends the first three kinds. */
@@ -268,7 +272,7 @@ enum stream_kind {
     STREAM_PIECE,
     /* The sender answers a repeated STREAM_ASK with this, to show that the stream still exists. */
     STREAM_ALIVE,
-    STREAM_GONE /* the stream has failed, or is unknown */
+    STREAM_GONE /* the state transfer has failed, or its sender does not know it */
 };
 
 struct stream_message {
@@ -291,16 +295,16 @@ struct stream_message {
  * and has the body in its place already. */
 void stream_seal(struct decree_value *bytes, const struct stream_message *message);
 
-/* Encodes a message of a stream into a new value, with a copy of its body. Returns NULL without
- * memory. */
+/* Encodes a message of a state transfer into a new value, with a copy of its body. Returns NULL
+ * without memory. */
 struct decree_value *stream_encode(const struct stream_message *message);
 
-/* Wraps an encoded message of a stream for the transport, and takes over the reference on `bytes`.
- * is_again becomes the field `again` of struct decree_message. */
+/* Wraps an encoded message of a state transfer for the transport, and takes over the reference on
+ * `bytes`. is_again becomes the field `again` of struct decree_message. */
 struct packed stream_pack(decree_node_id to, struct decree_value *bytes, bool is_again);
 
-/* Decodes a message of a stream, and returns its bytes, which are borrowed from `message`. Returns
- * NULL if it belongs to no stream, or is damaged. */
+/* Decodes a message of a state transfer, and returns its bytes, which are borrowed from `message`.
+ * Returns NULL if it is another kind of message, or is damaged. */
 struct decree_value *stream_unpack(const struct decree_message *message,
                                    struct stream_message *ret_stream);
 

@@ -18,7 +18,8 @@
 #include "messages.h"
 #include "standing.h"
 
-/* One call of a part has at most this many effects. That leaves room for greetings to all peers. */
+/* One call of a part of the member produces at most this many effects. That leaves room for a
+ * greeting message to each peer. */
 #define EFFECTS_MAX (4 * DECREE_MEMBERS_MAX)
 
 /* The state of the whole member, as its parts see it. Only the engine writes it. */
@@ -101,8 +102,8 @@ enum effect_type {
 struct ending {
     enum engine_fate fate;
     decree_node_id peer; /* the peer that has revealed the reason, or 0 */
-    /* For ENGINE_FATE_OUTDATED, this is the highest incarnation that the node is known to have
-     * had. */
+    /* For ENGINE_FATE_OUTDATED, this is the highest incarnation (number of a start) that the node
+     * is known to have had. */
     uint64_t twin;
 };
 
@@ -140,7 +141,7 @@ enum want {
     WANT_TURN = 1 << 0,
     WANT_GREETINGS = 1 << 1, /* The next turn greets all peers. */
     WANT_PEERS = 1 << 2,     /* The next turn notifies the owner that the peers have changed. */
-    WANT_SAVE = 1 << 3       /* The next turn stores the standing. */
+    WANT_SAVE = 1 << 3       /* The next turn stores struct standing on disk. */
 };
 
 struct effects {
@@ -160,7 +161,7 @@ static inline void effects_send(struct effects *out, struct packed packed)
     effects_add(out, (struct effect){EFFECT_SEND, {.send = packed}});
 }
 
-/* Sends a message of a stream. Without memory it is lost, as any message may be. */
+/* Sends a message of a state transfer. Without memory it is lost, as any message may be. */
 static inline void effects_send_stream(struct effects *out, decree_node_id to,
                                        const struct stream_message *message)
 {

@@ -80,8 +80,9 @@ static void catchup_ask_and_wait(struct catchup *catchup, struct outbox *outbox)
     outbox_timer(outbox, TIMER_CATCH_UP, asked ? outbox->now_ns + wait_ns : UINT64_MAX);
 }
 
-/* Adapts the grace period after missing decisions have arrived without being asked for. The new
- * period is twice the time that they took to arrive, but at least half of the old period. */
+/* Adapts how long this node waits before it asks for missing decisions, after some have arrived
+ * without being asked for. The new wait is twice the time that they took to arrive, but at least
+ * half of the old wait. */
 static void catchup_on_unasked(struct catchup *catchup, struct outbox *outbox)
 {
     uint64_t twice_ns = catchup_is_waiting(outbox) ? 2 * (outbox->now_ns - catchup->waited_ns) : 0;
@@ -183,8 +184,9 @@ static void catchup_give(struct catchup *catchup, uint32_t member, struct outbox
     if (first < log->first) {
         if (last >= log->first)
             last = log->first - 1;
-        /* Read no slot after `settled` from the journal. For such a slot, the journal may still
-         * have an old vote instead of the decided command. */
+        /* Read no slot after log->settled, the last one whose decision is durable, from the
+         * journal. For a later slot, the journal may still have an old vote instead of the decided
+         * command. */
         if (last > log->settled)
             last = log->settled;
         if (first > last)

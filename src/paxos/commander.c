@@ -168,8 +168,8 @@ static void commander_skip_decided(struct commander *commander)
         commander->sent = commander->log->first - 1;
 }
 
-/* Sends `member` the p2a again for overdue slots that lack its vote. Only the first run of such
- * slots is sent. */
+/* Sends `member` the p2a again for overdue slots that lack its vote. Only the first range of
+ * consecutive such slots is sent. */
 static void commander_retry_member(const struct commander *commander, uint32_t member,
                                    struct outbox *outbox)
 {

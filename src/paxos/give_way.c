@@ -21,8 +21,8 @@
  * answer to a member that catches up. */
 #define REPETITIONS 3u
 
-/* A leader that gives way asks another member to lead. If no member has taken over after this
- * many election timeouts, the leader asks again. */
+/* A leader that gets nothing decided asks another member to lead. If no member has taken over after
+ * this many election timeouts, the leader asks again. */
 #define ASK_AGAIN_ELECTIONS 2u
 /* A leader that has resigned for lack of progress lets others lead for this many election timeouts.
  * That time doubles with each repetition, up to DOUBLINGS_MAX times. */
@@ -311,8 +311,8 @@ static uint32_t give_way_merit(const struct decree_paxos *paxos, uint32_t member
            (peer->decided >= paxos->log.decided ? 4u : 0u) + (peer->is_witness ? 2u : 0u) + 1u;
 }
 
-/* Returns the best member of `able` to lead next. The search begins after the member that was asked
- * last, so that equal members take turns. */
+/* Returns the best member of the set `able` to lead next. The search begins after the member that
+ * was asked last, so that equally good members take turns. */
 static decree_node_id give_way_successor(const struct decree_paxos *paxos, uint32_t able)
 {
     const struct membership *members = &paxos->outbox.members;

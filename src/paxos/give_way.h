@@ -87,7 +87,8 @@ struct give_way {
      * ago. */
     uint32_t times;
     uint64_t given_ns;
-    /* The sequence of this node's oldest open command when it resigned, or 0. */
+    /* The sequence number of this node's oldest unfinished command when the node resigned as
+     * leader, or 0. */
     uint64_t stuck_sequence;
 };
 

@@ -116,7 +116,7 @@ static bool leadership_can_scout(const struct decree_paxos *paxos)
            membership_votes(&outbox->members) && election_can_lead(&paxos->election, outbox);
 }
 
-/* With scout_on_demand a node scouts only while it has something to propose. */
+/* With the setting scout_on_demand, a node runs phase 1 only while it has something to propose. */
 static bool leadership_wants_to_scout(const struct decree_paxos *paxos)
 {
     return !paxos->config.scout_on_demand || paxos->replica.first < paxos->replica.next;

@@ -58,7 +58,7 @@ bool numbers_have_round(const struct decree_paxos *paxos);
  * (`rounds`). Call it before START. `rounds` must be less than 2^32. */
 void paxos_skip_numbers(struct decree_paxos *paxos, uint64_t sequences, uint64_t rounds);
 
-/* Makes this node's next ballot this many rounds higher than it has to be. */
+/* Makes the round number of this node's next ballot higher by `rounds` than it has to be. */
 void paxos_leap_ballot(struct decree_paxos *paxos, uint64_t rounds);
 
 /* Pauses or resumes this node's commands. During the pause they are neither proposed nor sent to

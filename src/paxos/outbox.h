@@ -37,8 +37,8 @@
  * all values again. */
 #define OUTBOX_WAITING_FACTOR 4u
 
-/* One step adds at most this many messages, held replies and records. The core takes in a message
- * only if it has room for them. */
+/* One step of the core adds at most this many messages, replies that wait for the journal, and
+ * records. The core handles a message only if it has room for them. */
 #define OUTBOX_STEP_MESSAGES (2 * DECREE_MEMBERS_MAX + 2)
 #define OUTBOX_STEP_HELD 2u
 #define OUTBOX_STEP_RECORDS 4u

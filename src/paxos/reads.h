@@ -34,8 +34,9 @@
 #define READS_NOBODY UINT32_MAX
 
 struct read {
-    uint64_t name;       /* The id that the host has given the read, or the peer's batch number. */
-    decree_node_id node; /* the peer that asked; 0: this node's host */
+    /* the id that the core's caller has given the read, or a peer's batch number */
+    uint64_t name;
+    decree_node_id node; /* the peer that asked, or 0 for a read of this node */
     uint64_t batch;      /* The number of the read's batch, or READS_OPEN if it is not sent yet. */
     /* The slot from whose state the read may be answered, or 0 until that is confirmed. */
     decree_slot slot;

@@ -43,8 +43,9 @@ void paxos_set_reluctance(struct decree_paxos *paxos, uint64_t reluctance_ns)
     paxos->reluctance_ns = reluctance_ns;
 }
 
-/* When the passive state ends, the acceptor's promise is marked as durable. That is correct,
- * because the engine ends this state only when all records are durable. */
+/* A passive core never tries to lead. When it stops being passive, the acceptor's promise is marked
+ * as durable. That is correct, because the engine ends this state only when all records are
+ * durable. */
 void paxos_set_passive(struct decree_paxos *paxos, bool passive)
 {
     if (paxos->passive && !passive)

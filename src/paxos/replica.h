@@ -26,7 +26,7 @@ struct replica {
      * proposal that is applied has no value any more. */
     struct decree_pvalue *proposals;
     uint64_t incarnation;
-    uint64_t skipped; /* the number of sequences that this start has skipped; see numbers.h */
+    uint64_t skipped; /* how many sequence numbers this start has skipped; see numbers.h */
     /* If not 0, the journal is an old copy: decided commands come from a start of this node that
      * the journal lacks. This is the highest incarnation of such a start; see paxos_twin(). */
     uint64_t twin;

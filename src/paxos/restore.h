@@ -5,8 +5,8 @@
 
 #include "core.h"
 
-/* Takes in one record, oldest first. Errors: CORRUPT if it contradicts the records before; FULL if
- * decisions must be taken first. */
+/* Restores one record of the journal, oldest first. Errors: CORRUPT if it contradicts the records
+ * before; FULL if the caller must first fetch decisions with decree_paxos_take(). */
 int core_restore(struct decree_paxos *paxos, const struct decree_record *record);
 
 #endif

@@ -18,7 +18,7 @@ enum synod_phase { SYNOD_IDLE, SYNOD_PREPARING, SYNOD_ACCEPTING };
 struct synod_answer {
     enum decree_synod_message_type type; /* DECREE_SYNOD_NONE: there is no answer to send */
     struct decree_ballot ballot;
-    uint64_t version; /* The answer leaves when this version of the record is durable. */
+    uint64_t version; /* The answer is sent when this version of the acceptor's state is durable. */
 };
 
 struct decree_synod {
@@ -29,8 +29,8 @@ struct decree_synod {
     uint64_t now_ns, retry_at_ns;
 
     struct decree_synod_record state; /* the state of the acceptor */
-    /* The latest version of the record that the caller has taken, and the latest that it has
-     * stored. */
+    /* The acceptor's state is stored as one record, whose versions are numbered. These are the
+     * latest version that the caller has taken, and the latest that it has stored. */
     uint64_t handed_out, durable;
     struct synod_answer owed[DECREE_MEMBERS_MAX];
 

@@ -228,8 +228,8 @@ static void append_begin(struct decree_registers *registers, struct operation *o
 /* --- outcomes --- */
 
 /* Returns the vote that was chosen at the version where an append has proposed its value. The
- * result is borrowed. Its value is NULL if the outcome is unknown. `best` and `run` are the
- * results of the round that has just ended. */
+ * result is borrowed. Its value is NULL if the outcome is unknown. `best` and `run` are the results
+ * of the Paxos round that has just ended. */
 static struct round_vote append_find_chosen(const struct operation *operation,
                                             const struct round_vote *best, struct run *run)
 {
@@ -263,7 +263,8 @@ static void append_try_elsewhere(struct decree_registers *registers, struct oper
     operation->step = STEP_FIRST;
     operation->tried = 0;
     operation->in_run = false;
-    operation_stop_contending(registers, operation); /* another append may become the first */
+    /* another append may now become the first in the key's list */
+    operation_stop_contending(registers, operation);
     if (operation->askers == NULL)
         operation_finish_in_run(registers, operation, DECREE_LOST, NULL);
     else
@@ -360,8 +361,9 @@ static void append_prepare_tried(struct decree_registers *registers, struct oper
     round_prepare(registers, operation->cell, &operation->round, operation->tried);
 }
 
-/* Continues after a query or a prepare of the version at which the append's value was proposed.
- * If that version is empty, it is sealed; see HOLES at the head of this file. */
+/* Continues after a query or a prepare of the version at which the append's value was proposed. If
+ * that version is empty, a placeholder vote (a "seal") is proposed there, so that the append's
+ * value cannot be chosen later; see HOLES at the head of this file. */
 static void append_on_looked(struct decree_registers *registers, struct operation *operation)
 {
     if (round_vote_is_filled(&operation->round.best))
@@ -456,8 +458,8 @@ static void append_on_outcome(struct decree_registers *registers, struct operati
 /* --- deadlines --- */
 
 /* Ends an append with LOST. Some acceptors may already have its value, and a ballot must never
- * propose two values for one version. So if this append runs the key's round, the held ballot is
- * given up. For any other append the round goes on. */
+ * propose two values for one version. So if this append runs the key's Paxos round, this node stops
+ * using the ballot that was promised to it for the key. For any other append the round goes on. */
 static void append_drop(struct decree_registers *registers, struct operation *operation)
 {
     if (operation == operation->cell->appends.head)

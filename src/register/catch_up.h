@@ -83,7 +83,7 @@ struct catch_up_outgoing {
 struct catch_up_incoming {
     struct decree_value *list; /* the body of the list that is not processed yet, or NULL */
     uint64_t number, listed, later;
-    uint64_t since_ns; /* when the first list of the present series arrived */
+    uint64_t since_ns; /* when the peer's present series of consecutive lists began to arrive */
     bool owes_done;
     /* The peer has answered the requests of catch_up_ask() up to this number. ask_ns is the time to
      * ask again. */
@@ -112,7 +112,8 @@ struct catch_up {
     /* The number of the latest request of catch_up_ask(), and when this node stops repeating it. */
     uint64_t question, asks_until_ns;
 
-    uint32_t waiting; /* a bit for each entry of `peers` whose list waits to be processed */
+    /* a bit for each entry of `peers` whose list of versions waits to be processed */
+    uint32_t waiting;
     struct catch_up_peer *peer; /* the peer whose list is being processed, or NULL */
     uint32_t turn;              /* the index of the peer whose list was begun last */
     size_t at;                  /* the offset of the next catch_up_stretch in that peer's list */
@@ -121,7 +122,7 @@ struct catch_up {
     /* A peer's list is read twice: first to fetch versions, then to apply its compactions. This is
      * set during the second pass. */
     bool compacts;
-    bool has_fetched; /* The first pass over the list has begun a get. */
+    bool has_fetched; /* The first pass over the peer's list has started to read a version. */
     /* If has_fetched is set, the second pass waits until this journal record is durable. */
     uint64_t record;
     uint64_t due_ns;
@@ -129,8 +130,8 @@ struct catch_up {
 };
 
 struct catch_up_progress {
-    /* The number of versions that the member has not confirmed. It may already have some of
-     * them. */
+    /* The number of register versions whose receipt the member has not confirmed. It may already
+     * have some of them. */
     uint64_t behind;
     /* The member has been behind for longer than new writes normally need to arrive; see
      * CATCH_UP_LATE_RETRIES. */
@@ -144,13 +145,13 @@ struct catch_up_progress {
  * catch_up_next_note(). */
 void catch_up_tick(struct decree_registers *registers, uint64_t now_ns);
 
-/* Returns the next catch-up message that is due for a member, or NULL. The caller gets a
- * reference on it. `run` identifies the member's present start. */
+/* Returns the next catch-up message that is due for the member `to`, or NULL. The caller gets a
+ * reference on it. `run` is a number that changes whenever that member restarts. */
 struct decree_value *catch_up_next_note(struct decree_registers *registers, decree_node_id to,
                                         uint64_t run);
 
-/* Takes in a peer's message, like a step of the core. The input is untrusted, and invalid messages
- * are ignored. */
+/* Handles a peer's catch-up message. The call counts as a step of the register core. The input is
+ * untrusted, and invalid messages are ignored. */
 void catch_up_on_note(struct decree_registers *registers, decree_node_id from, uint64_t run,
                       const struct decree_value *note, uint64_t now_ns);
 

@@ -76,7 +76,8 @@ void catch_up_on_list(struct decree_registers *registers, struct catch_up_peer *
     catch_up->waiting |= list_bit(catch_up, peer);
 }
 
-/* Gets that have already begun for the list are not stopped. */
+/* Drops the list of versions that the peer has sent. Reads that have already begun for those
+ * versions are not stopped. */
 void catch_up_drop_list(struct catch_up *catch_up, struct catch_up_peer *peer)
 {
     decree_value_unref(peer->in.list);
@@ -178,7 +179,7 @@ static int fetch_stretch(struct decree_registers *registers, struct cell *cell,
     return 0;
 }
 
-/* Continues the present pass over the list, up to its end. Errors: as fetch_stretch(). */
+/* Continues to process a peer's list of versions, up to its end. Errors: as fetch_stretch(). */
 static int fetch_pass(struct decree_registers *registers)
 {
     struct catch_up *catch_up = &registers->catch_up;

@@ -188,8 +188,8 @@ static void draft_change(struct decree_registers *registers, struct catch_up_out
     draft_add(draft, cell, cell == NULL ? NULL : cell_find(cell, change->version));
 }
 
-/* Returns the number of versions that are not listed yet, counting the recent changes up to the
- * position `end`. */
+/* Returns how many versions this node has not announced to the peer yet. Recent changes count up to
+ * the position `end` (changes.h). */
 static uint64_t list_left(const struct catch_up_outgoing *out, uint64_t end)
 {
     uint64_t scan_left = out->scan_left > 0 ? out->scan_left : 1;
@@ -425,7 +425,7 @@ struct catch_up_progress catch_up_progress(const struct decree_registers *regist
     if (member == registers->outbox.self)
         return progress_of_self(registers);
     index = peer_index(&registers->catch_up, member);
-    if (index == DECREE_MEMBERS_MAX) /* nothing is listed yet */
+    if (index == DECREE_MEMBERS_MAX) /* no list of versions was sent to this peer yet */
         return (struct catch_up_progress){.behind = registers->cells.count};
     out = &registers->catch_up.peers[index].out;
     behind = list_left(out, registers->changes.end) + (out->list != NULL ? out->listed : 0);

@@ -13,7 +13,8 @@
  * same on all platforms, because they decide when a simulated node takes a checkpoint. */
 #define CELL_BYTES 384u
 #define ENTRY_BYTES 96u
-/* A vote counts this much, plus the size of its key, which its record repeats. */
+/* The memory estimate for a vote is this many bytes plus the size of its key, because the vote's
+ * journal record repeats the key. */
 #define VOTE_BYTES 48u
 
 static uint64_t cell_vote_bytes(const struct cell *cell, const struct decree_value *value)

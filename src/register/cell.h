@@ -27,10 +27,11 @@ struct cell_version {
     struct decree_register_mark mark;
     struct decree_value *value;
     bool decided; /* value is chosen */
-    /* A member that this node copies from has a vote for this version; see copy.c. */
+    /* Another member, whose registers this node is copying, has reported a vote for this version;
+     * see copy.c. */
     bool reported;
-    /* That member's vote was proposed together with the version below, and depends on it
-     * (run.h). */
+    /* The vote that another member has reported during a copy was proposed together with the
+     * version below, and depends on it (run.h). */
     bool reported_in_run;
     /* A damaged journal shows that this version was chosen, but has lost the value; see copy.c. */
     bool was_chosen;
@@ -57,8 +58,8 @@ struct cell {
     /* A pending compaction: the versions below this one are dropped as soon as `chosen` reaches it.
      * It is 0 if none is pending. */
     uint64_t first_wanted;
-    /* The highest version with a vote, or 0. Votes for no value ("blanks" in mark.h) do not
-     * count. */
+    /* The highest version for which this node has voted for a value, or 0. Placeholder votes, which
+     * only mark a version as empty ("blanks" in mark.h), do not count. */
     uint64_t latest;
     /* No version above this one has ever had a vote from a set with an explicit version; see
      * mark_is_named() in mark.h. */
@@ -73,11 +74,12 @@ struct cell {
     uint64_t record; /* the last journal record that replies about this key must wait for */
 
     /* The following fields belong to the proposer. */
-    uint64_t counter;             /* the round of the last ballot since this node started, or 0 */
+    /* the round number of this node's last ballot for the key since its start, or 0 */
+    uint64_t counter;
     struct decree_ballot highest; /* the highest ballot that a refusal has named */
     struct decree_ballot hold;    /* A prepare quorum has promised this ballot for every version. */
-    /* The key's latest version, as the quorum reported it when it promised `hold`, or as this node
-     * has appended it since. */
+    /* The key's latest version, as the prepare quorum reported it when it promised the ballot
+     * `hold`, or as this node has appended it since. */
     uint64_t hold_latest;
     struct decree_ballot hold_chosen; /* the ballot in which hold_latest was chosen */
     /* The highest cell->named that any member has reported with its promise of `hold`. */
@@ -101,8 +103,8 @@ struct cell {
     struct timer_node announce_timer;
 };
 
-/* Returns true if the entry, which may be NULL, has a vote. A vote for no value (a "blank" in
- * mark.h) does not count. */
+/* Returns true if the entry, which may be NULL, has a vote. A placeholder vote, which only marks
+ * the version as empty (a "blank" in mark.h), does not count. */
 static inline bool cell_version_is_filled(const struct cell_version *version)
 {
     return version != NULL && version->value != NULL && !mark_is_blank(version->mark);
@@ -139,8 +141,8 @@ static inline const struct cell_version *cell_before(const struct cell *cell,
     return version == cell->versions + cell->start ? NULL : version - 1;
 }
 
-/* Returns the lowest version above this one that has a vote, not counting blanks (mark.h).
- * Returns 0 if there is none. */
+/* Returns the lowest version above `version` that has a vote, or 0 if there is none. Placeholder
+ * votes ("blanks" in mark.h) do not count. */
 uint64_t cell_next(const struct cell *cell, uint64_t version);
 
 /* Returns the promise that holds for a version; for 0, the promise for every version. */

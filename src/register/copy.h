@@ -21,7 +21,8 @@ enum copy_stage {
 /* The state of the copy from one member. It is all zeros before that has begun. */
 struct copy_pull {
     uint64_t number;
-    uint64_t name;             /* the number that identifies that member's stream of pages */
+    /* identifies the stream in which that member sends its registers, page by page */
+    uint64_t name;
     uint64_t page;             /* the next page to ask for */
     uint64_t due_ns;           /* when the next request is due */
     uint32_t sendings;         /* how often the request for that page was sent */
@@ -33,8 +34,8 @@ struct copy {
     bool repairs;
     uint64_t due_ns;                            /* when the next copy_work() is due */
     struct copy_pull pulls[DECREE_MEMBERS_MAX]; /* indexed by the member that is copied from */
-    /* `greeted` is the set of members that have sent page 0. `pulled` is the set of those that
-     * have sent their last page. */
+    /* `greeted` is the set of members that have sent page 0, the empty page that opens a stream
+     * (copy_stream.h). `pulled` is the set of those that have sent their last page. */
     uint32_t greeted, pulled;
     struct cell *cell; /* the key that the search for undecided versions has reached */
     uint64_t below;    /* The search continues below this version. */
@@ -44,7 +45,7 @@ struct copy {
 };
 
 void copy_init(struct copy *copy, bool repairs);
-/* Begins the copy, or begins it again. */
+/* Begins to copy the registers of the other members. A copy that is under way starts over. */
 void copy_begin(struct decree_registers *registers, struct copy *copy);
 /* Stops the copy, and frees all that it holds. The state that was copied so far stays. */
 void copy_stop(struct decree_registers *registers, struct copy *copy);
@@ -60,7 +61,8 @@ bool copy_is_durable(const struct decree_registers *registers, const struct copy
 /* Sends the requests for pages that are due, and lowers due_ns to the time of the next one. It is
  * in copy_pull.c. */
 void copy_pull_ask(struct decree_registers *registers, struct copy *copy);
-/* Takes in a page from a source. Pages of other copies are ignored. */
+/* Handles a page of records from a member whose registers are being copied. Pages that belong to
+ * another copy are ignored. */
 void copy_pull_on_page(struct decree_registers *registers, struct copy *copy,
                        const struct decree_register_message *page);
 /* Returns true if enough sources have sent their last page. */

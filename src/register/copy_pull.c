@@ -54,7 +54,8 @@ static void pull_send(struct decree_registers *registers, struct copy *copy, uin
 void copy_pull_ask(struct decree_registers *registers, struct copy *copy)
 {
     uint32_t sources = pull_sources(registers, copy);
-    /* A repair first needs page 0 from all members; see REPAIR in copy.c. */
+    /* A repair requests no data until all other members have sent page 0. With that empty page,
+     * each confirms that it has restarted its Paxos rounds; see REPAIR in copy.c. */
     bool greets = copy->repairs && copy->greeted != sources;
     uint32_t left = sources & ~(greets ? copy->greeted : copy->pulled);
 

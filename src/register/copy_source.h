@@ -16,11 +16,11 @@
 
 /* The state for one member that copies from this node. It is all zero if it is not in use. */
 struct copy_source {
-    uint64_t number;            /* the number in the requests of the member that copies */
+    uint64_t number;            /* the number that all requests of the copying member carry */
     uint64_t name;              /* a number that identifies the stream */
     uint64_t page;              /* the last page that was made */
     struct decree_value *bytes; /* the bytes of that page, or NULL */
-    struct copy_stream stream;  /* bytes for later pages */
+    struct copy_stream stream;  /* encoded records that are not in a page yet */
     struct cell *cell;          /* the key that the stream has reached */
     uint64_t version;           /* the next version of that key; 0 if the key has not begun */
     /* The key's first uncompacted, latest chosen and last version, at the time when the stream

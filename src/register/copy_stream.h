@@ -32,7 +32,8 @@
 
 struct copy_stream { /* all zero: empty */
     uint8_t *data;
-    size_t start, size, room; /* [start, start + size) is not taken yet */
+    /* The bytes [start, start + size) have not been read from the stream yet. */
+    size_t start, size, room;
 };
 
 void copy_stream_release(struct copy_stream *stream);

@@ -33,10 +33,11 @@ enum mark_kind {
     /* The key is deleted, with all lower versions; see DELETION in round.h. */
     MARK_DELETION,
     MARK_LOSS, /* the chosen value is damaged at all members; see LOSS in copy.c */
-    /* A vote for no value, at a version where an append has proposed its value in vain; see HOLES
-     * in append.c. */
+    /* A placeholder vote without a value. It keeps an append's failed proposal from being chosen at
+     * this version later; see HOLES in append.c. */
     MARK_SEAL,
-    /* A vote for no value, at the first version that a set jumps over; see set_version.c. */
+    /* A placeholder vote without a value, at the first version that a set with an explicit version
+     * jumps over; see set_version.c. */
     MARK_SKIP
 };
 

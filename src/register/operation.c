@@ -151,8 +151,8 @@ static bool operation_is_its_turn(const struct operation *operation)
     return operation != operation->cell->get_next;
 }
 
-/* A node begins no round before the record of its incarnation is durable. Until then the operation
- * pauses and tries again. */
+/* A node begins no Paxos round before the journal record of its incarnation, the number of its
+ * present start, is durable. Until then the operation pauses and tries again. */
 void operation_begin_in_turn(struct decree_registers *registers, struct operation *operation)
 {
     if (operation->round.phase != ROUND_IDLE || !operation_is_its_turn(operation))

@@ -46,9 +46,9 @@ enum operation_step {
      * proposed was chosen. A history asks for one version after the other. A set of a given
      * version asks which version is the latest. */
     STEP_LOOK,
-    /* The operation proposes a vote for no value (a "blank" in mark.h). An append does so at the
-     * version where its own proposal has failed, after a prepare. A set of a given version does so
-     * at the first version that it skips. */
+    /* The operation proposes a placeholder vote that marks a version as empty (a "blank" in
+     * mark.h). An append does so at the version where its own proposal has failed, after a prepare.
+     * A set of a given version does so at the first version that it skips. */
     STEP_SEAL,
     STEP_PROPOSE, /* The operation proposes its own value. */
     /* In this step, a compaction (forget.c) asks the acceptors to drop the old versions. An
@@ -89,15 +89,17 @@ struct operation {
     /* The ballot in which an append has proposed its value, if this node held that ballot before
      * the request arrived. Otherwise it is all zero. */
     struct decree_ballot held;
-    /* For an append: it was proposed as part of a run (run.h). For an operation of a copy: it
-     * has found a vote that is part of a run. */
+    /* For an append: it was proposed in a run, which is one proposal for several consecutive
+     * versions (run.h). For an operation that settles a version copied from a peer: it has found a
+     * vote that is part of a run. */
     bool in_run;
     /* An append has found that the key exists. */
     bool peeked;
-    /* The operation's pause is over, but another one of this key retries first. */
+    /* The operation's pause before a retry is over, but another operation on this key retries
+     * first. */
     bool waits;
-    /* For an append: it has prepared the whole key itself, instead of reusing the ballot of an
-     * earlier append. */
+    /* For an append: it has run phase 1 for all versions of the key itself, instead of reusing the
+     * ballot of an earlier append. */
     bool fresh;
     struct round_vote seen; /* the latest version that was found */
     uint64_t at;            /* the next version to add to a history */

@@ -27,9 +27,9 @@ static struct decree_register_message register_report(const struct cell *cell, u
                                                                   : cell->named,
                                              .ballot = cell_promised(cell, version)};
 
-    /* A proposer outside the cluster does not understand blanks (mark.h), so a MARK_SKIP is
-     * hidden from it. A MARK_SEAL is shown anyway. Otherwise that proposer could complete a vote
-     * of a lower ballot, which the seal is there to prevent. */
+    /* A proposer outside the cluster does not understand placeholder votes ("blanks" in mark.h), so
+     * a MARK_SKIP is hidden from it. A MARK_SEAL is shown anyway. Otherwise that proposer could
+     * complete a vote of a lower ballot, which the seal is there to prevent. */
     if (found != NULL && found->value != NULL &&
         (asked->from != 0 || !mark_is(found->mark, MARK_SKIP))) {
         answer.voted = found->voted;
@@ -252,7 +252,7 @@ static int register_on_decided(const struct register_acceptor *acceptor, struct 
     if (message->version < cell->first || (version != NULL && version->decided))
         return 0; /* nothing new */
     if (mark_is_blank(message->mark))
-        return 0; /* no member reports a blank (mark.h) as decided */
+        return 0; /* a placeholder vote ("blank" in mark.h) is never decided */
     if (message->value == NULL &&
         (version == NULL || !ballot_equal(version->voted, message->ballot)))
         return 0; /* the message names a ballot only, and this node has no vote in it */
@@ -509,8 +509,9 @@ int register_acceptor_adopt(struct register_acceptor *acceptor, struct cell *cel
 
 /* --- restore --- */
 
-/* Returns true if the version has a newer vote or a decision already. Salvaged records and those of
- * the new journal overlap, so an older vote may come after a newer one. */
+/* Returns true if the version already has a decision, or a newer vote than the record's. After
+ * damage to the journal, a start replays both the intact records of the damaged journal and those
+ * of the new one. The two overlap, so an older vote may come after a newer one. */
 static bool register_is_outdated(const struct cell_version *version,
                                  const struct register_record *record)
 {
@@ -564,7 +565,8 @@ static bool register_contradicts(const struct cell *cell, const struct register_
     return record->kind != REGISTER_PROMISE && record->version == 0;
 }
 
-/* Returns true for a decision whose vote is missing; see LOSS in copy.c. */
+/* Returns true if the record says that a version was decided, but the vote with its value is
+ * missing from the journal; see LOSS in copy.c. */
 static bool register_lacks_value(const struct cell *cell, const struct register_record *record)
 {
     return record->kind == REGISTER_DECIDED && record->version != 0 &&
@@ -608,8 +610,8 @@ int register_acceptor_restore(struct register_acceptor *acceptor, struct cell *c
     case REGISTER_COMPACT:
         cell_compact(cell, record->version);
         cell->forgotten = record->version;
-        /* Any dropped version may have been set explicitly, and the marks that would show this
-         * may be gone. */
+        /* A client may have set any of the compacted versions by its explicit number, and the votes
+         * that would show this may be gone. So cell->named must cover them all. */
         if (record->version > cell->named + 1)
             cell->named = record->version - 1;
         break;

@@ -69,8 +69,9 @@ void registers_set_upgraded(struct decree_registers *registers, bool upgraded)
     registers->upgraded = upgraded;
 }
 
-/* For a node in doubt, the salvaged records must be durable too. The copy relies on them,
- * because it appends no records for state that the node already has. */
+/* A node that has lost records also waits until the records rescued from its damaged journal are
+ * durable in the new one. The copy from the peers relies on them, because it appends no records for
+ * state that the node already has. */
 bool registers_have_moved(const struct decree_registers *registers)
 {
     return copy_is_durable(registers, &registers->move) &&

@@ -40,8 +40,9 @@ void registers_set_members(struct decree_registers *registers,
  * either way. May be called at any time. */
 void registers_allow_runs(struct decree_registers *registers, bool allowed);
 
-/* Sets whether all members know enum mark_kind (mark.h). Only then does this node propose votes for
- * no value, or mark values as lost. The default is false. May be called at any time. */
+/* Sets whether the releases of all members know enum mark_kind (mark.h). Only then does this node
+ * propose placeholder votes ("blanks"), or mark values as lost. The default is false. May be called
+ * at any time. */
 void registers_set_upgraded(struct decree_registers *registers, bool upgraded);
 
 /* Estimates the memory of all keys and versions. The records of a REWRITE would be no larger. */
@@ -63,11 +64,12 @@ int registers_salvage(struct decree_registers *registers, struct decree_value *r
  * latest configuration. This counts as a step, and does nothing if the copy has begun. */
 void registers_begin_repair(struct decree_registers *registers, uint64_t now_ns);
 
-/* Returns true if the salvaged records are durable in the new journal. */
+/* Returns true if the records that registers_salvage() has rescued from the damaged journal are
+ * durable in the new journal. */
 bool registers_are_salvaged(const struct decree_registers *registers);
 
-/* Returns true if the salvaged records are durable, and the copy from all other members is complete
- * and durable. */
+/* Returns true if the records rescued from the damaged journal are durable in the new one, and the
+ * copy from all other members is complete and durable. */
 bool registers_are_repaired(const struct decree_registers *registers);
 
 /* Makes this node count in quorums again. This counts as a step. It requires one of two

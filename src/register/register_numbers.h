@@ -23,8 +23,8 @@
 
 /* ---- for the core ---- */
 
-/* Records the next incarnation if the range of numbers nears its end. Call it at the end of a
- * step. */
+/* Each incarnation of a node has its own range of request numbers. If the present range nears its
+ * end, this writes the next incarnation to the journal. Call it at the end of a step. */
 void registers_extend_numbers(struct decree_registers *registers);
 
 /* Returns a round above the given one, for a new ballot of this start. */
@@ -37,8 +37,9 @@ uint64_t registers_next_round(const struct decree_registers *registers, uint64_t
 void registers_skip_numbers(struct decree_registers *registers, uint64_t sequences,
                             uint64_t requests);
 
-/* Makes new ballots carry these 16 random bits. With 0, they carry the incarnation again. May be
- * called at any time. */
+/* Makes new ballots carry the 16 random bits of `mask`, so that a start on an old copy of the
+ * journal does not repeat a ballot. With 0, they carry the incarnation again. May be called at any
+ * time. */
 void registers_mask_ballots(struct decree_registers *registers, uint64_t mask);
 
 /* Returns the highest incarnation that has a record. */

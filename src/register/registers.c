@@ -23,8 +23,8 @@
 #define RETRY_AFTER_NS UINT64_C(100000000)
 #define INCARNATION_MAX ((UINT64_C(1) << INCARNATION_BITS) - 1)
 
-/* Proposers outside the cluster have a lower limit for rounds than members, so that a node can
- * always take a higher ballot. */
+/* Proposers outside the cluster have a lower limit for the round number of a ballot than members,
+ * so that a member can always take a higher ballot. */
 #define OUTSIDER_ROUND_MAX (UINT64_C(1) << 62)
 
 /* --- messages --- */
@@ -319,7 +319,8 @@ static int registers_start(struct decree_registers *registers)
     }
     if (registers->acceptor.in_doubt) {
         registers->rewrite = (struct rewrite){.cell = registers->newest_cell};
-        /* Record the fence again, because its record may be in the damaged journal. */
+        /* Append the fence again, which is the era below which members' requests are ignored. Its
+         * earlier record may be in the damaged journal. */
         registers->fence_recorded = 0;
     }
     registers->started = true;

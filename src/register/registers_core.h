@@ -84,7 +84,7 @@ struct decree_registers {
     bool started;
     /* `boot` is the number of the journal record that has the incarnation. */
     uint64_t incarnation, boot;
-    /* The incarnation's record is durable, so rounds may begin. */
+    /* The journal record with this start's incarnation is durable, so Paxos rounds may begin. */
     bool speaks;
     uint64_t round_serial; /* the serial number of the last round */
     /* Each incarnation has a limited range of request numbers. This counts the extra incarnations
@@ -92,11 +92,13 @@ struct decree_registers {
     uint64_t incarnations_added;
     /* New ballots carry these random bits instead of the incarnation, unless they are 0. */
     uint64_t ballot_mask;
-    uint64_t sequence;             /* the sequence number in the last mark (mark.h) */
-    uint32_t open;                 /* requests without an answer, plus operations for copies */
-    uint32_t announce_timers;      /* the number of announce timers that are set */
-    bool runs_allowed;             /* all members support runs (run.h) */
-    bool upgraded;                 /* all members support the kinds of marks in mark.h */
+    uint64_t sequence; /* the sequence number of this node's last proposal (mark.h) */
+    /* unanswered requests, plus operations that settle versions copied from peers */
+    uint32_t open;
+    uint32_t announce_timers; /* the number of keys whose announce_timer is set */
+    /* All members can handle several versions in one proposal (run.h). */
+    bool runs_allowed;
+    bool upgraded;                 /* The releases of all members know enum mark_kind (mark.h). */
     struct decree_value *no_value; /* an empty value, for votes such as deletions */
     uint64_t losses;               /* counts the versions that were found to be lost */
     uint64_t floor_counted;        /* cells that floor_count() has counted since the last sweep */
@@ -147,8 +149,9 @@ int registers_restore_record(struct decree_registers *registers,
 /* These append a record, and return false if memory runs out. */
 bool registers_append(struct decree_registers *registers, const struct register_record *record);
 bool registers_append_fence(struct decree_registers *registers);
-/* Makes this node ignore members' requests from eras below this one. It also records the fence
- * in the journal, unless that is done already. Returns false if memory runs out. */
+/* Makes this node ignore members' requests from eras below `era`. An era is the period between two
+ * changes of voters. The limit is also recorded in the journal, unless that is done already.
+ * Returns false if memory runs out. */
 bool registers_raise_fence(struct decree_registers *registers, uint64_t era);
 
 /* Returns false if this node must not answer the request. There are three such cases. A member
@@ -161,8 +164,8 @@ bool registers_may_answer(const struct decree_registers *registers,
 void registers_begin_step(struct decree_registers *registers, uint64_t now_ns);
 /* Ends a step: delivers this node's messages to itself, and continues the copies. */
 void registers_end_step(struct decree_registers *registers);
-/* Asks for a sync of the salvaged records that were appended. Call it when the owner takes the
- * output. */
+/* Asks for a sync of the records that were rescued from a damaged journal and appended to the new
+ * one. Call it when the owner takes the output. */
 void registers_sync_salvaged(struct decree_registers *registers);
 
 /* Appends a record with the core's incarnation. Returns its number, or 0 if memory runs out. */

@@ -88,8 +88,8 @@ static bool resolve_conclude(struct decree_registers *registers, struct operatio
     return operation->version < operation->cell->first || (version != NULL && version->decided);
 }
 
-/* Handles a version without a vote. Returns true if the operation goes on to propose a MARK_LOSS or
- * a blank there (mark.h). */
+/* Handles a version without a vote. Returns true if the operation goes on to propose a vote without
+ * a value there: a MARK_LOSS, or a placeholder ("blank" in mark.h). */
 static bool resolve_mark(struct decree_registers *registers, struct operation *operation)
 {
     const struct cell_version *known = cell_find(operation->cell, operation->version);

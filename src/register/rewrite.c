@@ -29,7 +29,8 @@
 #include "register_members.h"
 #include "registers_core.h"
 
-/* A slice ends after this many bytes or records, which limits how long a vote waits behind it. */
+/* The state is appended in slices. A slice ends after this many bytes or records, which limits how
+ * long a new vote waits behind it in the journal. */
 #define SLICE_BYTES (UINT64_C(256) << 10)
 #define SLICE_RECORDS 512u
 

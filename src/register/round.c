@@ -69,7 +69,8 @@ static bool round_has_prepare_quorum(const struct decree_registers *registers,
     return round_is_prepare_quorum(registers, round, round->answered);
 }
 
-/* Returns true if a prepare needs no more answers for this version of a run. */
+/* Returns true if a prepare needs no more answers for this version of a run, which is a series of
+ * versions that are proposed together (run.h). */
 static bool round_knows_version(const struct decree_registers *registers, const struct round *round,
                                 const struct run_version *version)
 {
@@ -413,7 +414,8 @@ void round_restart_all(struct decree_registers *registers)
     }
 }
 
-/* Asks the same question under a new number. */
+/* Sends the round's request to the members again under a new number, so that earlier answers are
+ * ignored. */
 static void round_restart(struct decree_registers *registers, struct cell *cell,
                           struct round *round)
 {
@@ -562,8 +564,8 @@ static void round_merge_vote(struct round *round, uint32_t bit,
     }
 }
 
-/* Begins to prepare a whole run, after a prepare has found a vote inside it; see COMPLETION in
- * run.h. */
+/* A prepare has found a vote that was proposed together with lower versions, in a "run". This
+ * begins to prepare all versions of that run; see COMPLETION in run.h. */
 static enum round_outcome round_prepare_run(struct decree_registers *registers, struct cell *cell,
                                             struct round *round)
 {

@@ -46,15 +46,16 @@ enum round_phase {
 
 enum round_outcome {
     ROUND_GOES_ON = 1,
-    /* No vote was found, or only a blank, which is then in `best`. So no value was chosen before
-     * the round began, and after a prepare none can be chosen in a lower ballot. */
+    /* No vote was found, or only a placeholder ("blank" in mark.h), which is then in `best`. So no
+     * value was chosen before the round began, and after a prepare none can be chosen in a lower
+     * ballot. */
     ROUND_NOTHING,
-    ROUND_BLANK,     /* a vote quorum has accepted the proposed blank (mark.h) */
+    ROUND_BLANK,     /* a vote quorum has accepted a placeholder ("blank" in mark.h) */
     ROUND_CHOSEN,    /* the vote in `best` is chosen */
     ROUND_REFUSED,   /* an acceptor has promised a higher ballot */
     ROUND_COMPACTED, /* an acceptor has dropped the version */
     ROUND_DONE,      /* a vote quorum has dropped the old versions */
-    ROUND_RESUMED    /* the pause is over */
+    ROUND_RESUMED    /* the pause before a retry is over */
 };
 
 struct round_vote {

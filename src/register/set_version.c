@@ -73,8 +73,9 @@ static void set_on_chosen(struct decree_registers *registers, struct operation *
                          operation_has_bytes(operation, best->value) ? 0 : DECREE_CONFLICT, best);
 }
 
-/* Returns the outcome as the set should treat it. While the set prepares its jump, a version may
- * turn out to be compacted, or a value may be chosen in place of its blank. Both mean that
+/* Returns the round's outcome as a set with an explicit version should treat it. Before such a set
+ * skips versions, it proposes a placeholder at the first of them (JUMPS above). Meanwhile a version
+ * may turn out to be compacted, or a value may be chosen instead of the placeholder. Both mean that
  * another proposer has moved on, so they count as a refusal. */
 static enum round_outcome set_outcome_of_jump(struct operation *operation,
                                               enum round_outcome outcome)

@@ -462,9 +462,9 @@ static bool applier_skips(struct applier *applier, uint32_t version)
     return true;
 }
 
-/* A command that this node has proposed since its start cannot be in the files that the machine
- * had at the start. If the files are still ahead of the log at such a command, they belong to
- * another history, which is fatal. */
+/* A command that this node has proposed since its start cannot be in the files that the machine had
+ * at the start. If the files' last slot is still ahead of the log at such a command, they come from
+ * a different sequence of commands, which is fatal. */
 void applier_on_command(struct applier *applier, const struct decree_pvalue *decision)
 {
     const struct decree_value *value = decision->command.value;

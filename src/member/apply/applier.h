@@ -168,7 +168,7 @@ void applier_on_checkpoint(struct applier *applier, struct decree_position posit
  * from the member's own program. */
 bool applier_has_room(const struct applier *applier, bool is_own);
 
-/* Returns false while the machine's files have no state that a restart could use. */
+/* Returns false while the state machine's own files have no state that a restart could use. */
 bool applier_is_whole(const struct applier *applier);
 
 /* Returns a copy of `checks` whose digest function queues a job, and does not call the machine

@@ -35,7 +35,8 @@ struct change_request {
 
 /* ---- changes that the leader makes by itself ---- */
 
-/* Returns the last greeting of a member, or NULL if this node has not accepted one from it. */
+/* Returns the last greeting of a member, the message in which it describes itself to its peers.
+ * Returns NULL if this node has not accepted one from it. */
 static const struct greeting *steward_greeting(const struct steward *steward, decree_node_id id)
 {
     const struct peer *peer = peers_find(steward->peers, id);
@@ -227,7 +228,8 @@ static struct roster_health steward_health(const struct steward *steward)
     return health;
 }
 
-/* Drafts the leader's next change of the roster. Returns false if none is due. */
+/* Drafts the next change that the leader makes by itself to the roster, the list of members.
+ * Returns false if none is due. */
 static bool steward_next_step(struct steward *steward)
 {
     struct roster *next = &steward->next;
@@ -301,7 +303,8 @@ static void change_on_read(void *argument, int error, decree_slot slot, void *re
         steward->requests->has_read = true;
 }
 
-/* Proposes the drafted roster. Returns false if there is no room now. */
+/* Proposes steward->next as the new list of members. Returns false if the Paxos core has no room
+ * for a proposal now. */
 static bool change_propose(struct steward *steward)
 {
     struct decree_value *command = roster_command(&steward->next);

@@ -37,8 +37,10 @@ struct steward {
     /* The queue of requests, oldest first. Only the first one is being worked on. */
     struct change_request *requests;
     bool proposing, reading;
-    bool begins_switch;         /* The proposed roster begins a switch of the version. */
-    const struct greeting *own; /* this node's own greeting; valid only during a turn */
+    /* The proposed list of members begins a switch of the machine's version. */
+    bool begins_switch;
+    /* what this node reports of itself to its peers; valid only during a turn */
+    const struct greeting *own;
     struct roster next;
 
     /* Commands wait until the cluster has its identity; see engine_founding.h. */

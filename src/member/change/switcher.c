@@ -75,9 +75,10 @@ decree_node_id switcher_stranger(const struct switcher *switcher)
     return 0;
 }
 
-/* Returns true if a switch need not wait for this member. That holds for a founder that has
- * never started, in a new cluster that must leave its first version. Nodes without a disk have
- * no roster before their first switch, so their standing says whether the cluster is new. */
+/* Returns true if a switch of the machine's version need not wait for this member. That holds for a
+ * founder that has never started, in a new cluster that must leave its first version. Nodes without
+ * a disk have no roster before their first switch, so their struct standing says whether the
+ * cluster is new. */
 static bool switcher_excuses(const struct switcher *switcher, const struct roster_member *member)
 {
     const struct roster *roster = &switcher->view->standing.roster;
@@ -141,7 +142,8 @@ uint32_t switcher_agreement(const struct switcher *switcher)
     return version_range_has(switcher->view->versions, next) ? next : 0;
 }
 
-/* Returns the version to which a switch should begin now, or 0. */
+/* Returns the version of the state machine to which the cluster should begin to switch now, or
+ * 0. */
 static uint32_t switcher_choose(const struct switcher *switcher, bool leads)
 {
     uint32_t in_force = roster_version(&switcher->view->standing.roster), version = 0;

@@ -61,8 +61,9 @@ decree_node_id switcher_stranger(const struct switcher *switcher);
  * standing.agreed_version. */
 uint32_t switcher_agreement(const struct switcher *switcher);
 
-/* Returns true if this member should propose a roster that begins, completes or cancels a switch.
- * `agrees` says that its own agreement to the switch is on disk. */
+/* Returns true if this member should propose a roster (list of members) that begins, completes or
+ * cancels a switch of the machine's version. `agrees` says that its own agreement to the switch is
+ * on disk. */
 bool switcher_next_step(struct switcher *switcher, bool leads, bool agrees,
                         struct switch_step *ret_step);
 

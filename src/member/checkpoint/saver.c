@@ -169,8 +169,9 @@ static void saver_save_some(struct saver *saver)
         saver_give_piece(saver);
 }
 
-/* Writes the last piece, and then waits until the records that were appended again are durable.
- * Call it when the machine has saved everything. */
+/* Writes the last piece of the checkpoint. The checkpoint then waits until the old records that the
+ * journal still needs, which were appended again, are durable. Call it when the machine has saved
+ * everything. */
 static void saver_complete(struct saver *saver, decree_lsn rewritten)
 {
     struct saving *saving = &saver->saving;

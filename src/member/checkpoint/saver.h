@@ -70,7 +70,8 @@ struct saver {
      * attempt at a local checkpoint sets this, because its file may have been renamed into
      * place. */
     bool may_be_local;
-    bool is_needed; /* a peer waits for a checkpoint that it can load */
+    /* A peer waits for a checkpoint that it can load, so a local one will not do. */
+    bool is_needed;
     /* The result of save_size() for the latest checkpoint, or 0 if it is unknown. */
     uint64_t saved_bytes;
     /* This is the time of the last call of saver_measure(). */

@@ -7,21 +7,21 @@
 #include "quick_checksum.h"
 #include "versions.h"
 
-/* A message to a peer has at most this many samples beyond the last slot that the peer has
- * reported. */
+/* A message to a peer has checksums for at most this many slots beyond the last slot that the peer
+ * has reported. */
 #define SAMPLES_AHEAD 6u
 #define STORE_COMMAND 0x4bu /* the first byte of the store's commands; see machines.h */
 #define ODD_FACTOR UINT64_C(0x9e3779b97f4a7c15)
-/* The samples that a peer has reported expire after this many election timeouts. */
+/* The checksums that a peer has reported expire after this many election timeouts. */
 #define NOTE_ELECTIONS 3u
-/* When voters differ, this node waits this many election timeouts for a majority on one side. Then
- * it reports a dispute. */
+/* When the checksums of voters differ, this node waits this many election timeouts for a majority
+ * on one side. Then it reports a dispute. */
 #define DISPUTE_ELECTIONS 3u
 /* If a running voter has not sent its checksums for the slot yet, this node waits this many
  * election timeouts in place of DISPUTE_ELECTIONS. */
 #define PATIENT_ELECTIONS 15u
-/* After a start, this node waits at most this many election timeouts for the samples of running
- * peers. Then it sets is_checked even without a comparison. */
+/* After a start, this node waits at most this many election timeouts for the checksums of running
+ * peers. Then it sets status.is_checked even without a comparison. */
 #define CHECK_ELECTIONS 5u
 
 /* The result of comparing one checksum at one slot: which voters agree with this node, and which
@@ -339,7 +339,8 @@ static void verdict_drop_objections(struct compare *compare, decree_slot agreed,
     }
 }
 
-/* Returns true if a voter that has differed from this node still sends samples. */
+/* Returns true if a voter whose checksums have differed from this node's is still sending
+ * checksums. */
 static bool verdict_hears_objection(const struct compare *compare)
 {
     const struct roster *roster = &compare->view->standing.roster;
@@ -373,8 +374,8 @@ static void verdict_note_difference(struct compare *compare, decree_slot slot,
     status->differences++;
 }
 
-/* Reports the peers that differ from a majority, once for each start of a peer. Such peers stop by
- * themselves. */
+/* Reports the peers whose checksums differ from those of a majority, once for each start of a peer.
+ * Such peers stop by themselves. */
 static void verdict_report_outvoted(struct compare *compare, uint32_t set, decree_slot slot,
                                     enum sample_part part)
 {
@@ -418,7 +419,7 @@ static struct finding verdict_examine(struct compare *compare, enum sample_part 
 
 /* ---- consequences ---- */
 
-/* Returns true if a voter outside of the set runs, and sends samples or soon will. */
+/* Returns true if a voter that is not in `set` is running, and sends its checksums or soon will. */
 static bool verdict_awaits_voter(const struct compare *compare, uint32_t set)
 {
     for (uint32_t rest = verdict_voters(compare) & ~set; rest != 0; rest &= rest - 1) {
@@ -501,7 +502,7 @@ static void verdict_judge(struct compare *compare)
 
 /* ---- messages with samples ---- */
 
-/* Sends the peer this node's samples around the last slot that the peer has applied. */
+/* Sends the peer this node's checksums for slots near the last one that the peer has applied. */
 static void compare_send(struct compare *compare, const struct peer *peer)
 {
     struct samples_note note = {.run = compare->view->run,

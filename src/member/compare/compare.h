@@ -12,7 +12,7 @@
 #define SAMPLES_KEPT 64u
 #define SLOT_BITS 64u
 
-struct compare_witness { /* the latest samples that a peer has sent */
+struct compare_witness { /* the latest checksums that a peer has sent */
     decree_node_id id;   /* 0 if the entry is unused */
     uint64_t heard_ns;
     /* A peer that differs is reported only once for each of its starts. This is the id of the start
@@ -44,11 +44,13 @@ struct compare {
      * zero bits; see WHICH SLOTS ARE COMPARED in engine_compare.h. */
     uint64_t passed_ns[SLOT_BITS];
     uint32_t count;
-    struct sample samples[SAMPLES_KEPT];                  /* in the order of slots */
-    struct compare_witness witnesses[DECREE_MEMBERS_MAX]; /* indexed by seat */
+    struct sample samples[SAMPLES_KEPT]; /* in the order of slots */
+    /* indexed by the peer's seat (roster.h) */
+    struct compare_witness witnesses[DECREE_MEMBERS_MAX];
     /* Indexed by the kind of checksum (enum sample_part), and then by seat. */
     struct objection objections[SAMPLE_PARTS][DECREE_MEMBERS_MAX];
-    bool is_unbacked;     /* This node differs from a voter, and no side has a majority. */
+    /* A voter's checksum differs from this node's, and neither has a majority. */
+    bool is_unbacked;
     uint64_t unbacked_ns; /* when is_unbacked became true */
     /* The result of the comparison. The fields `base` and is_repaired_next, and those of the scrub,
      * are not filled in here. */
@@ -69,8 +71,8 @@ void compare_on_load(struct compare *compare, const struct loader *loader);
 void compare_on_note(struct compare *compare, decree_node_id from, const struct samples_note *note);
 void compare_turn(struct compare *compare);
 
-/* Returns true while a voter differs from this node, or has differed and no majority has agreed
- * with this node since. */
+/* Returns true while a voter's checksums differ from this node's, or have differed and no majority
+ * has agreed with this node since. */
 bool compare_is_contradicted(const struct compare *compare);
 
 #endif

@@ -63,7 +63,7 @@ struct engine_comparison {
     /* Says whether the commands or the states differ in the slot `differs`. */
     enum sample_part part;
     decree_slot base; /* commands up to this slot are not compared */
-    const char *rot;  /* the damage that the scrub has found, or NULL */
+    const char *rot;  /* the damage that the machine's check of its own state has found, or NULL */
     bool is_disputed;
     /* The node has ended with ENGINE_FATE_DIVERGED, and its next start will repair it. With a
      * quorum of 1 there is no such repair, so this is false. */
@@ -80,13 +80,14 @@ struct engine_comparison {
  * outside of turns. */
 void engine_set_checks(struct engine *engine, const struct engine_checks *checks);
 
-/* Makes the present pass of the scrub, or else the next, end within this time. */
+/* Makes the machine's background check of its state (the scrub) finish its present pass, or else
+ * the next, within `within_ns`. */
 void engine_scrub_within(struct engine *engine, uint64_t within_ns);
 
 struct engine_comparison engine_comparison(const struct engine *engine);
 
-/* Ends the node as if a majority differed from it. The owner calls this to settle a dispute in
- * which no side has a majority. Call it outside of turns. */
+/* Ends the node as if a majority had other checksums than it has. The engine's owner calls this
+ * when members have diverged and no side has a majority. Call it outside of turns. */
 void engine_concede(struct engine *engine);
 
 #endif

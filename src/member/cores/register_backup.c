@@ -37,7 +37,8 @@ struct register_backup {
     uint64_t version; /* the next version to copy; 0: the key is not copied yet */
 
     struct state_writer state;
-    size_t written; /* the number of written elements, including the head, the end and the sum */
+    /* the number of elements written, including the backup's header, end mark and checksum */
+    size_t written;
 };
 
 struct register_backup *register_backup_new(struct decree_registers *core)

@@ -62,8 +62,8 @@ struct engine_hooks { /* each may be NULL */
      * while restoring. command is borrowed. */
     void (*on_decision)(void *context, decree_slot slot, const struct decree_command *command);
     /* Called after the engine has handed a batch of messages to the transport, and of records to
-     * the journal. It is called only if the rest of that batch completes no request of this
-     * node. It must not call the engine. */
+     * the journal. It is called only if the same batch has no decision or read that completes a
+     * request of this node. It must not call the engine. */
     void (*on_passed_on)(void *context);
     /* Called when the journal reports an I/O problem. */
     void (*on_trouble)(void *context, int system_errno, const char *what);
@@ -90,8 +90,8 @@ struct engine_config {
     struct machine_exchange exchange;
     /* A machine on disk, which is used instead of `machine`; see engine_machine.h. */
     struct engine_disk disk;
-    /* The versions of the machine, whether it is in memory or on disk. They can only be used with
-     * `members`. */
+    /* The versions of the machine, whether it is in memory or on disk. Versions can be used only if
+     * the field `members` is set. */
     struct engine_versions versions;
     struct engine_hooks hooks;
     /* This limits the memory for votes that are not applied; see log_core_has_room(). 0 means no
@@ -222,8 +222,8 @@ void engine_refuse_peers(struct engine *engine, bool is_on);
 decree_slot engine_applied(const struct engine *engine);
 
 /* Returns the last slot that the machine's state contains. It may be ahead of engine_applied()
- * because the machine has loaded a later state, or behind because commands wait for a repair
- * (holder.h). */
+ * because the machine has loaded a later state, or behind because commands wait until the damaged
+ * machine is repaired (holder.h). */
 decree_slot engine_machine_slot(const struct engine *engine);
 
 /* Returns the member from which this node is receiving a checkpoint, or 0. *ret_received gets the

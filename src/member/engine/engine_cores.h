@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* engine_cores.h -- gives access to the cores of an engine. The lab shows their state and pauses
- * their timers, and backups read the registers. Only the engine steps them.
- */
+/* engine_cores.h -- gives access to the protocol cores of an engine. The lab in web/ shows their
+ * state and pauses their timers, and backups read the registers. Only the engine steps them. */
 #ifndef DECREE_NODE_ENGINE_CORES_H
 #define DECREE_NODE_ENGINE_CORES_H
 

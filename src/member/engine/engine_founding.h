@@ -10,8 +10,9 @@
 
 #include "engine.h"
 
-/* Makes this member hold back its commands until the cluster has its first roster, and so its
- * identity. That roster does not wait for absent founders. Call this before engine_start(). */
+/* Makes this member hold back its commands until the cluster has decided its first roster (list of
+ * members), which gives it its identity. That roster is proposed without waiting for absent
+ * founders. Call this before engine_start(). */
 void engine_found_first(struct engine *engine);
 
 /* Returns true if this peer's last greeting names another cluster identity than this node's, and

@@ -79,7 +79,8 @@ struct engine {
     /* The roster has changed, and the engine has yet to pass it to the registers, the table of
      * peers and its owner. */
     bool new_roster;
-    /* The registers get no members until a peer has accepted this member's data folder. */
+    /* The register core is not told the members, and so stays idle, until a peer has accepted this
+     * member's data directory. */
     bool registers_wait;
     /* Since its start, this node has been the leader at some time before the cluster had a
      * roster. */
@@ -90,8 +91,8 @@ struct engine {
     /* When the journal is durable up to this lsn, the latest applied change of members survives a
      * restart. It is 0 until that sync is requested. */
     decree_lsn applied_lsn;
-    /* The repair of this node is complete when this record is durable. It is 0 while that record is
-     * not known. */
+    /* The repair of this node is complete when the journal is durable up to this lsn. It is 0 while
+     * the lsn is not known yet. */
     decree_lsn repaired_lsn;
     uint64_t moved_era;
     uint64_t losses_reported; /* How many lost versions of registers were reported so far. */
@@ -163,7 +164,7 @@ static inline bool engine_gets_state(const struct engine *engine)
     return transfer_is_moving(&engine->transfer) || taker_is_moving(&engine->taker);
 }
 
-/* Returns false while a restart would find the member without a state. */
+/* Returns false while a restart would find no usable state of the state machine on disk. */
 static inline bool engine_has_state(const struct engine *engine)
 {
     return engine->applier == NULL || applier_is_whole(engine->applier);
@@ -225,14 +226,16 @@ int engine_follow_loader(struct engine *engine);
 /* Returns true while this member drops its peers' commands, for lack of disk space. */
 bool engine_is_paused(const struct engine *engine);
 
-/* Returns true if a lack of disk space has made this member lag by its whole window of slots. It
- * then cannot vote for a new slot, even if the others need it. */
+/* Returns true if a lack of disk space has made this member lag by its whole window, the range of
+ * slots in which an acceptor may vote. It then cannot vote for a new slot, even if the others need
+ * it. */
 bool engine_is_left_behind(const struct engine *engine);
 
 /* Returns false if a message with commands must be dropped, for lack of disk space. */
 bool engine_has_room_for(struct engine *engine, const struct decree_message *message);
 
-/* Abandons a state transfer that has just begun, if the state would not fit on the disk. */
+/* Abandons the receipt of a peer's state that has just begun, if that state would not fit on the
+ * disk. */
 void engine_judge_stream(struct engine *engine);
 
 /* Asks a peer for its state, for a member that has no disk space for the peers' commands. Call
@@ -311,7 +314,8 @@ void engine_follow_versions(struct engine *engine);
 /* Warns if a new cluster cannot begin, because its founders have no version in common. */
 void engine_warn_of_versions(struct engine *engine);
 
-/* Returns true if this node has durably agreed to switch to the roster's next_version. */
+/* Returns true if this node has durably agreed to switch its state machine to the version
+ * roster.next_version. */
 bool engine_agrees(const struct engine *engine);
 
 /* Returns true if the peer needs a saved state in place of the first slots, because its program no
@@ -338,8 +342,9 @@ void engine_end(struct engine *engine, struct ending end);
  * so the reports are rate-limited. */
 void engine_warn(struct engine *engine, enum engine_difference kind, decree_node_id peer);
 
-/* engine_standing_to_keep() encodes the standing (standing.h) for the journal, and returns no
- * contents if memory runs out. engine_save_standing() stores it if it has changed. */
+/* engine_standing_to_keep() encodes this node's id, roster and repair flags (struct standing) for
+ * the journal, and returns no contents if memory runs out. engine_save_standing() stores them if
+ * they have changed. */
 struct journal_members engine_standing_to_keep(const struct engine *engine);
 void engine_save_standing(struct engine *engine);
 

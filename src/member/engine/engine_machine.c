@@ -146,8 +146,8 @@ struct engine_switch engine_switch_progress(const struct engine *engine, uint32_
     return progress;
 }
 
-/* Before the first slot there is nothing to save. The ticket is then 0, which always counts as
- * saved. */
+/* Before the first slot there is nothing to save. *ret_ticket is then 0, for which
+ * engine_has_saved() is always true. */
 int engine_save(struct engine *engine, uint64_t *ret_ticket)
 {
     if (!engine->can_save)

@@ -46,8 +46,8 @@ uint32_t engine_version(const struct engine *engine);
  * not hear from the member. */
 struct version_range engine_member_versions(const struct engine *engine, decree_node_id member);
 
-/* Asks the engine to switch the machine to `version`, unless that is 0. While is_awaited is set,
- * the engine does not count as idle. */
+/* Asks the engine to switch the machine to `version`, unless that is 0. `is_awaited` says that the
+ * owner waits for a switch or a checkpoint. The engine does not count as idle meanwhile. */
 void engine_await(struct engine *engine, uint32_t version, bool is_awaited);
 
 struct engine_switch engine_switch_progress(const struct engine *engine, uint32_t version);

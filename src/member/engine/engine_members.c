@@ -194,8 +194,9 @@ void members_check_twin(struct engine *engine)
                                        .twin = twin < GREETING_INCARNATION_MAX ? twin : 0});
 }
 
-/* The result is stored in the standing, so that it stays true while a member is down and sends
- * no greetings. */
+/* Returns true if all members can read the checksum over all commands in a checkpoint. The result
+ * is stored on disk (standing.h), so that it stays true while a member is down and cannot report
+ * its release. */
 bool members_know_sums(struct engine *engine)
 {
     bool know = engine->view.standing.saves_sums || engine->view.level >= FEATURES_0_3;
@@ -378,9 +379,9 @@ static uint64_t members_later_incarnation(const struct engine *engine, uint64_t 
     return of_log > of_registers ? of_log : of_registers;
 }
 
-/* Keeps the standing's start_bound far above the incarnations in use. This is needed even
- * between two starts, because a node that runs for long moves on to further incarnations
- * (paxos/numbers.h). */
+/* Keeps standing.start_bound, a stored upper bound for the node's incarnation number, far above the
+ * numbers in use. This is needed even between two starts, because a node that runs for long moves
+ * on to further incarnations (paxos/numbers.h). */
 static void members_raise_start_bound(struct engine *engine)
 {
     uint64_t incarnation = members_later_incarnation(engine,
@@ -423,7 +424,7 @@ static void members_repair(struct engine *engine)
     engine_report(engine, engine->repair.end, 0, engine->view.applied);
 }
 
-/* Returns the greeting with which this node describes itself. */
+/* Returns the message in which this node describes itself to its peers. */
 static struct greeting members_describe(const struct engine *engine)
 {
     const struct view *view = &engine->view;

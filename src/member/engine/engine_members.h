@@ -43,8 +43,8 @@ struct engine_members_config {
      * saves a slot, and the member has no peer to recognise. */
     bool saves_slots;
     /* If set, this node does not send its peers the lists by which they find missing register
-     * versions (register/catch_up.h). The lab needs that, because only its user begins requests
-     * there. */
+     * versions (register/catch_up.h). The interactive lab in web/ needs that, because only its user
+     * may begin requests there. */
     bool without_catch_up;
     enum engine_rank rank;
     /* Members compare their states; see engine_compare.h. */
@@ -64,8 +64,9 @@ int engine_salvage(struct engine *engine, const struct decree_record *record);
 void engine_salvage_end(struct engine *engine, decree_slot last_slot);
 
 /* Prepares the start, after all records are restored. Unless ret_members->contents is NULL, the
- * owner writes it durably before engine_start(), and drops the reference. Errors: NOMEM; CORRUPT:
- * the node is recovering, and has too little of the state for a new cluster. */
+ * owner writes it durably to the file "members" before engine_start(), and drops the reference.
+ * Errors: NOMEM; CORRUPT: the node is making a new cluster of itself, and has too little of the
+ * state for that. */
 int engine_prepare(struct engine *engine, struct journal_members *ret_members);
 
 /* ---- functions that return state; their results are valid until any other call ---- */

@@ -58,8 +58,9 @@ static bool engine_is_level_with(const struct engine *engine, const struct peer 
            peer->greeting.applied_epoch == engine->view.applied_epoch;
 }
 
-/* A cluster of several members is not calm before it has a roster. Its clock must keep running,
- * because the first roster is proposed after a timeout if founders are absent (steward.c). */
+/* A cluster of several members must not be paused before it has decided its first roster (list of
+ * members). If founders are absent, that roster is proposed after a timeout (steward.c), so the
+ * clock must keep running. */
 bool engine_is_calm(const struct engine *engine)
 {
     const struct roster *roster = &engine->view.standing.roster;

@@ -37,9 +37,9 @@ uint64_t engine_behind_ns(const struct engine *engine, uint64_t now_ns);
 /* Returns engine_wake_at() on the owner's clock, or 0 if a turn is due at once. */
 uint64_t engine_due_at(const struct engine *engine);
 
-/* engine_rest() releases as much memory as possible, in an idle engine that has `pages`. Until
- * engine_rise(), the owner may only read the engine's state or close it. engine_rise() returns
- * false without memory. */
+/* engine_rest() releases as much memory as possible, in an idle engine that was opened with the
+ * allocator engine_config.pages. Until engine_rise(), the owner may only read the engine's state or
+ * close it. engine_rise() returns false without memory. */
 void engine_rest(struct engine *engine);
 bool engine_rise(struct engine *engine);
 

@@ -3,8 +3,8 @@
  * of the machine. */
 #include "engine_inside.h"
 
-/* If a start meets damage, it opens a second engine with the same machine. The first engine has
- * told the machine its version already, so the second does not. */
+/* If a start finds damaged files, it opens a second engine with the same state machine. The first
+ * engine has told the machine its version already, so the second does not. */
 void engine_open_versions(struct engine *engine, const struct engine_config *config)
 {
     struct versions *versions = &engine->versions;
@@ -103,8 +103,8 @@ void engine_warn_of_versions(struct engine *engine)
         engine_warn(engine, ENGINE_NO_COMMON_VERSION, stranger);
 }
 
-/* A node without a data directory agrees at once, because it cannot restart with another
- * program. */
+/* A node without a data directory agrees at once to a switch of the machine's version. It need not
+ * store its agreement, because it cannot restart with another program. */
 bool engine_agrees(const struct engine *engine)
 {
     const struct standing *standing = &engine->view.standing;

@@ -196,7 +196,8 @@ struct peer *greet_receive(struct peers *peers, decree_node_id from,
     if (peer == NULL)
         return NULL;
     greet_remember(peers, peer, greeting);
-    /* A greeting that does not echo this start's id may have been sent before this start. */
+    /* A peer's greeting echoes the random id of this node's start. One with another id may have
+     * been sent before this node started. */
     if (greeting->your_run != peers->view->run) {
         if (peer->folder != 0 && greeting->identity == 0)
             (void)greet_check_peer_folder(peers, peer);

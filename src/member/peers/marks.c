@@ -5,7 +5,7 @@
 #include "numbers.h"
 #include "register_numbers.h"
 
-/* This node writes its peers' marks (marks.h) to its own journal at most this many times in a
+/* This node records how far its peers' journals have come (marks.h) at most this many times in a
  * heartbeat interval. */
 #define MEMOS_PER_HEARTBEAT 10u
 #define PEERS_BYTES_MAX (ROSTER_SEATS * (VARINT_BYTES_MAX + MARK_BYTES_MAX + 1))
@@ -130,8 +130,8 @@ void marks_restore(struct marks *marks, const struct decree_record *record, bool
         marks->has_lineage = lineage_read(&reader, &marks->lineage);
 }
 
-/* An earlier release kept no lineage, and did not record the random id of its start. If such a
- * release ran last, its start is listed with the id 0, which matches any id. */
+/* Earlier releases kept no list of starts (lineage.h), and did not record the random id of a start.
+ * If such a release ran last, its start is listed with the id 0, which matches any id. */
 void marks_prepare(struct marks *marks, const struct engine_numbers *numbers, decree_lsn lsn)
 {
     struct decree_status status;

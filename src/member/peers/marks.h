@@ -63,7 +63,8 @@
 struct peer_mark {
     decree_node_id id; /* 0: the place is free */
     struct greeting_mark mark;
-    bool has_release_3; /* The peer ran release 0.3.0 or later in the start that this mark names. */
+    /* The peer ran release 0.3.0 or later when its journal was at this point. */
+    bool has_release_3;
 };
 
 struct marks {
@@ -113,8 +114,8 @@ void marks_restore(struct marks *marks, const struct decree_record *record, bool
 void marks_prepare(struct marks *marks, const struct engine_numbers *numbers, decree_lsn lsn);
 void marks_start(struct marks *marks, const struct engine_numbers *numbers);
 
-/* Appends this node's list of starts and the peers' marks again, so that the older journal can be
- * deleted. Returns false if there is no room. */
+/* Appends this node's list of starts, and how far each peer's journal has come, to the journal
+ * again, so that the older journal can be deleted. Returns false if there is no room. */
 bool marks_rewrite(struct marks *marks);
 
 /* ---- this node's marks ---- */

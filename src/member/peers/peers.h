@@ -108,8 +108,8 @@ static inline bool peers_is_partner(const struct peers *peers, const struct peer
  * roster. Returns NULL if there are too many strangers. */
 struct peer *peers_meet(struct peers *peers, decree_node_id id);
 
-/* Updates the table of peers from the latest roster. Returns a bit for the seat of each peer that
- * is a member. */
+/* Updates the table of peers from the latest roster. Returns the peers that are members, as a set
+ * of roster_seat_bit(). */
 uint32_t peers_follow_roster(struct peers *peers);
 
 /* Does the periodic work on the table of peers. Call this once in each heartbeat. */

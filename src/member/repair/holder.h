@@ -29,7 +29,7 @@ struct holder {
     /* If this node leads and its commands still wait at this time, it asks another member to lead.
      * 0 means that no time is set. */
     uint64_t leave_ns;
-    bool has_failed; /* a command is lost for lack of memory */
+    bool has_failed; /* A decided command could not be queued, for lack of memory. */
 };
 
 void holder_add(struct holder *holder, decree_slot slot, struct decree_value *value);

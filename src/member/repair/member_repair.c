@@ -20,8 +20,9 @@
 #define RENEWAL_ELECTIONS 2u
 /* An unfinished repair is reported at most once in this many election timeouts. */
 #define REPORT_ELECTIONS 5u
-/* A recovery skips this many eras. A peer may already have moved its registers to a later era
- * than this node's roster shows, and the new cluster's era must be above that. */
+/* The era counts the changes of voters, and a recovery raises it by this much. A peer's registers
+ * may already be in a later era than this node's roster shows, and the new cluster's era must be
+ * above that. */
 #define ERAS_UNSEEN 1024u
 
 /* Passes a decision (LEARN) or a vote (ADOPT) to the Paxos core. Returns false if there is no room
@@ -481,8 +482,9 @@ static void survey_take_page(struct repair *repair, struct survey *survey)
     }
 }
 
-/* Advances the survey. It first asks how far the members' decisions go, and only then for their
- * votes. So for each slot that was reported as decided, the votes are read after the decision. */
+/* Advances the survey, in which a damaged node collects the votes of all members. It first asks how
+ * far their decisions go, and only then for their votes. So for each slot that was reported as
+ * decided, the votes are read after the decision. */
 static void survey_turn(struct repair *repair)
 {
     const struct standing *standing = &repair->view->standing;

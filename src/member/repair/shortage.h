@@ -80,7 +80,7 @@ struct shortage {
     /* The member accepts its peers' commands again when it has room for this many bytes. */
     uint64_t lacked_bytes;
 
-    uint32_t asked_seat; /* the seat, minus 1, of the peer that was asked last */
+    uint32_t asked_seat; /* the peer last asked for its state, as roster_seat() - 1 */
     uint64_t ask_ns;     /* the earliest time of the next request for a state */
     /* A transfer of only the changes does not fit, so the next request is for the whole state. */
     bool wants_whole;

@@ -31,8 +31,8 @@
 
 struct cluster_member {
     char name[CLUSTER_NAME_BYTES];
-    char host[CLUSTER_HOST_BYTES]; /* without brackets */
-    uint16_t port;                 /* 0: it has no address */
+    char host[CLUSTER_HOST_BYTES]; /* An IPv6 address is stored without its [ ]. */
+    uint16_t port;                 /* 0 if the member has no address */
     bool is_https;                 /* the member is never contacted without TLS */
     /* Further addresses, each after a comma. This is usually empty. */
     char more_urls[CLUSTER_MORE_URLS_BYTES];
@@ -61,8 +61,8 @@ void cluster_entry_copy(const char *text, size_t size, char *ret_entry);
 int cluster_address_parse(char *ret_host, uint16_t *ret_port, const char *text, bool port_zero,
                           char *sentence);
 
-/* Reads an address, which may have a scheme, into a member. After INVALID, sentence has the
- * reason. */
+/* Parses an address, which may begin with http:// or https://, into `member`. After the error
+ * INVALID, `sentence` has the reason. */
 int cluster_member_parse_address(struct cluster_member *member, const char *text, char *sentence);
 
 void cluster_member_contact(const struct cluster_member *member,

@@ -60,7 +60,7 @@ enum feature_level {
 
 struct roster_contact {           /* a member's name and address, without control characters */
     char name[ROSTER_NAME_BYTES]; /* if empty, the member supplies it when it starts */
-    char host[ROSTER_HOST_BYTES]; /* without brackets */
+    char host[ROSTER_HOST_BYTES]; /* An IPv6 address is stored without its [ ]. */
     uint16_t port;                /* 0: no address */
     /* The URLs as an operator gave them, separated by commas. If this is empty, host and port
      * apply. */
@@ -96,7 +96,9 @@ struct roster_member {
      * begins a new era (member_repair.h). This field is the value of the member's standing.doubt
      * at its last renewal. */
     uint64_t renewed;
-    uint64_t renewed_era; /* The value of roster.era that began with this member's last renewal. */
+    /* The value of roster.era that began when this member was last readmitted after losing
+     * records. */
+    uint64_t renewed_era;
     struct roster_contact contact;
 };
 
@@ -145,7 +147,8 @@ static inline uint32_t roster_seat(decree_node_id id)
     return id % ROSTER_SEATS;
 }
 
-/* Returns the member's bit in a set of seats. */
+/* Returns the member's bit in a set of members. The bit's index is the member's seat, which is its
+ * id modulo 32. */
 static inline uint32_t roster_seat_bit(decree_node_id id)
 {
     return UINT32_C(1) << roster_seat(id);
@@ -168,7 +171,8 @@ void roster_init(struct roster *roster, uint32_t founders, struct roster_quorums
 /* Copies a roster more cheaply than an assignment does. */
 void roster_copy(struct roster *roster, const struct roster *from);
 
-/* These return NULL if there is no such member. The second function does not find removed ones. */
+/* These return NULL if there is no such member. The second function also returns NULL for a member
+ * with ROSTER_REMOVED. */
 const struct roster_member *roster_find(const struct roster *roster, decree_node_id id);
 const struct roster_member *roster_find_public(const struct roster *roster, uint64_t public_id);
 

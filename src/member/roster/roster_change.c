@@ -129,8 +129,8 @@ static bool contact_shares_address(const struct roster_contact *a, const struct 
     return a->port != 0 && a->port == b->port && strcasecmp(a->host, b->host) == 0;
 }
 
-/* Refuses a contact that is invalid, or that conflicts with another member's. `owner` is the member
- * that gets it, or NULL for a new member. */
+/* Refuses a name and address that are invalid, or that conflict with another member's. `owner` is
+ * the member that gets them, or NULL for a new member. */
 static bool edit_check_contact(const struct edit *edit, const struct roster_contact *contact,
                                const struct roster_member *owner)
 {
@@ -292,8 +292,8 @@ static bool edit_replace(struct edit *edit, uint32_t index)
 
 /* ---- all members ---- */
 
-/* Returns the present member that the contact refers to, as a set with one bit. Returns 0 for a new
- * member. */
+/* Returns the present member that `contact` (a name or an address) refers to, as a set with one
+ * bit. Returns 0 for a new member. */
 static uint32_t edit_match(const struct edit *edit, const struct roster_contact *contact)
 {
     for (uint32_t i = 0; i < edit->next->count; i++) {

@@ -26,7 +26,8 @@ enum roster_change_kind {
     /* This replaces the target by contacts[0]. If no contact is given, the new member gets the
      * target's name and address. */
     ROSTER_REPLACE,
-    /* The contacts become the voters. A name alone is enough for a present member. */
+    /* The members listed in `contacts` become the voters. A name alone is enough for a present
+     * member. */
     ROSTER_SET,
     /* This ends a change of voters although the former voters are lost. Register versions that only
      * they had are lost too. */
@@ -118,7 +119,7 @@ void roster_settle(struct roster *next);
 /* Removes a set of members from the roster. */
 void roster_drop(struct roster *next, uint32_t set);
 
-/* Converts a set of seats to a set in which bit i stands for members[i]. */
+/* Converts a set of roster_seat_bit() to a set in which bit i stands for members[i]. */
 uint32_t roster_set_of_seats(const struct roster *roster, uint32_t seats);
 
 #endif

@@ -44,7 +44,7 @@ struct standing {
     /* All members were seen to run a release that can read the sum of commands in a checkpoint
      * (loader.h). */
     bool saves_sums;
-    uint32_t agreed_version; /* the roster's next_version, if the node has agreed to it; else 0 */
+    uint32_t agreed_version; /* the machine version that the node has agreed to switch to, or 0 */
     /* This is the latest roster that is known to be decided. The log may be behind it. */
     struct roster roster;
 };

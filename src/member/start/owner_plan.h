@@ -55,7 +55,8 @@ struct owner_flags {
 struct owner_folder {
     struct folder_members known;    /* the members that the journal names */
     struct folder_members founders; /* the members that a restore has named */
-    /* The members that take over an etcd cluster, as they agreed before their first start. */
+    /* The decree members that replace a stopped etcd cluster, as they agreed on the list before
+     * their first start. */
     struct folder_members heirs;
     bool has_data;
     /* The directory was restored without a list of members, and has not started yet. */

@@ -8,7 +8,8 @@
 #include <strings.h>
 
 #define NAMES_BYTES 400u
-/* A request to found the cluster is valid in the round in which it arrives, and in the next. */
+/* A replica asks the others in rounds. A request to found the cluster is valid for this many
+ * rounds: the one in which it arrives, and the next. */
 #define REQUEST_ROUNDS 2u
 
 /* ---- names and addresses ---- */
@@ -287,8 +288,8 @@ void replica_round_hear(struct replica_round *round, uint32_t number, const uint
     start_hear(&joining, &round->answer, &round->peers);
 }
 
-/* Writes the names of the set into `text`, which has NAMES_BYTES, and returns it. Names that do not
- * fit are cut off. */
+/* Writes the names of the replicas in `set` into `text`, a buffer of NAMES_BYTES, and returns it.
+ * Names that do not fit are cut off. */
 static const char *round_names(const struct replica_round *round, uint32_t set, char *text)
 {
     size_t used = 0;

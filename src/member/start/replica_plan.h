@@ -94,8 +94,8 @@ struct replica_round { /* In each set below, bit i stands for replica i. */
     /* This is the identity of the last store that `decree recover` has made and that has then
      * started from this replica's folder, or 0. */
     uint64_t started_store;
-    /* Before a new store begins, this many replicas must answer, even if replicas->count is lower.
-     * 0 means replicas->count. */
+    /* Before a new or recovered cluster begins, this many replicas must answer, even if
+     * replicas->count is lower. 0 means replicas->count. */
     uint32_t awaited;
     bool needs_request; /* an empty cluster is founded only on request */
     /* This program is not a replica. It only asks replica 0 to found the cluster. */
@@ -118,7 +118,7 @@ struct replica_round { /* In each set below, bit i stands for replica i. */
     /* These replicas have answered in this round, with "no data" or with a roster. All others count
      * as silent. */
     uint32_t empty, members;
-    uint32_t foreign;         /* the replicas in `members` that have another store than `own` */
+    uint32_t foreign;         /* those in `members` whose cluster is not that of the roster `own` */
     struct start_peers peers; /* has the latest roster that an answer of this round contained */
     struct roster answer;
     char failures[DECREE_MEMBERS_MAX][REPLICA_FAILURE_BYTES];

@@ -164,8 +164,8 @@ static int ask_peers(struct start *start)
     return error;
 }
 
-/* Locks the data directory. Another process may have used it until then, so the standing is read
- * again. */
+/* Locks the data directory. Another process may have used it until then, so the file "members"
+ * (standing.h) is read again. */
 static int lock_folder(struct start *start)
 {
     struct start_facts *facts = &start->facts;
@@ -319,10 +319,10 @@ static int set_all_aside(struct start *start)
     return error != 0 ? error : lock_disk(start);
 }
 
-/* Moves the damaged files aside, and reads the rest again. Before the move, it notes durably in
- * the standing that records were lost, because the directory looks intact afterwards. But if the
- * stored standing is itself damaged, nothing is written: the present standing is only a guess,
- * which a later, ordinary start must not find. */
+/* Moves the damaged files aside, and reads the rest again. Before the move, it notes durably in the
+ * file "members" (the standing) that records were lost, because the directory looks intact
+ * afterwards. But if that file is itself damaged, nothing is written: the present standing is only
+ * a guess, which a later, ordinary start must not find. */
 static int set_damage_aside(struct start *start)
 {
     int error = start_decide_repair(&start->plan, engine_roster(*start->engine),

@@ -19,8 +19,8 @@ enum start_event {
     /* This event and the next one are reported before any file is moved. */
     START_SETS_ALL_ASIDE = 1,
     START_SETS_DAMAGE_ASIDE, /* start.failure describes the damage */
-    START_SALVAGED,          /* count is the number of intact records */
-    START_LOADED,            /* count is the size of the checkpoint */
+    START_SALVAGED,          /* the event's `count` is the number of intact records */
+    START_LOADED,            /* the event's `count` is the size of the checkpoint */
     START_REPLAYED
 };
 
@@ -29,7 +29,7 @@ struct start_port {
      * member that joins, this is called repeatedly, because the peers may not know of the new
      * member yet. In any attempt but the first, the function may return false to give up. */
     bool (*ask)(void *context, struct start_peers *peers, unsigned attempt);
-    /* Opens *start.engine with the plan's standing. Errors: as engine_open(). */
+    /* Opens *start.engine with the id and members in plan.standing. Errors: as engine_open(). */
     int (*open_engine)(void *context);
     /* These pass their arguments to engine_salvage(), engine_load() and engine_restore(). */
     disk_journal_restore *salvage;

@@ -407,8 +407,8 @@ static int plan_newcomer(const struct start_settings *settings, const struct sta
     }
     if (peers->latest.count != 0)
         return plan_admission(settings, &peers->latest, plan);
-    /* While a peer takes over an etcd's data, members without data must not found an empty cluster
-     * beside it. */
+    /* While a peer takes over an etcd's data, members without data must not found a second, empty
+     * cluster. */
     if (peers->takeover_peer != 0 && !settings->has_base) {
         refusal->other = cluster_spec_name(settings->cluster, peers->takeover_peer);
         return start_refuse(refusal, REFUSAL_PEER_TAKES_OVER);
@@ -449,8 +449,8 @@ static int plan_survivor(const struct start_settings *settings, const struct sta
     roster->count = 1;
     memcpy(plan->token, identity->cluster_token, sizeof(plan->token));
     plan->standing.self = plan->id = identity->member_id;
-    /* The damaged standing may have said that records were lost. Files that were set aside are
-     * the only remaining sign of that. */
+    /* The damaged file "members" may have said that records were lost. Files that were set aside
+     * are the only remaining sign of that. */
     if (plan->is_lost && facts->has_aside)
         standing_doubt(&plan->standing);
     if (roster_added_in(plan->id) != 0)
@@ -501,8 +501,8 @@ static int plan_stored(const struct start_settings *settings, const struct start
     if (!settings_are_outdated(settings, &facts->standing)) {
         int error = plan_founder(settings, plan);
 
-        /* A recovery that was refused may have stored a guessed roster. The repair needs the real
-         * founders, so such a standing is not used. */
+        /* A recovery that was refused may have stored a guessed list of members. A repair needs the
+         * real founders, so such a list is not used. */
         if (!start_roster_is_guess(&facts->standing.roster))
             plan->standing = facts->standing;
         return error;

@@ -22,7 +22,7 @@
 /* All pointers are borrowed. host_members.h explains the fields from can_change on. */
 struct start_settings {
     const struct cluster_spec *cluster;
-    decree_node_id self; /* the member's place in cluster; 0: none */
+    decree_node_id self; /* the member's position in `cluster`, from 1; 0 if it is not listed */
     const char *name, *token;
     const char *folder;            /* the data directory; NULL: nothing is stored */
     struct roster_quorums quorums; /* the real sizes; neither is 0 */
@@ -38,7 +38,7 @@ struct start_settings {
 
 struct start_peers {
     bool are_asked;
-    int error;               /* not 0 if the questions could not be sent */
+    int error;               /* not 0 if the requests to the peers could not be sent */
     decree_node_id tls_peer; /* a peer that the last attempt could not ask because of TLS, or 0 */
     const char *tls_reason;  /* why TLS has failed; NULL: this member has no certificate */
     /* The first field names a peer that has answered as an etcd does. The second names a peer that
@@ -81,8 +81,8 @@ struct start_plan {
     bool is_new;  /* the member has no data */
     bool joins;   /* The member joins a running cluster, and has got the roster from a peer. */
     bool is_lost; /* The file "members" is damaged. Only a recovery can start without it. */
-    bool was_recovering; /* an earlier run has begun a recovery */
-    /* The start sets all files aside, because the member has differed from a majority. */
+    bool was_recovering; /* An earlier start has begun a recovery. */
+    /* The start sets all files aside, because the member's state has diverged from a majority's. */
     bool sets_aside;
     /* After an error, this says why the start is refused. It borrows from the settings and the
      * facts. */
@@ -112,7 +112,8 @@ void start_hear_refusal(struct start_peers *peers, decree_node_id peer, const ui
 int start_decide_repair(struct start_plan *plan, const struct roster *latest, const char *damage);
 
 /* Decides whether the member may run, after all its files are read. Returns 0 if it may. It is
- * refused if it needs a repair that no peer can give, or has used up its incarnations. */
+ * refused if it needs a repair that no peer can give, or has used up the numbers that count its
+ * starts (incarnations). */
 int start_decide_run(struct start_plan *plan, const struct roster *latest);
 
 /* Returns true for the roster that a recovery assumes when the folder does not know its members. */

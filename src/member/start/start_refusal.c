@@ -36,8 +36,9 @@ static const struct words {
                           "decree_group_recover()", "open this one with members.join"},
 };
 
-/* A group uses these sentences instead of the usual ones. All groups of a process share one data
- * directory, so a refusal must not advise to delete or move that directory. */
+/* A group (features/groups/) is one of many clusters that a process serves. Its refusals use these
+ * sentences instead of the usual ones. All groups of a process share one data directory, so a
+ * refusal must not advise to delete or move that directory. */
 static const char *const GROUP_SENTENCES[REFUSAL_KINDS] = {
     /* NOLINTBEGIN(bugprone-suspicious-missing-comma): each sentence takes several lines */
     [REFUSAL_CANNOT_REPAIR] = "{detail}; the member cannot repair itself, because it is the only "

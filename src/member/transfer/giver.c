@@ -16,7 +16,7 @@
 enum giving_state {
     GIVING_REQUESTED = 1,
     GIVING_SENDING,
-    /* The stream has ended, but the journal still keeps old records for the peer. */
+    /* The state is sent, but the journal still keeps old records so that the peer can catch up. */
     GIVING_OVER
 };
 
@@ -265,7 +265,8 @@ static void giver_send_some(struct giver *giver, struct giving *giving)
 
 /* ---- turns ---- */
 
-/* Returns false if the peer needs neither the stream nor the journal's old records any more. */
+/* Returns false if the peer needs neither the state transfer nor the journal's old records any
+ * more. */
 static bool giver_is_needed(struct giver *giver, struct giving *giving)
 {
     const struct peer *peer = peers_find(giver->peers, giving->to);

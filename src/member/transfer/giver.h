@@ -25,14 +25,14 @@ struct giver {
     const struct peers *peers;
     const struct machine_exchange *exchange;
 
-    struct giving *streams[DECREE_MEMBERS_MAX]; /* indexed by seat; NULL: no stream */
+    struct giving *streams[DECREE_MEMBERS_MAX]; /* by the peer's seat (roster.h); may be NULL */
     uint32_t count;
     uint64_t makings; /* the number of streams begun so far */
 };
 
 struct giver_state { /* what the sender needs to begin a stream now */
     const struct decree_paxos *paxos;
-    const struct command_sum *sum; /* may be NULL */
+    const struct command_sum *sum; /* the checksum over all commands; may be NULL */
     bool is_whole;                 /* the machine has the state of the applied slot */
 };
 
@@ -40,7 +40,7 @@ struct giver_state { /* what the sender needs to begin a stream now */
 void giver_on_message(struct giver *giver, decree_node_id from,
                       const struct stream_message *message);
 
-/* Does the next short step of the stream in streams[index], if there is one. */
+/* Does the next short step of the state transfer in streams[index], if there is one. */
 void giver_turn(struct giver *giver, uint32_t index, const struct giver_state *state);
 uint64_t giver_wake_at(const struct giver *giver);
 

@@ -10,7 +10,7 @@
 
 /* When the sender is silent for this long, another peer may become the sender. */
 #define MOVING_NS UINT64_C(3000000000)
-/* When the sender is silent for this long, the stream is abandoned. */
+/* When the sender of a state is silent for this long, the transfer is abandoned. */
 #define GIVE_UP_NS UINT64_C(60000000000)
 /* The window is the number of pieces that are requested at once. It doubles if a whole window
  * arrives in less than QUICK_NS plus 5/4 of the shortest time that a window has taken. */
@@ -418,7 +418,8 @@ static void taker_finish(struct taker *taker)
         decree_node_id from = taking->from;
 
         taker_abandon(taker);
-        taker_begin(taker, from, TAKER_NEEDS_PART); /* this peer may have the next part too */
+        /* this peer may also have the next lost part of the state */
+        taker_begin(taker, from, TAKER_NEEDS_PART);
     } else if (step == EXCHANGE_DONE) {
         taking->state = TAKER_READY;
     }
@@ -446,8 +447,8 @@ static bool taker_switch(struct taker *taker)
     return true;
 }
 
-/* The request has told the sender which data the machine has already, and the stream builds on
- * those data. A new command would change them, so the stream is abandoned. */
+/* The request for a state has told the sender which data the machine has already, and the transfer
+ * builds on those data. A new command would change them, so the transfer is abandoned. */
 bool taker_make_way(struct taker *taker)
 {
     struct taking *taking = &taker->taking;

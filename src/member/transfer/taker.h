@@ -106,7 +106,7 @@ struct taker {
     struct taking taking;
 };
 
-/* Returns true while a state is on its way, so that this node need not ask for slots. */
+/* Returns true while a peer's state is arriving, so that this node need not ask for slots. */
 bool taker_is_moving(const struct taker *taker);
 
 /* Call this when a peer offers its state, as a stream or as a checkpoint. Returns true if the

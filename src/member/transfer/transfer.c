@@ -59,7 +59,7 @@ static void transfer_ask(struct transfer *transfer)
     effects_send(transfer->out, piece_ask_pack(transfer->from, ask));
 }
 
-/* Adapts the window, once all requested pieces have arrived. */
+/* Adapts the number of pieces that are requested at once, when all requested ones have arrived. */
 static void transfer_adapt(struct transfer *transfer)
 {
     uint64_t took_ns = transfer->view->now_ns - transfer->asked_ns;
