@@ -536,6 +536,51 @@ def test_story_of_a_restore_that_is_repeated(operator):
     assert operator.name == "store1"
 
 
+@pytest.mark.parametrize("task", ["recover", "restore"])
+def test_story_of_a_repair_whose_value_returns(operator, task):
+    """After a failed upgrade, --reuse-values takes the values from before it. An old file of values has the same effect."""
+    assert operator.install(1)
+    operator.wait_until_whole()
+    assert operator.back_up()
+    name, value = ("recoverPod", "db-0") if task == "recover" else ("restoreFile", max(operator.backups))
+    if task == "restore":
+        operator.scale(0)
+        operator.lose(0)
+        operator.scale(1)
+    while not operator.deploy("upgrade", f"{name}={value}", task):
+        assert operator.follow_advice()
+    operator.wait_for_jobs()
+    operator.flags = ["--wait", "--timeout=3s"]  # No controller writes the whole status here, so the wait fails.
+    assert not operator.upgrade() and operator.revision == 3
+    operator.flags = []
+    operator.wait_until_whole()
+    assert not operator.deploy("upgrade", "podLabels.team=a", None) and "was requested before" in operator.output
+    assert operator.upgrade()
+    assert not operator.deploy("upgrade", f"{name}={value}", None) and "--set forceRevision=5" in operator.output
+    operator.wait_until_whole()
+    assert operator.beginnings == 2
+
+
+def test_story_of_a_forgotten_claim_of_backups(town):
+    """A store that began without the claim would later rotate the backups of the first store away."""
+    operator, backups = Operator(town, has_backups=False), "replicas=1,backup.enabled=true,backup.claim=mine"
+    town.api.call("POST", CLAIMS, {"metadata": {"name": "mine"},
+                                   "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}})
+    assert operator.deploy("install", backups, "found")
+    operator.wait_until_whole()
+    assert town.back_up("db-backup-1").status() == 0
+    assert operator.upgrade("backup.enabled=false,backup.claim=")
+    operator.lose(0)
+    assert not operator.deploy("upgrade", "newStoreRevision=3", None) and "backup.claim=mine" in operator.output
+    operator.uninstall()
+    assert not operator.install(1) and "backup.claim=mine" in operator.output
+    assert operator.deploy("install", backups, None)
+    operator.wait_until_nobody_asks()
+    assert operator.begin_empty()
+    operator.wait_until_whole()
+    assert (town.volume("mine") / "db-backup-1.db.keep").exists()
+
+
 def test_story_of_wrong_and_withdrawn_requests_for_an_empty_store(town):
     operator = Operator(town, has_backups=False)
     assert operator.deploy("install", "replicas=1,manualFounding=true,extraArgs={--nonsense}", None)  # The pod cannot run.

@@ -13,9 +13,12 @@ What an installation or upgrade finds in the cluster, and what follows from it, 
   revision        the number under which Helm records this revision
   records         the name of the record that ends the job's request, and that of the job's own record if the chart can see it
   wasAsked        this value of newStoreRevision is left over from the release's present values
+  repair          the key under which NAME-spent notes this value of restoreFile or recoverPod
+  repeatsRepair   an earlier revision had that value too, and this one does not simply try the last one's job again
   once            the job does nothing if its volume has a file that begins like this
   hasBackups      the claim of the backups exists, or will exist
   earlier         the variables of all earlier requests
+  otherBackups    the other claims that have taken backups of this release, and still exist
 */}}
 {{- define "decree.state" -}}
 {{- /* All templates must get the same answer, so it is kept in their common context. */}}
@@ -96,10 +99,24 @@ What an installation or upgrade finds in the cluster, and what follows from it, 
 {{- $once = ternary $request.once (print $name "-backup-") (not (empty $waits)) }}
 {{- end }}
 
+{{- $repair := print "REPAIR_" (print .Values.recoverPod "/" (base (.Values.restoreFile | default "")) | sha256sum | trunc 12) }}
+{{- $retries := and (eq $repair (get $request "repair")) (eq $running 0) }}
+
+{{- $otherBackups := list }}
+{{- range $key, $claim := $secret }}
+{{- if and (hasPrefix "BACKUPS_" $key) (ne (b64dec $claim) (include "decree.backupClaim" $)) }}
+{{- $found := lookup "v1" "PersistentVolumeClaim" $space (b64dec $claim) }}
+{{- if and $found (not $found.metadata.deletionTimestamp) }}
+{{- $otherBackups = append $otherBackups (b64dec $claim) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{- dict "sees" $sees "set" $set "running" $running "ready" $ready "members" $members "repairs" $repairs
   "shrinks" (and (not $repairs) (gt $running 0) (gt $members (int .Values.replicas)))
   "mayFound" $mayFound "task" $task "act" (ternary $act "" (ne $task "")) "once" $once
-  "revision" (toString $revision) "records" $records "wasAsked" $wasAsked
+  "revision" (toString $revision) "records" $records "wasAsked" $wasAsked "otherBackups" $otherBackups
+  "repair" (ternary $repair "" $repairs) "repeatsRepair" (and $repairs (hasKey $secret $repair) (not $retries))
   "hasBackups" (not (empty (or .Values.backup.enabled $backups)))
   "earlier" (without (regexFindAll "ACT_[0-9]{12}" (keys $secret | toJson) -1 | default list | uniq) $act) | toJson }}
 {{- end }}

@@ -5,6 +5,8 @@
 {{- $replicas := int .Values.replicas }}
 {{- $state := include "decree.state" . | fromJson }}
 {{- $ready := int $state.ready }}
+{{- $isForced := eq (int .Values.forceRevision) .Release.Revision }}
+{{- $force := print "--set forceRevision=" .Release.Revision }}
 
 {{- /* The values by themselves. */}}
 {{- if not (regexMatch "^[a-z][a-z0-9-]{0,39}$" $name) }}
@@ -71,6 +73,17 @@
 {{- fail (print "the job " $job " is from an earlier revision. Set restoreFile=,recoverPod= to start the members. To " $state.task " again, first run: kubectl -n " $space " delete job " $job) }}
 {{- end }}
 
+{{- /* A spent value can return from an old file of values, or by --reuse-values, which skips a failed upgrade that has cleared it. */}}
+{{- if and $state.repeatsRepair (not $isForced) }}
+{{- $value := ternary (print "recoverPod=" .Values.recoverPod) (print "restoreFile=" .Values.restoreFile) (eq $state.task "recover") }}
+{{- fail (print $value " was requested before, and would stop all members again. If it is left over, add --set restoreFile=,recoverPod= to this command. To " $state.task " again, add " $force) }}
+{{- end }}
+
+{{- /* The job protects only the backups in the present claim. Those in another one would be rotated away when it is used again. */}}
+{{- if and (eq $state.task "found") $state.otherBackups (not $isForced) }}
+{{- fail (print "an empty store may begin, but earlier backups are in the claim " (join " and " $state.otherBackups) ". Add --set backup.claim=" (first $state.otherBackups) ", so that they are protected. If this release will never use them or their claim again, add " $force) }}
+{{- end }}
+
 {{- /* Helm forgets the job of a failed upgrade. That does no harm only if this upgrade asks for the same empty store. */}}
 {{- range (lookup "batch/v1" "Job" $space "").items }}
 {{- $task := regexFind (print "^" $name "-(found|restore|recover)") .metadata.name | trimPrefix (print $name "-") }}
@@ -107,7 +120,7 @@
 {{- /* A store that begins can ask only the replicas that run, so no other volume may exist. */}}
 {{- $forgets := and (eq $ready 0) (not $state.shrinks) (lt $replicas (int $state.members)) }}
 {{- $begins := or $state.task (not $state.set) }}
-{{- if or $begins (and $forgets (ne (int .Values.forceRevision) .Release.Revision)) }}
+{{- if or $begins (and $forgets (not $isForced)) }}
 {{- $others := list }}
 {{- range untilStep $replicas 31 1 }}
 {{- $others = append $others (print "data-" $name "-" .) }}
@@ -119,8 +132,8 @@
 {{- end }}
 {{- end }}
 {{- if $found }}
-{{- $force := ternary (print ", or accept that with --set forceRevision=" .Release.Revision) "" (not $begins) }}
-{{- fail (print "no pod would use " (join ", " $found) ", which may have the data, so a second store could begin. Raise replicas, or delete these claims" $force) }}
+{{- $wayOut := ternary (print ", or accept that with " $force) "" (not $begins) }}
+{{- fail (print "no pod would use " (join ", " $found) ", which may have the data, so a second store could begin. Raise replicas, or delete these claims" $wayOut) }}
 {{- end }}
 {{- end }}
 
@@ -142,6 +155,6 @@
 
 {{- /* Kubernetes restarts the highest pod although a lower one is down. If none is ready, no quorum can be lost. */}}
 {{- $expected := min $state.running $state.members }}
-{{- if and (gt $ready 0) (lt $ready $expected) (not $state.repairs) (ne (int .Values.forceRevision) .Release.Revision) }}
-{{- fail (print "only " $ready " of " $expected " members are ready, so a restart may stop the cluster. Mend them first, or accept that with --set forceRevision=" .Release.Revision) }}
+{{- if and (gt $ready 0) (lt $ready $expected) (not $state.repairs) (not $isForced) }}
+{{- fail (print "only " $ready " of " $expected " members are ready, so a restart may stop the cluster. Mend them first, or accept that with " $force) }}
 {{- end }}
