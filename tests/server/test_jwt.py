@@ -53,7 +53,7 @@ def signed(key=KEYS["ES256"], method="ES256", **changes):
 def test_each_method_both_ways(start, folder, method):
     name = {"RS": "RSA", "PS": "RSA", "HS": "HS"}.get(method[:2], method)
     key = KEYS.get(name, SECRET)
-    nobody = serve(start, f"sign-method={method},priv-key={folder / name},pub-key={folder / name}.pub,ttl=1h30m")
+    nobody = serve(start, f"sign-method={method},priv-key={folder / name},pub-key={folder / name}.pub,ttl=+1h30m")
     before, token = time.time(), nobody.login("root").token
     claims = jwt.decode(token, key if name == "HS" else key.public_key(), [method])
     assert before - 1 <= claims.pop("exp") - 5400 <= time.time() + 1
@@ -116,6 +116,7 @@ def test_an_outdated_token_renews_leases_until_the_password_changes(start, folde
     ("jwtx", "give simple"), ("jwt", "sign-method must be"), ("jwt,sign-method=none", "sign-method must be"),
     ("jwt,ttl", "NAME=VALUE"), ("jwt,sign-method=HS256,pub-key=HS", "add priv-key"),
     ("jwt,sign-method=HS256,priv-key=/dev/null", "is empty"), ("jwt,sign-method=HS256,priv-key=HS,ttl=10", "ttl must be"),
+    ("jwt,sign-method=HS256,priv-key=HS,ttl=-5m", "ttl must be"),
     ("jwt,sign-method=ES256,priv-key=missing", "cannot open missing"), ("jwt,sign-method=ES256,priv-key=ES256.pub", "private"),
     ("jwt,sign-method=ES256,priv-key=RSA", "needs an EC key"), ("jwt,sign-method=ES256,priv-key=ES384", "curve"),
     ("jwt,sign-method=ES256,priv-key=ES256,pub-key=other.pub", "is not the public key")])
