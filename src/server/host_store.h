@@ -81,8 +81,8 @@ int host_store_explain(const struct host_store *store, int error, char *error_te
 int host_store_check(const struct host_store *store, char *error_text);
 
 /* Fills the store from the snapshot that the data directory was restored from; see snapshot_file.h.
- * Errors: NOMEM, IO, INVALID, VERSION, CORRUPT. An error is explained in error_text, a buffer of
- * SENTENCE_BYTES. */
+ * Errors: LOCKED, NOMEM, IO, INVALID, VERSION, CORRUPT. An error is explained in error_text, a
+ * buffer of SENTENCE_BYTES. */
 int host_store_load_base(struct host_store *store, char *error_text);
 
 /* Connects the store to its node and services, with kv_backend_attach(). Call it when the host is

@@ -307,7 +307,8 @@ static bool answer_wait(struct log_session *session, const struct log_request *r
     return true;
 }
 
-/* Formats a limit for the log's size in `text`. */
+/* Returns a limit for the log's size as text. That is "all" if there is no limit, and otherwise the
+ * number, which is written to `text`. */
 static const char *print_limit(uint64_t limit, char text[static LIMIT_TEXT_BYTES])
 {
     if (limit == UINT64_MAX)

@@ -158,8 +158,8 @@ int backup_moment_latest(struct backup_folder *folder, struct backup_moment *ret
     return error;
 }
 
-/* Finds the moment that --to names. Returns NOT_FOUND for a moment that `decree backup --follow`
- * may still add to the backup. */
+/* Finds the moment that --to names. Returns NOT_FOUND if the backup lacks it. In that case `decree
+ * backup --follow` may still add it. */
 static int find_wish(struct backup_folder *folder, const char *to, struct backup_moment *ret_moment)
 {
     size_t count;

@@ -6,15 +6,14 @@
 
 #include "array.h"
 
-/* A stream of changes has at most one frame in this time that a quorum has confirmed as up to date
- * (BACKUP_CHECKED). */
+/* A stream of changes is confirmed as up to date by a quorum (BACKUP_CHECKED) at most once in this
+ * time. */
 #define CHECK_MS 1000
-/* A span is a period in which the backup saw each change as it happened. It ends if two frames that
- * are confirmed as up to date (BACKUP_CHECKED) are further apart than this. */
+/* A span is a period in which the backup saw each change as it happened. It ends if no frame is
+ * confirmed as up to date (BACKUP_CHECKED) for longer than this. */
 #define CHECKS_APART_MS_MAX 5000
-/* A span is a period in which the backup saw each change as it happened. It continues from one
- * stream to the next if the gap between the streams is at most this long. Such gaps are normal,
- * because the follower opens a new stream for each file. */
+/* A span continues from one stream to the next if the gap between the streams is at most this long.
+ * Such gaps are normal, because the follower opens a new stream for each file. */
 #define STREAMS_APART_MS_MAX 250
 
 void backup_moments_release(struct backup_moments *moments)

@@ -129,7 +129,7 @@ struct section {
 };
 
 struct bundle {
-    /* This field must be first. bundle_seal() fills it in. */
+    /* This field must be first. Only its size is valid until bundle_seal() fills in the rest. */
     struct decree_value value;
     struct bundle *next;
     size_t capacity;

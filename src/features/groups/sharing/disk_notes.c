@@ -40,7 +40,7 @@ void disk_notes_init(struct disk_notes *notes, uint64_t random, bool began_empty
         .disk = random | 2, .began_empty = began_empty, .changes = 1, .disk_change = 1};
 }
 
-/* Returns the index of the entry that records this process's disk, or notes->count if it has
+/* Returns the index of the entry that records the disk of `process`, or notes->count if there is
  * none. */
 static uint32_t notes_index(const struct disk_notes *notes, decree_node_id process)
 {

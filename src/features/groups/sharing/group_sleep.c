@@ -27,8 +27,9 @@ static bool routes_agree(const struct tenant *tenant, const struct engine *engin
     return true;
 }
 
-/* Returns true if a follower may obey its leader's SLEEP. It must have no work under way
- * (engine_rest.h), and at the same ballot and slot as the leader. */
+/* Returns true if a follower may obey its leader's SLEEP. It must be idle and agree with the
+ * members that it reaches (engine_is_calm()). It must also be at the same ballot and slot as the
+ * leader. */
 static bool sleep_may_follow(const struct group_sleep *sleep, const struct engine *engine,
                              const struct tenant *tenant)
 {
@@ -107,7 +108,7 @@ bool sleep_drops_pulse(const struct group_sleep *sleep, const struct shared_link
 }
 
 /* A late turn advances the engine's clock by at most one and a half heartbeats. So an overloaded
- * process does not take its own delay for the silence of its peers. */
+ * process does not take its own delay for the silence of its peers (rule 7 of group_sleep.h). */
 void sleep_set_clock(struct engine *engine, const struct shared_links_limits *limits,
                      uint64_t now_ns)
 {

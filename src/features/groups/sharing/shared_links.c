@@ -290,8 +290,8 @@ void shared_links_doubt(struct shared_links *links)
         neighbour_tell(links, links->neighbours[i], ROUTE_STIRRED);
 }
 
-/* Reads the sending process's report on its disk and its leaders, which is the first section of an
- * urgent bundle of messages. `sections` must point behind the bundle's head. */
+/* Reads the sending process's report on its disk and on how many groups it leads. The report is the
+ * first section of an urgent bundle. `sections` must point behind the bundle's head. */
 static void neighbour_take_report(struct shared_links *links, struct neighbour *neighbour,
                                   struct reader sections, uint64_t now_ns)
 {
@@ -405,8 +405,8 @@ static uint32_t neighbour_take_place(struct shared_links *links, struct neighbou
     return index;
 }
 
-/* Keeps a link to another process, as a neighbour, although no group has a member there. `address`
- * is used only for a new neighbour, so that the routes' addresses take precedence. */
+/* Makes another process a neighbour, so that it gets a link even if no group has a member there.
+ * `address` is used only for a new neighbour, so that the routes' addresses take precedence. */
 static int links_visit(struct shared_links *links, decree_node_id id,
                        const struct process_address *address, struct neighbour **ret_neighbour)
 {

@@ -120,7 +120,7 @@ struct route {
     struct bundle_queue queue;
     unsigned news;
     bool has_link_failed;
-    /* This member leads the group, and could hand the leadership to the route's peer. */
+    /* The group's member in this process leads, and could hand over to the route's peer. */
     bool may_lead;
     /* Only the group's turns use the following fields, so they need no lock. */
     unsigned taken_news;

@@ -19,8 +19,8 @@
 #define WATCH_NS (5 * MS_NS)
 /* The watcher thread takes over from the lead thread when a turn has lasted this long. */
 #define TAKE_OVER_NS (10 * MS_NS)
-/* The watcher thread regularly checks whether a group's turn is stuck. After this many checks in
- * which no turn ran, it sleeps until the next turn. */
+/* If the lead thread has run no turn during this many checks in a row, the watcher thread sleeps
+ * until the lead's next turn. */
 #define QUIET_WATCHES 20u
 #define HELPERS_MAX 8u
 /* The disk counts as slow if one run of a task that writes a group's files takes this long. */

@@ -167,7 +167,8 @@ static size_t count_lines(const char *text)
     return count;
 }
 
-/* Draws the screen. Each table gets as many rows as the terminal has room for, but at least two. */
+/* Draws the screen. Unless the user has set a limit, the tables are cut to the largest number of
+ * rows at which all fit on the terminal, but not below two. */
 static int top_draw(const struct top_arguments *arguments, struct load_view view)
 {
     struct screen_size size = screen_size();

@@ -25,8 +25,8 @@
 /* A link counts as slow if its round trip takes at least this long. */
 #define LINK_SLOW_US 50000u
 #define BEHIND_SLOTS 10000u
-/* A member's own writes leave at least this much of its disk free, which is the size of the
- * journal's smallest file. */
+/* A member's own writes leave at least this much of its disk free, as room for the journal's next
+ * file. The value matches FILE_BYTES_MIN in disk_guard.c. */
 #define RESERVE_BYTES_MIN (UINT64_C(4) << 20)
 
 #define FREE_SPACE \

@@ -130,8 +130,8 @@ bool usage_scan_step(struct usage_scan *scan, const struct kv *kv)
 
 /* ---- opening ---- */
 
-/* Returns the range end that selects all keys with the prefix. It is built in the buffer `room`,
- * which needs one byte more than the prefix. */
+/* Returns the range end that selects all keys with the prefix. The result may point into the buffer
+ * `room`, which needs one byte more than the prefix. */
 static struct kv_bytes prefix_end(struct kv_bytes prefix, uint8_t *room)
 {
     size_t size = prefix.size;

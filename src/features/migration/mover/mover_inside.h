@@ -282,8 +282,8 @@ bool fence_refuse_foreign(struct mover *mover, enum mover_verdict verdict);
 
 bool fence_raise_alarm(struct mover *mover, bool is_old_etcd);
 bool fence_close_lock(struct mover *mover, const struct kv *present);
-/* Makes etcd refuse its clients' writes, with an alarm or by taking its users' rights away. The
- * choice depends on etcd's present version and users. */
+/* Makes etcd refuse its clients' writes. It takes the users' rights away if etcd already has this
+ * cluster's lock, or is older than 3.6 and has authentication on. Otherwise it raises an alarm. */
 bool fence_raise(struct mover *mover);
 
 bool fence_lift_alarms(struct mover *mover);

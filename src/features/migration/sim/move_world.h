@@ -88,8 +88,8 @@ struct move_world {
     struct prng prng;
     uint64_t now_ms;
     enum move_fault fault;
-    /* These count the mover's steps in the phase FENCED, in which clients are paused, and its calls
-     * of HashKV. */
+    /* These count the commands that the mover proposes in the phase FENCED, in which clients are
+     * paused, and the calls of HashKV that reach etcd. */
     unsigned pauses, hashes;
     unsigned calls, fault_at; /* The fault comes when `calls` reaches fault_at. */
     unsigned faults, tried_writes, writes;

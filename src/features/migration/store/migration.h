@@ -139,7 +139,8 @@ struct migration {
     /* These are an encoded MigrationSource and MigrationProgress (migration.proto). The store does
      * not decode them. */
     struct kv_bytes source, note;
-    /* why the operator's last order, such as a cut-over, was given up, as text for people */
+    /* This text for people says why the operator's last order, such as a cut-over, was given up. If
+     * etcd itself was given up, it may say which writes decree lacks. */
     struct kv_bytes failure;
     struct kv_bytes former_source;
     /* The store is to be replaced by an empty one, for a new copy of etcd. This is set from the

@@ -35,8 +35,9 @@ static bool load(struct base_pieces *pieces, const uint8_t *sum, char *reason)
     return error == 0;
 }
 
-/* Each cursor generates the snapshot for one downloading member. Returns the one that is nearest at
- * or before the offset `at`, or else a new one at the start. Returns NULL when out of memory. */
+/* A cursor generates the snapshot from front to back, and any downloading member may use it.
+ * Returns the cursor that is nearest at or before the offset `at`, or else a new one at the start.
+ * Returns NULL when out of memory. */
 static struct base_cursor *find_cursor(struct base_pieces *pieces, uint64_t at)
 {
     struct base_cursor *best = NULL;
