@@ -69,7 +69,7 @@ static void free_retired(struct log_board *board)
     }
 }
 
-/* Returns the lowest index of an item that any thread is reading. */
+/* Returns the lowest index that a reader of board->items needs, or UINT64_MAX if there is none. */
 static uint64_t lowest_read(const struct log_board *board)
 {
     uint64_t lowest = UINT64_MAX;

@@ -85,7 +85,7 @@ struct grpc_call {
     /* The call was diverted with grpc_detour(), and given back with grpc_end_detour(). */
     bool was_detoured;
     bool requires_leader;
-    /* The user-agent header says that the client is decree's own command-line program. */
+    /* The user-agent header says that the call comes from decree's own client (grpc_client.c). */
     bool is_of_decree;
     /* admit() sets this when it first stores its state in the field `admission`. */
     bool has_admission;

@@ -27,8 +27,8 @@ struct grpc_local {
     struct grpc_call call;
     struct task task;
     struct list_link link; /* in the server's list of local calls */
-    /* The call holds one reference until its end is reported to the caller. Each grpc_keep() adds
-     * one. */
+    /* The call holds one reference until its end is reported, or until the caller cancels it. Each
+     * grpc_keep() adds one. */
     uint32_t refs;
     struct byte_buffer in, out;
     size_t out_taken;                       /* the bytes of `out` that the caller has taken */

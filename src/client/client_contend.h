@@ -13,8 +13,8 @@
 
 struct client_claim {
     char *key; /* NAME/LEASE; the caller frees it */
-    /* The revision at which the key became the oldest under the lock's prefix, and so won the lock.
-     * It is higher for each later owner. */
+    /* The revision of the read that found the key to be the oldest under the lock's prefix. It is
+     * higher for each later owner of the lock. */
     int64_t revision;
 };
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* aside.c -- names the damaged files that were set aside, that is, renamed and kept. */
+/* aside.c -- sets files aside after damage by renaming them, and lists them; see aside.h. */
 #include "aside.h"
 
 #include <assert.h>

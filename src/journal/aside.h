@@ -19,7 +19,7 @@ struct aside {
     uint64_t sequence;
 };
 
-/* The damaged files that were set aside (renamed and kept), oldest first. */
+/* The files that were set aside (renamed) after damage, oldest first. Some may be intact. */
 struct aside_list {
     struct aside *files;
     size_t count, capacity;

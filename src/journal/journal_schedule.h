@@ -279,7 +279,7 @@ struct journal_schedule {
     struct cut_order cut;
     decree_lsn needed_lsn; /* the first_lsn of the last checkpoint */
     /* This many bytes of the segments that a checkpoint has replaced are kept for peers that are
-     * still catching up. */
+     * receiving a state. They need those records afterwards, to catch up. */
     uint64_t kept_bytes;
     bool wants_permit;
     bool may_have_spares;
@@ -339,7 +339,7 @@ void schedule_write(struct journal_schedule *schedule);
 void schedule_fetch(struct journal_schedule *schedule, const struct decree_fetch *fetch);
 void schedule_send(struct journal_schedule *schedule, const struct send_order *order);
 void schedule_keep_tail(struct journal_schedule *schedule, uint64_t bytes);
-/* Deletes the old segments that are kept only for peers or for reuse. */
+/* Asks the writer to delete the old segments that are kept only for peers or for reuse. */
 void schedule_trim(struct journal_schedule *schedule);
 void schedule_permit(struct journal_schedule *schedule);
 void schedule_checkpoint(struct journal_schedule *schedule, const struct checkpoint_order *order);

@@ -51,7 +51,7 @@ int salvage_read_with_damaged(struct disk_journal *journal, disk_journal_restore
                               disk_journal_restore *damaged, void *context,
                               struct salvage_summary *ret_summary, struct store_error *ret_error);
 
-/* Deletes the damaged files that were set aside, if there are any. */
+/* Deletes all files that were set aside, if there are any. */
 void salvage_delete(struct disk_journal *journal);
 
 #endif

@@ -24,8 +24,8 @@ struct lock_prefix {
 /* The most characters of a lease id in a key: a minus sign and 16 hex digits. */
 #define LOCK_LEASE_DIGITS 17u
 
-/* Writes the begin and the end of the lock's key range to `bytes`, which must have room for 2 *
- * (name.size + 1) bytes. */
+/* Writes the two bounds of the lock's key range to `bytes`. That buffer must have room for
+ * 2 * (name.size + 1) bytes. */
 struct lock_prefix lock_prefix_write(uint8_t *bytes, struct kv_bytes name);
 
 /* Checks that the caller may read all keys under the prefix. */

@@ -286,8 +286,8 @@ void kv_reader_rewind(struct kv_reader *reader);
  * the first step of a reader of a past revision, or after a rewind. */
 void kv_reader_know_count(struct kv_reader *reader, uint64_t count);
 
-/* Limits each following step of the reader to this many keys and bytes. A step still visits at
- * least one key, however large its value is. */
+/* Lowers the limits of keys and bytes for the reader's following steps. It never raises them. A
+ * step still visits at least one key, however large its pair is. */
 void kv_reader_narrow(struct kv_reader *reader, uint32_t keys, size_t bytes);
 
 /* Returns the next key that the reader would visit, so that another reader can continue there. Call

@@ -38,8 +38,8 @@ struct kv_scrub {
     uint32_t checked;
     struct slab_walk walk;
     size_t indexed; /* records of the slab that were found in the index */
-    /* How many records compaction had discarded in the whole store when the background check began
-     * this slab. */
+    /* How many records had been marked as waste (store_waste()) in the whole store when the scrub
+     * began this slab. */
     uint64_t wastes;
     /* kv_digest_prepare() sets this to kv->forgotten + 1 when it has summed all compacted records.
      * Any other value means that it has work to do. */
@@ -67,10 +67,10 @@ struct compaction_note {
 
 /* How a command treats a damaged value that it needs. */
 enum damage_use {
-    /* The store tries to reconstruct the value from its checksum. If that fails, the command
-     * returns KV_DAMAGED. */
+    /* For a compare, the store tries to reconstruct the value from its checksum. A command that
+     * still lacks the value returns KV_DAMAGED. */
     DAMAGE_IS_SEARCHED = 1,
-    DAMAGE_COUNTS /* If the value cannot be reconstructed, the command uses the damaged bytes. */
+    DAMAGE_COUNTS /* The same, but a command that still lacks the value uses the damaged bytes. */
 };
 
 struct kv {

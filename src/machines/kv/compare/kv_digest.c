@@ -6,7 +6,7 @@
 #include "kv_inside.h"
 
 #define ODD_FACTOR UINT64_C(0x9e3779b97f4a7c15)
-/* One call adds up the checksums of this many bytes of compacted records. */
+/* One call of kv_digest_prepare() checksums at most about this many bytes of compacted records. */
 #define WASTE_WORK (UINT64_C(1) << 20)
 
 /* A digest must be quick. So above these limits it covers only how many leases, users and roles

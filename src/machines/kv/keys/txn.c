@@ -57,8 +57,8 @@ static bool pair_holds(const struct kv_pair *pair, const struct command_compare 
     }
 }
 
-/* Evaluates a txn's compare on a damaged value, after store_find_value() has reconstructed the
- * value. Returns false if it cannot be reconstructed. */
+/* Reconstructs a damaged value with store_find_value(), and evaluates a txn's compare on it.
+ * Returns false if the value cannot be reconstructed. */
 static bool compare_found_value(const struct kv *kv, uint64_t position, struct kv_pair pair,
                                 const struct command_compare *compare, bool *ret_holds)
 {

@@ -10,7 +10,7 @@
 
 #define CHECK_BYTES 4u
 #define APART_BYTES 12u
-/* The attempt to reconstruct a damaged value computes checksums over at most this many bytes. */
+/* The attempt to reconstruct a damaged value gives up after checksumming about this many bytes. */
 #define SEARCHED_BYTES_MAX (UINT64_C(1) << 29)
 #define ODD_FACTOR UINT64_C(0x9e3779b97f4a7c15)
 

@@ -217,8 +217,9 @@ uint64_t store_seek(const struct store *store, int64_t revision);
 /* Marks the record as waste, because it is not needed any more. */
 void store_waste(struct store *store, uint64_t position);
 
-/* Returns true if compaction may have discarded the record at this position, and false if it
- * certainly has not. The position must come from a walk over the store. */
+/* Returns true if the record at this position may be marked as waste, and false if it certainly is
+ * not. A compaction marks its records only later, in kv_tidy(). The position must come from a walk
+ * over the store. */
 bool store_may_be_waste(const struct store *store, uint64_t position);
 
 /* The new copy of a slab, without its waste; see store_rewrite_begin(). */
