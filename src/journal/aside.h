@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* aside.h -- renames damaged files of a data directory to set them aside, and lists such files.
+/* aside.h -- sets the files of a damaged data directory aside by renaming them, and lists them.
  *
  * NAME becomes NAME.SEQUENCE.aside. The sequence is decimal, and counts the files from 1 in the order in
  * which they were set aside. Their bytes do not change.

@@ -4,7 +4,7 @@
  *
  *     Set, Get, CompareAndSet, History, Compact    check -> backend.ask_register -> answer -> response
  *
- * Versions begin at 0 here, as in paxoskv, and at 1 in decree/register.h, where 0 means none. Only
+ * Versions begin at 0 here, as in paxoskv, and at 1 in decree/register.h, where 0 means none.
  * wire_version() and core_version() convert them.
  */
 #include <assert.h>

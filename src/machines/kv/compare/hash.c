@@ -45,7 +45,7 @@ static bool hash_key(struct kv_hasher *hasher, struct key_index key_index, size_
 
     if (hasher->at == 0)
         hasher->at = kv_obsolete_count(hasher->kv, key_index, hasher->compacted);
-    for (; hasher->at<end && * bytes_left> 0; hasher->at++) {
+    for (; *bytes_left > 0 && hasher->at < end; hasher->at++) {
         struct record record;
         struct kv_bytes raw;
 
