@@ -44,8 +44,8 @@ enum engine_fate {
     /* The node's checksums differ from a majority's (engine_compare.h). The next start repairs
      * it. */
     ENGINE_FATE_DIVERGED,
-    /* The background check of the state (the scrub) has found damage in memory. The next start
-     * builds that state again. */
+    /* The background check of the node's state (the scrub) has found damage. The next start builds
+     * that state again. */
     ENGINE_FATE_ROTTEN,
     ENGINE_FATE_FAILED, /* a sync or a machine on disk has failed, or memory has run out */
     ENGINE_FATE_UNFIT   /* its program cannot run a version of the machine (versions.h) */
@@ -131,7 +131,8 @@ static inline bool version_range_has(struct version_range range, uint32_t versio
 struct engine_versions { /* see versions.h; all zero: the machine has only version 1 */
     struct decree_machine_versions machine;
     /* The machine is only a placeholder for the program's real one, as in a recovery. It claims to
-     * run all versions, but never agrees to a switch to another version. */
+     * run all versions. It keeps an earlier agreement to a switch of the version, but gives no new
+     * one. */
     bool is_stand_in;
 };
 
@@ -161,7 +162,7 @@ struct engine_numbers {
     uint64_t sequences; /* for commands and register proposals; below 2^60 */
     uint64_t rounds;    /* for heartbeats and reads; below 2^32 */
     uint64_t requests;  /* for requests of the registers; below 2^40 */
-    uint64_t ballots;   /* for the ballots of the registers; below 2^16 */
+    uint64_t ballots;   /* for the ballots of the log and of the registers; below 2^16 */
 };
 
 /* The progress of a member, as this node sees it. */

@@ -331,8 +331,7 @@ struct decree_value *stream_encode(const struct stream_message *message)
     return bytes;
 }
 
-/* If `bytes` is a piece of a state transfer, the message also carries the piece's index outside of
- * them, so that traces can show it. */
+/* The index in `bytes` is repeated in the field `last`, so that traces can show it. */
 struct packed stream_pack(decree_node_id to, struct decree_value *bytes, bool is_again)
 {
     struct reader reader;

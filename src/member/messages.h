@@ -139,8 +139,8 @@ struct greeting { /* what a node reports of itself to a peer, and what it rememb
 struct sample {
     decree_slot slot;
     uint64_t digests[SAMPLE_PARTS];
-    /* In a message, bit i is set if a majority of the voters has the same checksum as
-     * digests[i]. */
+    /* In a message, bit i is set if the receiver has reported another checksum than digests[i], and
+     * a majority of the voters has digests[i]. */
     uint32_t backed;
 };
 
@@ -272,7 +272,7 @@ enum stream_kind {
     STREAM_PIECE,
     /* The sender answers a repeated STREAM_ASK with this, to show that the stream still exists. */
     STREAM_ALIVE,
-    STREAM_GONE /* the state transfer has failed, or its sender does not know it */
+    STREAM_GONE /* the state transfer has failed or ended, or its sender does not know it */
 };
 
 struct stream_message {

@@ -82,7 +82,7 @@ static void catchup_ask_and_wait(struct catchup *catchup, struct outbox *outbox)
 
 /* Adapts how long this node waits before it asks for missing decisions, after some have arrived
  * without being asked for. The new wait is twice the time that they took to arrive, but at least
- * half of the old wait. */
+ * half of the old wait. catchup_set_grace() keeps it within fixed limits. */
 static void catchup_on_unasked(struct catchup *catchup, struct outbox *outbox)
 {
     uint64_t twice_ns = catchup_is_waiting(outbox) ? 2 * (outbox->now_ns - catchup->waited_ns) : 0;

@@ -48,8 +48,8 @@ struct election {
      * starts no phase 1 until the member's heartbeat arrives, or until awaited_until_ns. */
     decree_node_id awaited;
     uint64_t awaited_until_ns;
-    /* The wait before this node next tries to become leader. It grows each time that a higher
-     * ballot preempts this node's. */
+    /* The wait before this node next tries to become leader. It doubles, up to a limit, each time
+     * that this node stops leading or gives up phase 1. */
     uint64_t backoff_ns;
     /* The highest ballot round that this node has seen in a heartbeat, in the answer to a
      * heartbeat, or in a call of election_back_off(). */

@@ -38,7 +38,8 @@
 #define OUTBOX_WAITING_FACTOR 4u
 
 /* One step of the core adds at most this many messages, replies that wait for the journal, and
- * records. The core handles a message only if it has room for them. */
+ * records, besides one record for each pvalue that it receives. The core handles a message only if
+ * it has room for them. */
 #define OUTBOX_STEP_MESSAGES (2 * DECREE_MEMBERS_MAX + 2)
 #define OUTBOX_STEP_HELD 2u
 #define OUTBOX_STEP_RECORDS 4u

@@ -116,8 +116,8 @@ bool reconfigure_if_due(struct decree_paxos *paxos)
         return false;
     log->end = 0;
     paxos->replica.configured = NULL;
-    /* This change of members is a duplicate of a command that was applied in an earlier slot, so
-     * the configuration stays. */
+    /* replica_perform() keeps the change of members when it delivers its slot, even if the command
+     * is a duplicate. Without such a change, the configuration stays. */
     if (value == NULL)
         return true;
     if (!configuration_of(&command, epoch, paxos->config.self, &next)) {

@@ -141,7 +141,8 @@ bool replica_decide(struct replica *replica, const struct outbox *outbox)
     return log->decided > before;
 }
 
-/* Drops the proposal for a command of this node that has just been delivered. */
+/* Drops the proposal for a command of this node that has just been delivered, or that a loaded
+ * checkpoint contains. */
 static void replica_complete(struct replica *replica, const struct decree_command *command,
                              struct outbox *outbox)
 {

@@ -362,8 +362,9 @@ static void append_prepare_tried(struct decree_registers *registers, struct oper
 }
 
 /* Continues after a query or a prepare of the version at which the append's value was proposed. If
- * that version is empty, a placeholder vote (a "seal") is proposed there, so that the append's
- * value cannot be chosen later; see HOLES at the head of this file. */
+ * that version is empty, it is prepared and then gets a placeholder vote (a "seal"), so that the
+ * append's value cannot be chosen later. If some member may not know seals, the append ends with
+ * LOST instead. See HOLES at the head of this file. */
 static void append_on_looked(struct decree_registers *registers, struct operation *operation)
 {
     if (round_vote_is_filled(&operation->round.best))

@@ -5,8 +5,8 @@
 #include "ballot.h"
 #include "registers_core.h"
 
-/* floor_sweep() has to visit all cells. So it runs only when it could free at least the fraction 1
- * / SWEEP_PARTS of them. */
+/* floor_sweep() has to visit all cells. So it runs only when it could free at least the fraction
+ * 1 / SWEEP_PARTS of them. */
 #define SWEEP_PARTS 8u
 
 static struct decree_register_key floor_key(void)

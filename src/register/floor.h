@@ -38,8 +38,8 @@ void floor_apply(struct decree_registers *registers, struct cell *cell,
 /* Counts the cell if floor_sweep() could free it. Call it after a message or a restored record. */
 void floor_count(struct decree_registers *registers, const struct cell *cell);
 
-/* Frees the cells that hold only a promise, if they are many. One promise for all keys, the floor,
- * replaces theirs. Call it at the end of a step. */
+/* Frees the cells that hold only a promise below FLOOR_ROUNDS, if they are many. One promise for
+ * all keys, the floor, replaces theirs. Call it at the end of a step. */
 void floor_sweep(struct decree_registers *registers);
 
 #endif

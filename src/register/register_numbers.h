@@ -38,8 +38,8 @@ void registers_skip_numbers(struct decree_registers *registers, uint64_t sequenc
                             uint64_t requests);
 
 /* Makes new ballots carry the 16 random bits of `mask`, so that a start on an old copy of the
- * journal does not repeat a ballot. With 0, they carry the incarnation again. May be called at any
- * time. */
+ * journal is unlikely to repeat a ballot. With 0, they carry the incarnation again. May be called
+ * at any time. */
 void registers_mask_ballots(struct decree_registers *registers, uint64_t mask);
 
 /* Returns the highest incarnation that has a record. */

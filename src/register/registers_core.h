@@ -92,8 +92,9 @@ struct decree_registers {
     uint64_t incarnations_added;
     /* New ballots carry these random bits instead of the incarnation, unless they are 0. */
     uint64_t ballot_mask;
-    uint64_t sequence; /* the sequence number of this node's last proposal (mark.h) */
-    /* unanswered requests, plus operations that settle versions copied from peers */
+    uint64_t sequence; /* the sequence number in the last operation's mark (mark.h) */
+    /* The number of unanswered requests, plus the operations without a request: those of copies and
+     * of the catch-up, and appends that go on after their deadline. */
     uint32_t open;
     uint32_t announce_timers; /* the number of keys whose announce_timer is set */
     /* All members can handle several versions in one proposal (run.h). */
@@ -149,9 +150,9 @@ int registers_restore_record(struct decree_registers *registers,
 /* These append a record, and return false if memory runs out. */
 bool registers_append(struct decree_registers *registers, const struct register_record *record);
 bool registers_append_fence(struct decree_registers *registers);
-/* Makes this node ignore members' requests from eras below `era`. An era is the period between two
- * changes of voters. The limit is also recorded in the journal, unless that is done already.
- * Returns false if memory runs out. */
+/* Makes this node ignore members' requests from eras below `era`. A new era begins when the voters
+ * change, or when a member that has lost records is readmitted. The limit is also recorded in the
+ * journal, unless that is done already. Returns false if memory runs out. */
 bool registers_raise_fence(struct decree_registers *registers, uint64_t era);
 
 /* Returns false if this node must not answer the request. There are three such cases. A member

@@ -303,8 +303,8 @@ static void change_on_read(void *argument, int error, decree_slot slot, void *re
         steward->requests->has_read = true;
 }
 
-/* Proposes steward->next as the new list of members. Returns false if the Paxos core has no room
- * for a proposal now. */
+/* Proposes steward->next as the new list of members. Returns false if the Paxos core refuses the
+ * proposal now, or if memory runs out. */
 static bool change_propose(struct steward *steward)
 {
     struct decree_value *command = roster_command(&steward->next);

@@ -141,8 +141,8 @@ static int loader_read_header(struct loader *loader)
     return 0;
 }
 
-/* Parses the section of a checkpoint's head that has the checksum over all commands, and prepares
- * for the next section. */
+/* Parses the section of a checkpoint's head that has the checksum over commands (struct
+ * command_sum), and prepares for the next section. */
 static int loader_take_sum(struct loader *loader)
 {
     struct reader reader;

@@ -56,7 +56,7 @@ struct loader {
     struct command_sum commands;
 };
 
-/* Encodes the checksum over all commands into `data`, which has LOADER_SUM_BYTES. */
+/* Encodes the checksum over commands into `data`, which has LOADER_SUM_BYTES. */
 void loader_write_sum(const struct command_sum *commands, uint8_t *data);
 
 /* These write the head of a checkpoint, which is all that comes before the machine's bytes, and

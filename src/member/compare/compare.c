@@ -7,8 +7,8 @@
 #include "quick_checksum.h"
 #include "versions.h"
 
-/* A message to a peer has checksums for at most this many slots beyond the last slot that the peer
- * has reported. */
+/* If this node has checksums for more slots than fit into a message, it leaves out the newest,
+ * until at most this many are beyond the peer's applied slot or the rest fits. */
 #define SAMPLES_AHEAD 6u
 #define STORE_COMMAND 0x4bu /* the first byte of the store's commands; see machines.h */
 #define ODD_FACTOR UINT64_C(0x9e3779b97f4a7c15)

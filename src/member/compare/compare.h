@@ -45,7 +45,7 @@ struct compare {
     uint64_t passed_ns[SLOT_BITS];
     uint32_t count;
     struct sample samples[SAMPLES_KEPT]; /* in the order of slots */
-    /* indexed by the peer's seat (roster.h) */
+    /* The index is the peer's seat (roster.h) minus 1. */
     struct compare_witness witnesses[DECREE_MEMBERS_MAX];
     /* Indexed by the kind of checksum (enum sample_part), and then by seat. */
     struct objection objections[SAMPLE_PARTS][DECREE_MEMBERS_MAX];

@@ -43,7 +43,7 @@ struct log_core {
     decree_lsn sync_asked;  /* the journal was asked to sync up to this lsn */
     decree_lsn sync_wanted; /* The member waits for the record with this lsn to be durable. */
     bool stepped;           /* The core has handled an event since its effects were last taken. */
-    /* A request was refused as FULL, and no request has been accepted since. */
+    /* A request was refused, and the core has accepted no event since. */
     bool full_reported;
 
     /* The open proposals, in a ring of proposals_max entries. That size is a power of two. */

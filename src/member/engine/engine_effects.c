@@ -22,8 +22,8 @@ bool engine_send(struct engine *engine, const struct peer_message *message)
     return true;
 }
 
-/* Sends and flushes one message. A message that only describes its sender, such as a greeting
- * (NOTES in messages.h), is sent even to a node that is not a member. */
+/* Sends and flushes one message. Greetings, samples of checksums and the registers' catch-up
+ * messages (NOTES in messages.h) are sent even to a node that is not a member. */
 void engine_send_now(struct engine *engine, struct packed packed)
 {
     struct peer_message message = {PEER_PAXOS, {.paxos = packed_seal(&packed, engine->view.self)}};

@@ -79,8 +79,8 @@ struct engine {
     /* The roster has changed, and the engine has yet to pass it to the registers, the table of
      * peers and its owner. */
     bool new_roster;
-    /* The register core is not told the members, and so stays idle, until a peer has accepted this
-     * member's data directory. */
+    /* The register core is not told the members yet, and so stays idle. It waits, for example,
+     * until a peer has accepted this member's data directory; see members_is_unconfirmed(). */
     bool registers_wait;
     /* Since its start, this node has been the leader at some time before the cluster had a
      * roster. */
@@ -164,7 +164,8 @@ static inline bool engine_gets_state(const struct engine *engine)
     return transfer_is_moving(&engine->transfer) || taker_is_moving(&engine->taker);
 }
 
-/* Returns false while a restart would find no usable state of the state machine on disk. */
+/* Returns false while a machine on disk has no state in its files that a restart could use. For a
+ * machine in memory, it always returns true. */
 static inline bool engine_has_state(const struct engine *engine)
 {
     return engine->applier == NULL || applier_is_whole(engine->applier);

@@ -194,9 +194,9 @@ void members_check_twin(struct engine *engine)
                                        .twin = twin < GREETING_INCARNATION_MAX ? twin : 0});
 }
 
-/* Returns true if all members can read the checksum over all commands in a checkpoint. The result
- * is stored on disk (standing.h), so that it stays true while a member is down and cannot report
- * its release. */
+/* Returns true if all members can read the checksum over commands (loader.h) in a checkpoint. The
+ * result is stored on disk (standing.h), so that it stays true while a member is down and cannot
+ * report its release. */
 bool members_know_sums(struct engine *engine)
 {
     bool know = engine->view.standing.saves_sums || engine->view.level >= FEATURES_0_3;

@@ -65,8 +65,8 @@ void engine_salvage_end(struct engine *engine, decree_slot last_slot);
 
 /* Prepares the start, after all records are restored. Unless ret_members->contents is NULL, the
  * owner writes it durably to the file "members" before engine_start(), and drops the reference.
- * Errors: NOMEM; CORRUPT: the node is making a new cluster of itself, and has too little of the
- * state for that. */
+ * Errors: NOMEM; CLOSED: the machine has failed; CORRUPT: the node is making a new cluster of
+ * itself, and has too little of the state for that. */
 int engine_prepare(struct engine *engine, struct journal_members *ret_members);
 
 /* ---- functions that return state; their results are valid until any other call ---- */

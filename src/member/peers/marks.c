@@ -5,8 +5,8 @@
 #include "numbers.h"
 #include "register_numbers.h"
 
-/* This node records how far its peers' journals have come (marks.h) at most this many times in a
- * heartbeat interval. */
+/* This node writes to its own journal how far its peers' journals have come (marks.h). It does so
+ * at most this many times in a heartbeat interval. */
 #define MEMOS_PER_HEARTBEAT 10u
 #define PEERS_BYTES_MAX (ROSTER_SEATS * (VARINT_BYTES_MAX + MARK_BYTES_MAX + 1))
 

@@ -20,9 +20,8 @@
 #define RENEWAL_ELECTIONS 2u
 /* An unfinished repair is reported at most once in this many election timeouts. */
 #define REPORT_ELECTIONS 5u
-/* The era counts the changes of voters, and a recovery raises it by this much. A peer's registers
- * may already be in a later era than this node's roster shows, and the new cluster's era must be
- * above that. */
+/* A recovery raises the era (roster.h) by this much. A peer's registers may already be in a later
+ * era than this node's roster shows, and the new cluster's era must be above that. */
 #define ERAS_UNSEEN 1024u
 
 /* Passes a decision (LEARN) or a vote (ADOPT) to the Paxos core. Returns false if there is no room

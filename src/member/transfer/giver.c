@@ -16,7 +16,8 @@
 enum giving_state {
     GIVING_REQUESTED = 1,
     GIVING_SENDING,
-    /* The state is sent, but the journal still keeps old records so that the peer can catch up. */
+    /* The transfer has ended, perhaps by a failure. The journal may still keep old records, so that
+     * the peer can catch up. */
     GIVING_OVER
 };
 

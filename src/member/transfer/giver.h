@@ -25,14 +25,15 @@ struct giver {
     const struct peers *peers;
     const struct machine_exchange *exchange;
 
-    struct giving *streams[DECREE_MEMBERS_MAX]; /* by the peer's seat (roster.h); may be NULL */
+    /* The index is the peer's seat (roster.h) minus 1. An entry is NULL if it has no transfer. */
+    struct giving *streams[DECREE_MEMBERS_MAX];
     uint32_t count;
     uint64_t makings; /* the number of streams begun so far */
 };
 
 struct giver_state { /* what the sender needs to begin a stream now */
     const struct decree_paxos *paxos;
-    const struct command_sum *sum; /* the checksum over all commands; may be NULL */
+    const struct command_sum *sum; /* the checksum over commands; may be NULL */
     bool is_whole;                 /* the machine has the state of the applied slot */
 };
 
