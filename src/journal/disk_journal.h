@@ -201,8 +201,9 @@ bool disk_journal_needs_segment(const struct disk_journal *journal,
 int disk_journal_permit_checkpoints(struct disk_journal *journal, struct store_error *ret_error);
 bool disk_journal_permits_checkpoints(const struct disk_journal *journal);
 
-/* disk_journal_checkpoint_place() returns where this journal's checkpoints are written. */
 struct checkpoint_place;
+
+/* Gets the place where this journal's checkpoints are written. */
 void disk_journal_checkpoint_place(const struct disk_journal *journal,
                                    struct checkpoint_place *ret_place);
 

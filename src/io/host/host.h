@@ -87,8 +87,8 @@ struct host_options {
     bool scout_on_demand;       /* as in decree_config */
     /* A checkpoint is due when the journal has grown by this much. The default is 64 to 192 MiB. */
     uint64_t journal_bytes;
-    /* The size of a journal segment is at most this, unless one record needs more. 0 means no
-     * limit. */
+    /* The limit for the size of a journal segment. It is raised if the largest allowed record needs
+     * more. 0 means no limit. */
     uint64_t segment_bytes_max;
     bool announces_promptly, peers_poll; /* as in engine_config */
     bool cached_writes;  /* the journal uses the page cache, and only its thread writes */

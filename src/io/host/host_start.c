@@ -323,8 +323,8 @@ static void describe_start(struct host *host, struct host_start *start)
         .can_load = options->machine.load_begin != NULL || options->disk_machine != NULL,
         .disk = &host->common.disk,
         .engine = &host->engine};
-    /* With a carrier, a record that is too large for a journal segment gets a segment of its own
-     * size. */
+    /* With a carrier, journal segments need not have room for the largest value, so value_bytes_max
+     * is 1. A record that does not fit gets a larger segment. */
     if (options->carrier != NULL)
         start->run.files = (struct disk_journal_options){
             .fs = host->fs,

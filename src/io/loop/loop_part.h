@@ -37,8 +37,8 @@ struct loop_part { /* the owner keeps this memory until closed() is called */
     void *context;
     uint32_t holds; /* counts the open handles, plus the owner's loop_part_hold() calls */
     bool is_closing;
-    /* loop_part_stay_awake() sets this flag. If the part was never started, that call has no other
-     * effect. */
+    /* If the part was never started, loop_part_stay_awake() only stores its argument here. A
+     * started part never sets this flag. */
     bool wants_turn;
     void (*closed)(void *context);
     void *closed_context;

@@ -40,7 +40,7 @@ void spinner_set_limit(struct spinner *spinner, uint64_t limit_ns);
  * while the loop sleeps. */
 void spinner_set_look(struct spinner *spinner, bool (*look)(void *context), void *context);
 
-/* Reports how many client calls have begun and how many are open; see spin_policy_note_calls().
+/* Reports the state of the clients' calls. spin_policy_note_calls() explains `begun` and `open`.
  * now_ns is a time of uv_hrtime(). */
 void spinner_note_calls(struct spinner *spinner, uint64_t begun, uint64_t open, uint64_t now_ns);
 

@@ -112,8 +112,8 @@ static bool move_to_new(struct inbox *inbox, size_t capacity)
     return true;
 }
 
-/* Returns true if the frame at inbox->start fits into the chunk, with enough room for the next
- * read. */
+/* Returns true if the next read can go into the chunk as it is. A frame above CHUNK_BYTES need not
+ * fit yet, if it begins at the start of the chunk and some room is left. */
 static bool room_is_fit(const struct inbox *inbox)
 {
     size_t room = inbox->chunk->capacity - inbox->used;

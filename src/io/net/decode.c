@@ -115,8 +115,8 @@ static uint32_t read_size(struct reader *reader)
     return size;
 }
 
-/* Expands a run (codec.h) into `count` pvalues, of which `first` is the first, and reads the sizes
- * of their values. */
+/* Expands a run (codec.h) into `count` pvalues, beginning with `first`. If with_values is set, it
+ * reads the sizes of their values. */
 static void read_run(struct reader *reader, struct decree_pvalue *pvalues, uint32_t *sizes,
                      const struct decree_pvalue *first, uint32_t count, bool with_values)
 {

@@ -11,8 +11,9 @@
  * on the peer's speed and distance than on the bandwidth. */
 #define LARGE_BYTES (32u << 10)
 
-/* Each timeout raises link_pace.slowness by this step, which divides the expected bandwidth by 16.
- * So after one timeout a link expects 64 KB a second, and after two 4 KB. */
+/* Each timeout of a large call raises link_pace.slowness by this step, up to SLOWNESS_MAX. A step
+ * divides the expected bandwidth by 16. So after one timeout a link expects 64 KB a second, and
+ * after two 4 KB. */
 #define SLOWNESS_STEP 4u
 #define SLOWNESS_MAX 8u
 

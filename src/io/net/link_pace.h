@@ -38,8 +38,8 @@ void link_pace_note_answer(struct link_pace *pace, uint64_t bytes, uint64_t now_
  * all calls that have no answer yet. */
 void link_pace_note_timeout(struct link_pace *pace, uint64_t pending_bytes);
 
-/* Returns the time that the next answer may take beyond the usual timeout. It is 0 while the
- * network is assumed to be fast. */
+/* Returns the time that the next answer may take beyond the usual timeout. It is 0 for small calls,
+ * and while the network is assumed to be fast. */
 uint64_t link_pace_delay_ms(const struct link_pace *pace, uint64_t pending_bytes);
 
 #endif

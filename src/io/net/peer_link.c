@@ -212,9 +212,8 @@ void peer_link_ready(struct peer_link *link)
     set_link_timer(link, next_check_ms(links->config.delivery_timeout_ms));
     remember_address(link);
     if (!links->wire->has_answers && !link->has_receipts)
-        /* This peer sends neither answers to calls nor receipts for what it reads (peer_links.h).
-         * So its hello, the first frame that it sends, must do as proof that the connection
-         * works. */
+        /* This peer neither answers calls nor sends receipts for what it reads (peer_links.h). So
+         * its hello, the first frame that it sends, counts as proof that the connection works. */
         link->is_doubted = false;
     if (link->is_doubted)
         links->wire->probe(link);
@@ -304,7 +303,8 @@ void peer_link_closed(struct peer_link *link, bool is_refused, const char *reaso
 
 /* ---- timeouts ---- */
 
-/* Returns true if some of the sent bytes have reached the peer since the last check. */
+/* Returns true if sent bytes have reached the peer since the last check, or if the system cannot
+ * tell. Over http and grpc, that counts only while at least BACKLOG_BYTES wait in the socket. */
 static bool is_arriving(struct peer_link *link)
 {
     const struct peer_wire *wire = link->links->wire;

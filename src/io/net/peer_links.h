@@ -69,7 +69,8 @@ struct peer_address {
 };
 
 /* A callback that tells the transport's owner when a peer's link for ordinary (not urgent) messages
- * has lost its connection, or has failed to connect. */
+ * has lost its connection, or has failed to connect. It is not called when a connection is only
+ * renewed, or when the link falls back to a connection without TLS. */
 struct link_watch {
     void (*on_failure)(void *context, decree_node_id peer); /* may be NULL */
     void *context;
@@ -125,8 +126,8 @@ struct peer_links_counters {
     uint64_t connects; /* attempts to connect */
     uint64_t refused;  /* times that a peer was reported as unreachable */
     uint64_t accepted; /* accepted connections, over tcp */
-    /* Counts the connections and calls that were closed or refused, because they sent something
-     * invalid or stayed silent. */
+    /* Counts the incoming connections and calls that were closed or refused. They sent something
+     * invalid, stayed silent, or came from a node that is not a member. */
     uint64_t rejected;
 };
 

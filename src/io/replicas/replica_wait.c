@@ -14,7 +14,7 @@
 #include "tls_watch.h"
 
 /* A waiting replica asks the other replicas for their state in rounds. Each pause between two
- * rounds is this much longer than the one before. */
+ * rounds is this much longer than the one before, up to PAUSE_MS_MAX. */
 #define PAUSE_STEP_MS 50u
 #define PAUSE_MS_MAX 1000u
 /* The pause between two rounds for a process that only asks replica 0 to found the cluster. It

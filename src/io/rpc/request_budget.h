@@ -109,8 +109,8 @@ size_t request_budget_burst_bytes(const struct request_budget *budget);
  * released. */
 void budget_account_init(struct budget_account *account, struct request_budget *budget);
 bool budget_account_is_over(const struct budget_account *account);
-/* Returns true if the connection of this account has no request body in memory, and waits for no
- * room in the budget. */
+/* Returns true if the account has at most BUDGET_SMALL_BYTES in the pool LOOSE, has nothing in the
+ * pool GRANTED, and waits for no grant. */
 bool budget_account_is_idle(const struct budget_account *account);
 
 /* Returns true if the client has stalled: it has sent next to nothing for some seconds, while
@@ -132,8 +132,8 @@ void budget_claim_set(struct budget_claim *claim, enum budget_pool pool, size_t 
 bool budget_claim_append(struct budget_claim *claim, struct byte_buffer *body, const void *data,
                          size_t size, size_t expected_bytes);
 
-/* Shrinks the body's buffer to what it needs, and counts the remaining memory in the claim's pool
- * of the budget. */
+/* Shrinks the body's buffer to the body's size, but not below BUDGET_FREE_BYTES. If the buffer is
+ * still larger than that, its memory counts in the claim's pool. */
 void budget_claim_trim(struct budget_claim *claim, struct byte_buffer *body);
 
 /* Call this when the body is complete. The claim stops waiting, and gives back the part of its

@@ -11,9 +11,10 @@
 /* Returns true if the directory has a checkpoint from which the state machine starts. */
 bool data_files_have_checkpoint(const char *directory);
 
+struct fs;
+
 /* Returns true if the folder has been in use, and lacks the first segment of its journal or the
  * file "synced". fs may be NULL. */
-struct fs;
 bool data_files_lack_journal(struct fs *fs, const char *path);
 
 /* Replaces a file in one durable step. Returns 0, or DECREE_IO, in which case the old file

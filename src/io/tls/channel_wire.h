@@ -36,8 +36,8 @@ BIO_METHOD *channel_wire_method(void);
  * memory. */
 bool channel_wire_attach(struct channel_wire *wire, const BIO_METHOD *method, SSL *session);
 bool channel_wire_add(struct channel_wire *wire, const uint8_t *bytes, size_t size);
-/* Copies the unread input out of the buffer that all channels share, so that it survives the next
- * read. If the input is such a copy and is used up, this frees it. */
+/* Copies the unread input from the buffer that a group's channels share into `kept`, so that it
+ * survives the next read. If no input remains, this frees `kept`. */
 bool channel_wire_keep(struct channel_wire *wire);
 
 /* Counts a record. After enough records the session counts as busy, and keeps its two buffers of

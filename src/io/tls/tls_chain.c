@@ -185,8 +185,8 @@ static bool list_has(const STACK_OF(X509) *list, const X509 *certificate)
     return false;
 }
 
-/* Appends `issuer` to the chain, if its subject is the issuer's name in the chain's last
- * certificate. Returns true if it was appended. */
+/* Appends `issuer` to the chain, if the chain's last certificate names it as its issuer. Returns
+ * true if it was appended. No certificate is appended twice, and none after STEPS_MAX steps. */
 static bool search_add(struct search *search, X509 *issuer)
 {
     X509 *last = sk_X509_value(search->chain, sk_X509_num(search->chain) - 1);

@@ -7,8 +7,8 @@
 #include "tls_context.h"
 
 /* Warns if the context's own certificate is malformed, lacks the needed extended key usage, or has
- * no subject alternative name. is_peer says that the context also connects to other members, so it
- * acts as a client too. */
+ * no subject alternative name for a host. is_peer says that the context also connects to other
+ * members, so it acts as a client too. */
 void tls_fitness_check(struct tls_context *context, bool is_peer);
 
 /* Warns if the context's certificate has subject alternative names, but none for this host.

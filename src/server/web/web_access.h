@@ -3,10 +3,10 @@
  * lists:
  *
  *     hosts    A foreign page may point its own name at this member (DNS rebinding). With a list
- *              of names, a request whose Host is none of them is answered with 421. Over TLS any name
- *              is allowed, because the browser has checked it against the certificate.
+ *              of names, a request whose Host is none of them is answered with 421. Over TLS any
+ *              name is allowed, because the browser has checked it against the certificate.
  *     origins  A browser lets a page of another origin read the answers only if they allow it
- *     (CORS). Its preflight request, OPTIONS, always gets 200, and only the headers of
+ *              (CORS). Its preflight request, OPTIONS, always gets 200, and only the headers of
  *              that answer show whether the page is allowed.
  *
  * Both lists are separated by commas. As in etcd, a missing list, or one with an asterisk, allows

@@ -88,8 +88,8 @@ void call_server_close(struct peer_links *links);
 bool call_may_begin(const struct call_link *link);
 void call_note_begun(struct call_link *link, uint64_t bytes, uint32_t messages);
 
-/* Returns a probe, which is a message that only tests the connection, or NULL if a call is under
- * way. A probe is not counted as a sent message. */
+/* Returns a probe, which is a message that only tests the connection. Returns NULL if a call is
+ * under way, or when out of memory. A probe is not counted as a sent message. */
 struct frame *call_new_probe(struct call_link *link);
 
 /* Reports that a call with this many messages has ended. `fault` says why they were not

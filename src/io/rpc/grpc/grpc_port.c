@@ -455,8 +455,8 @@ static bool grpc_inflate_request(struct grpc_call *call)
     return has_room;
 }
 
-/* Checks the 5-byte gRPC prefix of a message before the rest has come, and refuses the call if the
- * prefix is not acceptable. Returns false if the call was answered. */
+/* Checks the 5-byte gRPC prefix of a message, and refuses the call if it is not acceptable. So a
+ * bad message can be refused before the rest arrives. Returns false if the call was answered. */
 static bool grpc_check_prefix(struct grpc_call *call, size_t at)
 {
     const uint8_t *prefix = stream_of(call)->in.data + at;

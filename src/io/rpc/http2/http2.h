@@ -183,7 +183,7 @@ void http2_free(struct http2_server *server);
 
 void http2_counters(const struct http2_server *server, struct http2_counters *ret_counters);
 
-/* Logs that a request is refused because a limit of the server is reached. The rate of these lines
+/* Logs that a request is refused for lack of room, or because of a limit. The rate of these lines
  * is limited. */
 void http2_log_refused(struct http2_server *server, const struct channel_peer *peer,
                        const char *reason);

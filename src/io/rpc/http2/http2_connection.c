@@ -280,8 +280,8 @@ static void http2_server_on_dropped(uv_handle_t *handle)
     http2_server_connection_gone(server);
 }
 
-/* Closes a new connection that the listening port has passed to this server, if neither HTTP/2 nor
- * HTTP/1 can take it. */
+/* Closes a new connection that the listening port has passed to this server. That happens if memory
+ * runs out, or if the server takes only HTTP/2 and the client speaks something else. */
 void http2_server_drop(struct http2_server *server, struct channel *channel)
 {
     server->counters.connections++;
