@@ -116,7 +116,8 @@ class Pod:
             assert source["optional"]
             found = self.town.api.call("GET", f"{SECRETS if kind == 'secret' else MAPS}/{source['name']}")
             for item in source["items"] if found else []:
-                (folder / item["path"]).write_text(found["data"][item["key"]])
+                if item["key"] in found["data"]:
+                    (folder / item["path"]).write_text(found["data"][item["key"]])
         return folder
 
     def status(self):

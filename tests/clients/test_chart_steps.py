@@ -581,6 +581,37 @@ def test_story_of_a_forgotten_claim_of_backups(town):
     assert (town.volume("mine") / "db-backup-1.db.keep").exists()
 
 
+def test_story_of_an_installation_whose_request_for_an_empty_store_returns(operator):
+    assert operator.deploy("install", "replicas=1,newStoreRevision=1", "found")
+    operator.wait_until_whole()
+    operator.uninstall()
+    operator.lose(0)
+    assert not operator.deploy("install", "replicas=1,newStoreRevision=1", None) and "forceRevision=1" in operator.output
+    assert operator.deploy("install", "replicas=1,newStoreRevision=1,forceRevision=1", "found")
+    operator.town.until(lambda: len(operator.identities) == 2, "the second store serves")
+
+
+@pytest.mark.parametrize("change", ["backup.enabled=false", "backup.claim=mine"])
+def test_story_of_helm_template_that_forgets_the_claim_of_the_backups(town, change):
+    operator = Applier(town)
+    town.api.call("POST", CLAIMS, {"metadata": {"name": "mine"},
+                                   "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}})
+    assert operator.install(1)
+    operator.wait_until_whole()
+    assert operator.back_up() and operator.upgrade(change)
+    operator.lose(0)
+    logs = []
+    town.on_job = lambda task, pod: logs.append(pod.log())
+    assert operator.begin_empty()
+    town.until(lambda: any("backups-in-another-claim" in log for log in logs) or operator.beginnings > 1, "the job ends")
+    assert operator.beginnings == 1
+
+    town.on_job = operator.check_job
+    operator.forget_sizes()
+    assert operator.upgrade() and operator.begin_empty()
+    town.until(lambda: len(operator.identities) == 2, "the second store serves")
+
+
 def test_story_of_wrong_and_withdrawn_requests_for_an_empty_store(town):
     operator = Operator(town, has_backups=False)
     assert operator.deploy("install", "replicas=1,manualFounding=true,extraArgs={--nonsense}", None)  # The pod cannot run.

@@ -15,6 +15,7 @@ What an installation or upgrade finds in the cluster, and what follows from it, 
   wasAsked        this value of newStoreRevision is left over from the release's present values
   repair          the key under which NAME-spent notes this value of restoreFile or recoverPod
   repeatsRepair   an earlier revision had that value too, and this one does not simply try the last one's job again
+  repeatsAsking   this installation has newStoreRevision=1, as an earlier one had
   once            the job does nothing if its volume has a file that begins like this
   hasBackups      the claim of the backups exists, or will exist
   earlier         the variables of all earlier requests
@@ -116,6 +117,7 @@ What an installation or upgrade finds in the cluster, and what follows from it, 
   "shrinks" (and (not $repairs) (gt $running 0) (gt $members (int .Values.replicas)))
   "mayFound" $mayFound "task" $task "act" (ternary $act "" (ne $task "")) "once" $once
   "revision" (toString $revision) "records" $records "wasAsked" $wasAsked "otherBackups" $otherBackups
+  "repeatsAsking" (and $founds $isAsked .Release.IsInstall (hasKey $secret "ASKED_1"))
   "repair" (ternary $repair "" $repairs) "repeatsRepair" (and $repairs (hasKey $secret $repair) (not $retries))
   "hasBackups" (not (empty (or .Values.backup.enabled $backups)))
   "earlier" (without (regexFindAll "ACT_[0-9]{12}" (keys $secret | toJson) -1 | default list | uniq) $act) | toJson }}
@@ -161,6 +163,36 @@ envFrom:
       {{- end }}
 {{- end }}
 
+{{/*
+The keys that stand for the present claim of the backups in NAME-sizes, as a JSON list. There is one for each of 16 bits of a hash of
+its name. With the argument true the bits are inverted, and then nearly every other claim has one of the keys.
+*/}}
+{{- define "decree.claimKeys" -}}
+{{- $keys := list }}
+{{- range $place, $digit := include "decree.backupClaim" (first .) | sha256sum | trunc 16 | splitList "" }}
+{{- $keys = append $keys (print "BACKUPS_" $place "_" (ternary 0 1 (eq (lt $digit "8") (not (last $))))) }}
+{{- end }}
+{{- toJson $keys }}
+{{- end }}
+
+{{/* This volume has a file if NAME-sizes has noted a claim of backups that the job does not mount. */}}
+{{- define "decree.otherBackupsVolume" -}}
+{{- $keys := include "decree.claimKeys" (list . true) | fromJsonArray }}
+{{- if not .Values.backup.enabled }}
+{{- $keys = list "BACKUPS_0_0" "BACKUPS_0_1" }}
+{{- end -}}
+- name: helm
+  projected:
+    sources:
+      - secret:
+          name: {{ include "decree.name" . }}-sizes
+          optional: true
+          items:
+            {{- range $index, $key := $keys }}
+            - {key: {{ $key }}, path: backups-in-another-claim-{{ $index }}}
+            {{- end }}
+{{- end }}
+
 {{/* The pod of a job that requests an empty store. Takes the context, and the beginning of the files that stop the job, or "". */}}
 {{- define "decree.founder" -}}
 {{- $once := last . }}
@@ -193,12 +225,11 @@ spec:
       {{- else }}
       envFrom:
         - secretRef: {name: {{ include "decree.name" . }}-sizes, optional: true}
+      env:
+        - {name: DECREE_UNLESS, value: /etc/decree/helm/backups-in-another-claim}
       {{- end }}
-  {{- if or .Values.tls.enabled $state.hasBackups $state.sees }}
       volumeMounts:
-        {{- if $state.sees }}
         - {name: helm, mountPath: /etc/decree/helm, readOnly: true}
-        {{- end }}
         {{- if $state.hasBackups }}
         - {name: backups, mountPath: /backups}
         {{- end }}
@@ -206,12 +237,13 @@ spec:
   volumes:
     {{- if $state.sees }}
     {{- include "decree.recordVolume" $state.records | nindent 4 }}
+    {{- else }}
+    {{- include "decree.otherBackupsVolume" . | nindent 4 }}
     {{- end }}
     {{- if $state.hasBackups }}
     - name: backups
       persistentVolumeClaim: {claimName: {{ include "decree.backupClaim" . | quote }}}
     {{- end }}
     {{- include "decree.tlsVolumes" (list . "peer") | indent 4 }}
-  {{- end }}
 {{- end }}
 {{- end }}

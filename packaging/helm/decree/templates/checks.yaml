@@ -79,9 +79,13 @@
 {{- fail (print $value " was requested before, and would stop all members again. If it is left over, add --set restoreFile=,recoverPod= to this command. To " $state.task " again, add " $force) }}
 {{- end }}
 
+{{- if and $state.repeatsAsking (not $isForced) }}
+{{- fail (print "an earlier installation had newStoreRevision=1 too. If it is left over, remove it. To begin another empty store, add " $force) }}
+{{- end }}
+
 {{- /* The job protects only the backups in the present claim. Those in another one would be rotated away when it is used again. */}}
 {{- if and (eq $state.task "found") $state.otherBackups (not $isForced) }}
-{{- fail (print "an empty store may begin, but earlier backups are in the claim " (join " and " $state.otherBackups) ". Add --set backup.claim=" (first $state.otherBackups) ", so that they are protected. If this release will never use them or their claim again, add " $force) }}
+{{- fail (print "an empty store may begin, but earlier backups are in the claim " (join " and " $state.otherBackups) ". The job protects only those in one claim, which you can choose with --set backup.claim=" (first $state.otherBackups) ". In the others, make an empty file FILE.keep beside each backup FILE, and then add " $force) }}
 {{- end }}
 
 {{- /* Helm forgets the job of a failed upgrade. That does no harm only if this upgrade asks for the same empty store. */}}

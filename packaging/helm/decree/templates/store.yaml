@@ -21,6 +21,7 @@ NAME-spent also notes each value of a restore or recovery, and each claim that h
 The output of `helm template` cannot tell a first installation from a later one, so it always has a founding job, unless
 manualFounding is set. That job runs again only if it is deleted or its pod changes, and backups or its own trace stop it then.
 That output cannot see claims either. So NAME-sizes collects all numbers of replicas, and a new store waits for the highest.
+It also collects the claims of the backups. An empty store does not begin if its job cannot protect the backups in one of them.
 */}}
 {{- $name := include "decree.name" . }}
 {{- $state := include "decree.state" . | fromJson }}
@@ -72,6 +73,12 @@ metadata:
   annotations: {helm.sh/resource-policy: keep}
 stringData: {{ toJson $spent }}
 {{- else }}
+{{- $sizes := dict (print "DECREE_HAD_REPLICAS_" (int .Values.replicas)) "true" }}
+{{- if .Values.backup.enabled }}
+{{- range include "decree.claimKeys" (list . false) | fromJsonArray }}
+{{- $_ := set $sizes . "true" }}
+{{- end }}
+{{- end }}
 ---
 apiVersion: v1
 kind: Secret
@@ -79,7 +86,7 @@ metadata:
   {{- include "decree.metadata" (list . "store" (print $name "-sizes")) | nindent 2 }}
   # The claims outlive the release too.
   annotations: {helm.sh/resource-policy: keep, argocd.argoproj.io/sync-options: Delete=false}
-stringData: {DECREE_HAD_REPLICAS_{{ int .Values.replicas }}: "true"}
+stringData: {{ toJson $sizes }}
 {{- if and $state.mayFound (not $state.repairs) }}
 {{- $pod := include "decree.founder" (list . (print $name "-backup-")) }}
 ---
