@@ -62,7 +62,9 @@ class Release:
 
     def run(self, name, pod, spec, address):
         volumes = {it["name"]: self.store(it.get("secret", {}).get("secretName") or it["persistentVolumeClaim"]["claimName"])
-                   for it in pod.get("volumes", [])}
+                   for it in pod.get("volumes", []) if "projected" not in it}
+        # The optional items of these volumes exist only after earlier requests, which test_chart_steps.py covers.
+        volumes |= {it["name"]: self.store("projected") for it in pod.get("volumes", []) if "projected" in it}
         variables = {}
         for source in (it.get("configMapRef") or it["secretRef"] for it in spec.get("envFrom", [])):
             variables.update(self.data_of(source))
