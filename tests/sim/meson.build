@@ -109,6 +109,10 @@ test('sim-etcd-seed-8091114', simulate, suite: 'sim', timeout: 180, args: [witho
 # In this run, a compaction takes values that a slow observer has got already.
 test('sim-etcd-seed-8104064', simulate, suite: 'sim', timeout: 180, args: [without_files, '--seed', '8104064', '--keys', '8',
   '--checkpoint-bytes', '0'])
+# In the drills of these runs, the store forgets a former member, and a leader with a full disk gives up its store.
+foreach seed : ['1005610', '1005819']
+  test('sim-etcd-seed-' + seed, simulate, suite: unsanitized, timeout: 180, args: ['--etcd', '--seed', seed])
+endforeach
 # In this run, a member takes a state with a damaged value while the whole member is cut off.
 test('sim-etcd-damaged-state-seed-287', simulate, suite: 'sim', timeout: 180, args: [rot_alone, '--seed', '287', '--keys', '10', '--nodes', '3',
   '--slab-rot', '90%', '--spare-bytes', '0', '--checkpoint-bytes', '1k', '--crash', '1500ms', '--partition', '3s', '--partition-time', '6s',

@@ -32,6 +32,7 @@ struct small_disk {
     /* Another program has filled the disk, except for the room for the journal's next segment and a
      * checkpoint. */
     bool is_squeezed;
+    bool has_given_up; /* The member has deleted its store, and so has made room. */
     struct disk_guard guard;
 };
 
@@ -78,6 +79,7 @@ static void disk_give_up(struct small_disk *disk)
         if (member->rotten.count < ETCD_ROTTEN_FILES_MAX)
             member->rotten.numbers[member->rotten.count++] = number;
     member->node->member.has_rot = true;
+    disk->has_given_up = true;
     disk->guard = (struct disk_guard){.is_low = false};
     sim_node_restart(member->node);
 }
@@ -138,7 +140,7 @@ static void disk_outgrow(struct small_disk *disk)
     size_t step;
 
     disks_fill(drill, drill_node(drill, disk->node));
-    drill_expect(drill, member->step < drill->model->step,
+    drill_expect(drill, member->step < drill->model->step || disk->has_given_up,
                  "node %u applies all writes of its peers; expected that it has no room for them",
                  disk->node);
     if (drill_one_in(drill, 2))

@@ -75,7 +75,9 @@ static void quotas_try_writes(struct drill *drill)
 
 void drill_quotas(struct drill *drill)
 {
-    const struct kv_alarm corrupt = {1, ALARM_CORRUPT};
+    /* No simulated member ever has this id. The alarms of a former member would end when the leader
+     * removes it from the store, which can happen during the drill. */
+    const struct kv_alarm corrupt = {DECREE_MEMBERS_MAX, ALARM_CORRUPT};
     unsigned node = drill_node(drill, 0);
 
     drill_clear(drill, node, "a");
