@@ -7,9 +7,9 @@
 #include "services.h"
 
 #define QUORUM_MS_DEFAULT 5000u
-/* A call waits at most this long for room in the registers' queue. A burst fills the queue only
- * briefly, so a queue that stays full for longer means overload. Large requests may wait longer,
- * because flow control limits how many of them there are. */
+/* The member limits the number of open requests to registers. A further call waits at most this
+ * long for room. A burst reaches the limit only briefly, so a longer wait means overload. Large
+ * requests may wait longer: flow control admits only a few of them, so they cannot pile up. */
 #define FULL_WAIT_MS 1000u
 #define LARGE_BYTES 65536u
 

@@ -259,9 +259,9 @@ bool piece_unpack(const struct decree_message *message, struct journal_piece *pi
 
 enum stream_kind {
     /* The receiver of the state sends the first three kinds. */
-    /* Asks for a state. `index` is the lowest slot that is of use, and `number` is the slot that
-     * the receiver's machine has. The body describes what that machine has already (struct
-     * exchange_hint). */
+    /* Asks a peer for its state, which must include at least the slot `index`. `number` is the
+     * last slot that the asking member's state machine has applied. The body describes what that
+     * machine has already (struct exchange_hint). */
     STREAM_REQUEST = 1,
     /* All pieces before `index` have come, and all pieces before `number` may be sent. */
     STREAM_ASK,

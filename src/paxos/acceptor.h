@@ -17,8 +17,8 @@
  *
  * An answer is held back until its journal record is durable, and it names only a durable promise.
  * So the acceptor has two fields: `promised` is its highest promise, and `durable` is the highest
- * one that is known to be in the journal. `durable` is raised before a p1b is sent. So the answer
- * to any later heartbeat has at least the ballot of that p1b.
+ * one that is known to be in the journal. `durable` is raised before a p1b is sent. The answers to
+ * a leader's heartbeats also name `durable`, so each later one has at least that p1b's ballot.
  *
  * The acceptor never changes the slots up to log.decided, but it still votes for them. As in A2,
  * that does no harm, since all higher ballots propose the decided command.

@@ -19,7 +19,8 @@ struct range_reader {
     struct page_counts *counts; /* NULL unless this is a page of a paginated read */
     uint64_t store;
     int64_t revision; /* the revision of the page */
-    /* The number of keys in the range at a past revision, or 0 while it is unknown. */
+    /* If `revision` is in the past, this is the number of keys that the range had then, as an
+     * earlier page has counted them. It is 0 while that is unknown. */
     uint64_t count;
 };
 

@@ -59,7 +59,7 @@ struct auth_task {
     const struct auth_method *method;
     const char *event; /* the event's name in the audit log */
     auth_step *next;
-    struct auth_request request; /* borrows from message */
+    struct auth_request request; /* points into the field `message` below */
     char client[CHANNEL_ADDRESS_BYTES];
     uint64_t began_ms;
     struct password_work password;

@@ -7,8 +7,8 @@
 #include "grpc.h"
 #include "kv_auth.h"
 
-/* A user that a token or a certificate has identified. The struct has no pointers, so long calls
- * keep a copy. */
+/* A user that a token or a certificate has identified. The struct has no pointers, so a call that
+ * stays open can keep a plain copy of it. */
 struct caller {
     enum command_caller_kind kind;
     /* The auth revision at which the token or certificate was checked, or at which a JWT was

@@ -23,7 +23,8 @@ static uint64_t key_of_stranger(const struct channel_peer *peer)
     return quick_checksum((const uint8_t *)peer->address, (size_t)(port - peer->address));
 }
 
-/* The user is a part of the connection's key, because a proxy has many users on one connection. */
+/* Finds or adds the call's entry in the queue. Its hash key combines the client's address and the
+ * user's name, because a proxy has many users on one connection. */
 struct fair_share *call_share(const struct grpc_call *call, struct fair_queue *queue)
 {
     const struct channel_peer *peer = grpc_call_peer(call);

@@ -47,8 +47,8 @@ struct engine {
     decree_lsn persisted_seen;
     bool can_save; /* machine and journal support checkpoints */
     bool peers_poll;
-    /* The owner waits for a switch of the machine's version or for a checkpoint, so the engine is
-     * not idle; see engine_await(). */
+    /* The program has called engine_await(), and waits for a switch of the machine's version or
+     * for a checkpoint. engine_is_idle() returns false meanwhile. */
     bool is_awaited;
     /* The engine drops the commands that peers send. */
     bool refuses_peers;

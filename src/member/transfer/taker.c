@@ -339,8 +339,8 @@ static bool taker_lend_spares(struct taker *taker)
     return true;
 }
 
-/* Reads the first piece of a stream, which has the state of the Paxos core. Returns false if the
- * stream has ended, or the machine needs none of it. */
+/* Reads the first piece of a stream, which has the state of the Paxos core. Returns false if it
+ * has ended the transfer, because of an error or because the state is too old to be of use. */
 static bool taker_take_head(struct taker *taker, const uint8_t *data, size_t size)
 {
     struct taking *taking = &taker->taking;

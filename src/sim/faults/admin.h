@@ -43,8 +43,8 @@ void admin_init(struct admin *admin, struct sim_cluster *cluster);
 /* Begins to look after the nodes, until `tends` is set to false. */
 void admin_start(struct admin *admin);
 
-/* Starts each member that the latest list of members assigns to a simulated machine (a "node") that
- * runs no member yet. */
+/* Starts the new members. A member is new if the latest list of members assigns it to a simulated
+ * host, and that host runs no member yet. */
 void admin_start_newcomers(struct admin *admin);
 
 /* Fills in a change that makes the nodes in `set` the voters. */

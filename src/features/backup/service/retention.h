@@ -3,9 +3,9 @@
  * does no I/O.
  *
  * The age of a file is never taken from a date, because a clock or a file server may be wrong by
- * years. At the first scan, a snapshot's age is the time that followers have spent
- * receiving changes since it was taken (FOLLOWED TIME in backup_moments.h). From then on, the
- * age grows with this process's monotonic clock.
+ * years. When a process first reads the backup's folder, a snapshot's age is the time for which
+ * backup processes have received changes since it was taken (FOLLOWED TIME in backup_moments.h).
+ * From then on, the age grows with this process's monotonic clock.
  *
  * When a snapshot is older than --keep, it is restored with its changes as a test. Only
  * then are the files before that snapshot deleted.

@@ -346,8 +346,8 @@ void load_meter_tick(struct load_meter *meter, uint64_t now_ms)
     update_notable(meter);
 }
 
-/* Converts the configured limit for slow requests into the duration from which a request counts
- * as slow. A limit of 1 ms selects all requests, because the clock cannot measure shorter times. */
+/* Returns the threshold for slow requests. A setting of 1 ms becomes 0, which selects all requests,
+ * because the clock cannot measure shorter times. */
 static uint64_t slow_limit(uint64_t ms)
 {
     return ms > 1 ? ms : 0;

@@ -20,8 +20,9 @@
  * then prints how to restore one. */
 #define MOVER_RESTORE "; go back to an etcd that is restored from a new snapshot of decree"
 
-/* The mover reports this activity just after etcd serves again, for at most MOVER_LOGINS_MS. It
- * publishes how long clients were paused only when this activity has ended. */
+/* At the end of a move back to etcd, clients must log in there again. The mover shows this status
+ * text while it waits for that, for at most MOVER_LOGINS_MS. Only then does it publish how long
+ * clients were paused. */
 #define MOVER_AWAITS_LOGINS "waiting for clients to log in at etcd"
 #define MOVER_LOGINS_MS 10000u
 

@@ -79,8 +79,8 @@ enum migration_kind {
     MIGRATION_BACK,
     MIGRATION_CANCEL,
     MIGRATION_FINISH,
-    /* The kinds before this one are the operator's orders. From here on, they are a mover's
-     * steps. */
+    /* The kinds before this one are the operator's orders. The later ones, except ABANDON, are
+     * steps of the mover, which is the thread that carries out the migration. */
     MIGRATION_ENTER,
     /* This asks for an empty store. The store's owner then calls kv_extension_pass_on(). */
     MIGRATION_RENEW,
@@ -107,29 +107,29 @@ enum migration_touch { MIGRATION_UNTOUCHED = 0, MIGRATION_WAS_OPEN, MIGRATION_HA
  * The order BACK may name another etcd, which could be an unrelated cluster. So that etcd is "on
  * trial" until the way back begins to change it. If the way back is called off before then, the
  * earlier `source` and source_id are restored. */
-#define MIGRATION_NUMBERS(X)                                                                  \
-    X(phase)           /* enum migration_phase */                                             \
-    X(attempt)         /* rises with each change of phase; 0: never migrated */               \
-    X(order)           /* counts the operator's orders */                                     \
-    X(source_id)       /* etcd's cluster id; 0: any */                                        \
-    X(wants_cut_over)  /* the operator has ordered a cut-over, with the next three options */ \
-    X(pause_ms)        /* writers may be paused for at most this long */                      \
-    X(quiet_ms)        /* etcd must have had no direct client for this long */                \
-    X(ignores_clients) /* the check for direct clients is skipped */                          \
-    X(last_main)       /* with last_sub: the revision of the last copied change */            \
-    X(last_sub)                                                                               \
-    X(is_partial)         /* more changes of last_main may follow */                          \
-    X(has_users)          /* etcd's users were copied whole at least once */                  \
-    X(users_mark)         /* etcd's auth revision at the last copy, plus 1; 0: unknown */     \
-    X(passwords_revision) /* etcd has the passwords that were set up to this auth revision */ \
-    X(holds)              /* compactions keep the history above `floor` */                    \
-    X(floor)              /* the revision above which history is kept, plus 1 */              \
-    X(delay_ms)           /* see MIGRATION_GAP and migration_relays_streams() */              \
-    X(touch)              /* enum migration_touch */                                          \
-    X(owes_renewals)      /* etcd may end long leases earlier than their clients expect */    \
-    X(is_on_trial)        /* the etcd in `source` is on trial; see above */                   \
-    X(former_id)          /* the value of source_id before the trial */                       \
-    X(secret_high)        /* with secret_low: the password of the user that locks etcd */     \
+#define MIGRATION_NUMBERS(X)                                                                   \
+    X(phase)           /* enum migration_phase */                                              \
+    X(attempt)         /* rises with each change of phase; 0: never migrated */                \
+    X(order)           /* counts the operator's orders */                                      \
+    X(source_id)       /* etcd's cluster id; 0: any */                                         \
+    X(wants_cut_over)  /* the operator has ordered a cut-over, with the next three options */  \
+    X(pause_ms)        /* writers may be paused for at most this long */                       \
+    X(quiet_ms)        /* etcd must have had no direct client for this long */                 \
+    X(ignores_clients) /* the check for direct clients is skipped */                           \
+    X(last_main)       /* with last_sub: the revision of the last copied change */             \
+    X(last_sub)                                                                                \
+    X(is_partial)         /* more changes of last_main may follow */                           \
+    X(has_users)          /* etcd's users were copied whole at least once */                   \
+    X(users_mark)         /* etcd's auth revision at the last copy, plus 1; 0: unknown */      \
+    X(passwords_revision) /* etcd has the passwords that were set up to this auth revision */  \
+    X(holds)              /* compactions keep the history above `floor` */                     \
+    X(floor)              /* the revision above which history is kept, plus 1 */               \
+    X(delay_ms)           /* slows writers (MIGRATION_GAP); also migration_relays_streams() */ \
+    X(touch)              /* enum migration_touch */                                           \
+    X(owes_renewals)      /* etcd may end long leases earlier than their clients expect */     \
+    X(is_on_trial)        /* the etcd in `source` is on trial; see above */                    \
+    X(former_id)          /* the value of source_id before the trial */                        \
+    X(secret_high)        /* with secret_low: the password of the user that locks etcd */      \
     X(secret_low)
 
 struct migration {

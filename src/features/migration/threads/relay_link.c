@@ -241,9 +241,9 @@ static void on_probe_done(struct grpc_client_call *call)
     reply_release(&call->reply);
 }
 
-/* Tests a member of etcd with a linearizable MemberList. That method is used because
- * other_clients.c does not count it as a call of a direct client. With etcd 3.4 the test is
- * weaker: that version only checks that the member has a leader. */
+/* Tests a member of etcd with a linearizable MemberList. That method touches no data, so
+ * other_clients.c cannot mistake it for a client that bypasses decree, and refuse the cut-over.
+ * With etcd 3.4 the test is weaker: that version only checks that the member has a leader. */
 static void probe(struct relay_connection *connection)
 {
     static const uint8_t linearizable[] = {0, 0, 0, 0, 2, 0x08, 1};

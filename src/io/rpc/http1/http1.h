@@ -78,7 +78,8 @@ int http1_listen(struct http1_server *server, const char *host, uint16_t port,
 void http1_close(struct http1_server *server, uint32_t grace_ms, void (*closed)(void *context),
                  void *context);
 
-/* Frees the server. Call this after closed() was called and every kept call was resumed. */
+/* Frees the server. Before that, closed() must have been called, and each handler that has
+ * postponed its answer with grpc_keep() must have called grpc_resume(). */
 void http1_free(struct http1_server *server);
 
 /* Returns the number of open connections. */

@@ -35,8 +35,8 @@ struct http2_writer {
     struct byte_buffer bytes;
     size_t taken;
     uint32_t frame_count; /* the frames added since the queue was last empty */
-    /* The order in which the three usual gRPC header fields entered the client's HPACK table. Each
-     * entry is 1, 2 or 3, or 0 if its field is not in the table. */
+    /* The order in which "content-type: application/grpc" and "grpc-status: 0" entered the client's
+     * HPACK table. Each entry is 1 or 2, or 0 if its field is not in the table. */
     uint8_t places[HTTP2_TABLE_FIELDS];
     uint8_t place_count;
     bool has_no_table, owes_table_size;

@@ -457,8 +457,9 @@ uint64_t slab_folder_begin_list(struct slab_folder *folder)
     return ++folder->lists;
 }
 
-/* Plans the holes of one file, and returns the number of the file's slabs. If there is no memory
- * for the plan, the dead values keep their space until more records of the file are discarded. */
+/* Prepares the job that punches holes where a file has dead values. Returns the work done: the
+ * number of the file's slabs, or 1 if memory ran out. In that case the dead values keep their
+ * space, until more records of the file are discarded and it is planned again. */
 static size_t folder_plan_holes(struct slab_folder *folder, struct slab_file *file)
 {
     struct slab_job *job = slab_folder_new_job(folder, SLAB_JOB_PUNCH);
