@@ -65,8 +65,8 @@ static void json_text_make_strict(char *at)
     }
 }
 
-static int json_text_explain(const char *path, const char *text, const json_error_t *where,
-                             char *error_text)
+static void json_text_explain(const char *path, const char *text, const json_error_t *where,
+                              char *error_text)
 {
     const struct text_lookalike *lookalike = text_lookalike_in_line(
         text_file_line(text, (size_t)where->line));
@@ -76,9 +76,9 @@ static int json_text_explain(const char *path, const char *text, const json_erro
         advice = "single quotes; JSON needs double quotes";
     else if (strstr(where->text, "invalid escape") != NULL)
         advice = "a backslash; write paths with /";
-    return sentence_fail(error_text, DECREE_INVALID, "%.256s: line %d, column %d: %s%s%s", path,
-                         where->line, where->column, where->text,
-                         advice != NULL ? ". The line has " : "", advice != NULL ? advice : "");
+    (void)sentence_fail(error_text, DECREE_INVALID, "%.256s: line %d, column %d: %s%s%s", path,
+                        where->line, where->column, where->text,
+                        advice != NULL ? ". The line has " : "", advice != NULL ? advice : "");
 }
 
 /* Reads and parses the JSON file. The caller releases *ret_root. Errors: IO, INVALID, NOMEM, with a
@@ -95,11 +95,11 @@ static int json_text_load(const char *path, char *error_text, json_t **ret_root)
     json_text_make_strict(text);
     root = json_loads(text, JSON_REJECT_DUPLICATES, &where);
     if (root == NULL)
-        error = json_text_explain(path, text, &where, error_text);
+        json_text_explain(path, text, &where, error_text);
     else
         *ret_root = root;
     free(text);
-    return error;
+    return root != NULL ? 0 : DECREE_INVALID;
 }
 
 /* ---- the settings ---- */
