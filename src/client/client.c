@@ -169,6 +169,11 @@ bool client_was_answered(const struct client *client)
     return client->was_answered;
 }
 
+bool client_may_have_written(const struct client *client)
+{
+    return client->may_have_written;
+}
+
 size_t client_request_bytes(const struct client *client)
 {
     return client->request_bytes;
@@ -541,6 +546,9 @@ enum grpc_status client_call(struct client *client, const struct client_method *
     client_await_server(client);
     try_all(client, method, &call);
     client->was_answered = call.reply.has_status;
+    client->may_have_written = (call.reply.code == GRPC_UNAVAILABLE ||
+                                call.reply.code == GRPC_DEADLINE_EXCEEDED) &&
+                               !may_try_next(method, &call);
     if (call.reply.code == GRPC_OK) {
         size_t size;
         const uint8_t *message = reply_message(&call.reply, &size);

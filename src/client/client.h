@@ -203,6 +203,10 @@ const char *client_user(const struct client *client);
  * not be reached, or did not speak gRPC. */
 bool client_was_answered(const struct client *client);
 
+/* Returns true if the last call was a write that has timed out or lost its connection after it was
+ * sent. The cluster may have performed it, or may still do so. */
+bool client_may_have_written(const struct client *client);
+
 /* Returns true if connections to client_endpoint() use TLS. */
 bool client_uses_tls(const struct client *client);
 

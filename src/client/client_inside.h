@@ -37,6 +37,7 @@ struct client {
      * call's request. */
     bool was_answered;
     size_t request_bytes;
+    bool may_have_written;       /* see client_may_have_written() */
     struct tls_context *own_tls; /* may be NULL */
     const char *path; /* This is the method of the last call, or of its login if that has failed. */
     bool has_connected;

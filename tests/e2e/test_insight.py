@@ -3,8 +3,10 @@
 left after a kill."""
 import json
 import os
+import re
 import signal
 import subprocess
+import urllib.request
 
 import pytest
 
@@ -164,7 +166,50 @@ def test_writes_that_time_out_are_named(troubled, tmp_path):
             leader.client.put(b"k", b"v", timeout=0.5)
         return (now := warnings(leader, "--no-probe")).keys() >= {"calls_fail", "undecided"} and now
     assert "calls of KV/Put" in wait_until(found, 60, "both are named")["calls_fail"]
-    assert "the cluster takes no writes" in Commands("--endpoints", leader.endpoint)("top")
+    decree = Commands("--endpoints", leader.endpoint)
+    assert "the cluster takes no writes" in decree("top")
+    assert "may still have been performed" in decree("del", "k", "--command-timeout=1s", expect=69)
+
+
+def test_du_warns_at_a_member_that_may_be_behind(make_cluster):
+    cluster = make_cluster(3, CALM).started()
+    node = cluster.nodes[0]
+
+    def warning_of_du():
+        done = subprocess.run([DECREE, "du", "--endpoints", node.endpoint], capture_output=True, text=True, timeout=SECONDS)
+        assert done.returncode == 0 and "the whole store takes" in done.stdout
+        return done.stderr
+    wait_until(lambda: warning_of_du() == "", 60, "a member with a quorum gives no warning")
+    for other in cluster.nodes[1:]:
+        other.kill()
+    assert "may be behind the cluster" in warning_of_du()
+    assert "performed" not in Commands("--endpoints", node.endpoint)("get", "k", "--command-timeout=1s", expect=69)
+
+
+def test_a_change_of_members_is_no_change_of_the_leader(make_cluster):
+    cluster = make_cluster(3, CALM).started()
+    wait_until(lambda: all("state=settled" in node.text_of_log() for node in cluster.nodes), 60, "the founding ends")
+    leader = cluster.wait_for_leader()
+    decree = Commands("--endpoints", leader.endpoint)
+
+    def changes():
+        counts = {}
+        for node in cluster.nodes:
+            node.client.put(b"k", b"v", timeout=60)  # The member then knows the present leader.
+            with urllib.request.urlopen(f"http://{node.endpoint}/metrics", timeout=SECONDS) as page:
+                counts[node] = int(re.search(rb"^etcd_server_leader_changes_seen_total (\d+)", page.read(), re.M)[1])
+        return counts
+    before, ballots = changes(), leader.ballots()
+    decree("member", "set", f"n1,n2,n3,n4=127.0.0.1:{free_ports(1)[0]}", "--no-wait")
+    wait_until(lambda: "n4 was added, but has not joined" in warnings(leader).get("peer_lost", ""), 60, "n4 is named")
+    decree("member", "set", "n1,n2,n3")
+    assert changes() == before
+    assert leader.ballots() != ballots and cluster.wait_for_leader() is leader
+
+    leader.kill()
+    cluster.nodes.remove(leader)
+    cluster.wait_for_leader()
+    assert all(count > before[node] for node, count in changes().items())
 
 
 def test_streams_that_fail_are_named(make_cluster):

@@ -213,6 +213,10 @@ int client_failure(const struct client *client, enum grpc_status code)
             stderr,
             "Is a server running? `decree serve` starts one. --endpoints or DECREE_ENDPOINTS names "
             "servers elsewhere.\n");
+    if (client_may_have_written(client) &&
+        strstr(client_error_text(client), GRPC_OUTCOME_UNKNOWN_TEXT) == NULL)
+        fputs("The request may still have been performed. Check that before you repeat it.\n",
+              stderr);
     if (code == GRPC_DEADLINE_EXCEEDED && !client_failed_in(client, "Authenticate"))
         explain_silence(client);
     if (is_too_large(client, code))

@@ -60,7 +60,12 @@ static void range_check(const struct range_arguments *range, struct argp_state *
 
     if (range->key == NULL && !range->may_lack_key)
         command_line_fail(state, ETCDCTL_EXIT_ARGUMENTS, "the key is missing");
-    if (range->prefix + range->from_key + (range->end != NULL) > 1)
+    if (range->end != NULL && (range->prefix || range->from_key))
+        command_line_fail(
+            state, ETCDCTL_EXIT_ARGUMENTS,
+            "--prefix, --from-key and RANGE_END cannot be combined; '%s' was taken as the key, and '%s' as RANGE_END",
+            range->key, range->end);
+    if (range->prefix && range->from_key)
         command_line_fail(state, ETCDCTL_EXIT_ARGUMENTS,
                           "--prefix, --from-key and RANGE_END cannot be combined");
     if (range->key != NULL && line_words_size(range->words, range->key) == 0 && !may_be_empty)

@@ -152,7 +152,7 @@ static void listed_member_init(struct listed_member *listed, struct backend *bac
      * their addresses as names in the roster. */
     if (published != NULL)
         message->name = (char *)(uintptr_t)published->name.data;
-    else if (roster_added_in(member->id) == 0 || (member->flags & ROSTER_STARTED) != 0)
+    else if (!roster_is_unstarted(member))
         message->name = (char *)(uintptr_t)member->contact.name;
     if (published == NULL && member->public_id == backend->member_id)
         listed_member_add_client_url(listed, backend->client_url);

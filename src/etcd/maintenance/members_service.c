@@ -56,9 +56,7 @@ static const char *report_state(const struct roster_member *member, struct engin
     if (progress.emptied)
         return "emptied";
     if (!progress.heard)
-        return (member->flags & ROSTER_STARTED) == 0 && roster_added_in(member->id) != 0
-                   ? "unstarted"
-                   : "unreachable";
+        return roster_is_unstarted(member) ? "unstarted" : "unreachable";
     if (progress.in_doubt)
         return "repairing";
     return progress.caught_up && !progress.registers_are_late ? "ready" : "behind";

@@ -102,6 +102,8 @@ struct host {
     uint64_t segment_bytes; /* the size of a journal segment */
     struct histogram turn_ns;
     uint64_t traces[HOST_TRACES], votes, leader_changes;
+    struct decree_ballot last_leader; /* the ballot of the last leader that this node has seen */
+    bool is_reconfigured;             /* The members have changed since that ballot began. */
     void (*after_turn)(void *context);
     void *after_turn_context;
     struct spinner *spinner; /* NULL if the loop never polls before it sleeps */

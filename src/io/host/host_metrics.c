@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "ballot.h"
 #include "host_inside.h"
 #include "peer_links.h"
 
@@ -18,6 +19,18 @@ void host_metrics_init(struct host *host)
     memset(host->traces, 0, sizeof(host->traces));
     host->votes = 0;
     host->leader_changes = 0;
+    host->last_leader = (struct decree_ballot){0};
+}
+
+/* Each change of the members ends the leader's ballot, and the leader then wins a new one. That is
+ * no change of the leader, and must not raise alerts about frequent elections. */
+static void count_leader(struct host *host, struct decree_ballot ballot)
+{
+    if (!host->is_reconfigured || ballot.node != host->last_leader.node)
+        host->leader_changes++;
+    if (!ballot_equal(ballot, host->last_leader))
+        host->is_reconfigured = false;
+    host->last_leader = ballot;
 }
 
 void host_count_trace(struct host *host, const struct decree_trace *trace)
@@ -27,8 +40,10 @@ void host_count_trace(struct host *host, const struct decree_trace *trace)
     host->traces[trace->type]++;
     if (trace->type == DECREE_TRACE_ACCEPTED)
         host->votes += trace->count;
+    if (trace->type == DECREE_TRACE_CONFIGURED)
+        host->is_reconfigured = true;
     if (trace->type == DECREE_TRACE_ADOPTED || trace->type == DECREE_TRACE_FOLLOWING)
-        host->leader_changes++;
+        count_leader(host, trace->ballot);
 }
 
 void host_unconnected_members(const struct host *host, char *ret_text, size_t size)

@@ -55,8 +55,10 @@ static int set_note_times(struct tls_set *set, const struct tls_file *file, cons
                           const STACK_OF(X509) *chain, int64_t now, char *error_text)
 {
     if (tls_certificate_end(leaf) <= now)
-        return tls_file_refuse(file, error_text, "holds a certificate that expired at %s: renew it",
-                               tls_words_time(tls_certificate_end(leaf)).text);
+        return tls_file_refuse(
+            file, error_text,
+            "holds a certificate that expired at %s: renew it. If `decree cert` has made it, use that command with --renew",
+            tls_words_time(tls_certificate_end(leaf)).text);
     if (tls_certificate_start(leaf) > set->start) {
         set->start = tls_certificate_start(leaf);
         set->start_path = file->path;

@@ -160,6 +160,12 @@ static inline uint32_t roster_added_in(decree_node_id id)
     return id / ROSTER_SEATS;
 }
 
+/* Returns true if the member was added to a running cluster, and has never started. */
+static inline bool roster_is_unstarted(const struct roster_member *member)
+{
+    return roster_added_in(member->id) != 0 && (member->flags & ROSTER_STARTED) == 0;
+}
+
 static inline uint32_t roster_version(const struct roster *roster)
 {
     return roster->machine_version == 0 ? 1 : roster->machine_version;

@@ -121,10 +121,8 @@ static void build_describe(const struct building *building)
 {
     const struct backup_moment *moment = &building->moment;
 
-    fprintf(stderr,
-            "The moment has revision %" PRId64 ", near %s.\nFor the other members, use --to %s\n",
-            moment->revision, backup_time_text(moment->place.time_ms).text,
-            backup_moment_text(moment).text);
+    fprintf(stderr, "The moment has revision %" PRId64 ", near %s.\n", moment->revision,
+            backup_time_text(moment->place.time_ms).text);
     if (moment->is_late)
         fprintf(
             stderr,
@@ -183,6 +181,9 @@ int backup_replace_folder(const char **file, const char *to, const char *scratch
                              strerror(errno));
     (void)unlink(target.path);
     error = build_snapshot(building, to, &target);
+    if (error == 0)
+        fprintf(stderr, "For the other members, use --to %s\n",
+                backup_moment_text(&building->moment).text);
     (void)snprintf(target.path, sizeof(target.path), "/dev/fd/%d", target.file);
     *file = target.path;
     return error == 0 ? 0 : sentence_fail(sentence, error, "%s", building->folder.sentence);

@@ -15,6 +15,8 @@
 
 /* The default timeout is long, because the server reads all keys with the prefix. */
 #define TIMEOUT_MS 600000u
+/* The member has this long to show that it is up to date. That is enough for an election. */
+#define CONFIRM_MS 3000u
 
 enum { KEY_DEPTH = 0x100, KEY_LIMIT, KEY_SEPARATOR };
 
@@ -177,6 +179,31 @@ static int du_print(const Decree__V1__UsageReport *report, ProtobufCBinaryData p
     return status;
 }
 
+/* A member reports its own copy of the store, so that du also works without a quorum. That copy is
+ * old if the member is cut off or its disk is full. A linearizable read then fails. */
+static void du_warn_if_behind(const struct client *answered)
+{
+    Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
+    Etcdserverpb__RangeResponse *response;
+    struct client *client;
+    enum grpc_status code;
+    uint8_t key = 0;
+
+    if (client_new_probe(&client, answered, CONFIRM_MS) != 0)
+        return;
+    request.key = (ProtobufCBinaryData){1, &key};
+    request.count_only = true;
+    code = client_range(client, &request, &response);
+    if (code == GRPC_OK)
+        etcdserverpb__range_response__free_unpacked(response, NULL);
+    if (code == GRPC_UNAVAILABLE || code == GRPC_DEADLINE_EXCEEDED)
+        fprintf(
+            stderr,
+            "warning: %s may be behind the cluster, so these figures may be old. Ask another member with --endpoints\n",
+            client_endpoint(answered));
+    client_free(client);
+}
+
 int cmd_du(int argc, char **argv)
 {
     static const struct argp argp = {
@@ -210,7 +237,11 @@ int cmd_du(int argc, char **argv)
                                                                     : arguments.client.format,
                             report))
         status = du_print((const void *)report, arguments.request.prefix);
+    if (status == EXIT_OK)
+        status = output_finish();
+    if (status == EXIT_OK)
+        du_warn_if_behind(client);
     protobuf_c_message_free_unpacked(report, NULL);
     client_free(client);
-    return status == EXIT_OK ? output_finish() : status;
+    return status;
 }

@@ -201,7 +201,9 @@ static struct timeline timeline_of(const struct survey *survey, size_t limit)
     return timeline;
 }
 
-static int timeline_print(const struct timeline *timeline)
+/* The members were asked at different times. So all ages count from one time, `now_ms`, and rise
+ * as the times of the events fall. */
+static int timeline_print(const struct timeline *timeline, uint64_t now_ms)
 {
     static const char *const heads[] = {"TIME (UTC)", "AGO", "LEVEL", "SEEN BY", "EVENT"};
     struct table table;
@@ -213,7 +215,6 @@ static int timeline_print(const struct timeline *timeline)
     table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
     for (size_t i = timeline->first; i < timeline->count; i++) {
         const Decree__V1__MemberEvent *event = timeline->entries[i].event;
-        uint64_t now_ms = timeline->entries[i].member->diagnosis->now_at_ms;
 
         table_add(&table, "%s", shown_date(event->last_at_ms).text);
         table_add(&table, "%s",
@@ -316,7 +317,7 @@ static void warn_of_clocks(const struct survey *survey, const Decree__V1__Diagno
 static int events_print(const struct survey *survey, const struct timeline *timeline,
                         const struct judgement *judgement)
 {
-    int status = timeline_print(timeline);
+    int status = timeline_print(timeline, judgement->best->now_at_ms);
 
     for (size_t i = 0; i < survey->count && status == EXIT_OK; i++)
         status = figures_print(&survey->members[i]);

@@ -212,6 +212,12 @@ static void find_in_peer(struct findings *findings, const struct roster_member *
     find_in_link(findings, peer, member->public_id, name.text);
     if (progress.emptied)
         findings_add(findings, &unfit, "%s has lost its data, and must be replaced.", name.text);
+    else if (!progress.heard && roster_is_unstarted(member))
+        findings_add(findings,
+                     &(struct finding){"peer_lost", "`decree member status` shows how to start it.",
+                                       SEVERITY_WARNING, member->public_id,
+                                       .since_ms = peer->since_ms},
+                     "%s was added, but has not joined yet.", name.text);
     else if (!progress.heard)
         findings_add(
             findings,

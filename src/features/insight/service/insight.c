@@ -419,7 +419,8 @@ static bool hint_at_disk(struct backend *backend, char ret_hint[GRPC_HINT_BYTES]
         kv_has_alarm(backend->ops->kv(backend), ALARM_NOSPACE))
         return false;
     (void)snprintf(ret_hint, GRPC_HINT_BYTES,
-                   "The disk of this member is nearly full. Its store holds %.16s.",
+                   "The disk of this member is nearly full. Its store holds %.16s. "
+                   "Members with more room may still take writes.",
                    shown_size(status.storage_in_use_bytes).text);
     return true;
 }
