@@ -175,13 +175,16 @@ enum grpc_status client_members_observe(struct client *client, uint64_t silence_
  * come, not counting the final blob, which holds the SHA-256. Returns false to end the stream. */
 typedef bool client_blob(void *context, uint64_t left, const uint8_t *data, size_t size);
 
-/* These download a snapshot of one server's store, in etcd's format or in the native one. A server
- * that supports only one format sends that format, whichever was requested. timeout_ms limits the
- * wait for each message, not the whole call. */
-enum grpc_status client_snapshot(struct client *client, uint64_t timeout_ms, client_blob *take,
-                                 void *context);
-enum grpc_status client_native_snapshot(struct client *client, uint64_t timeout_ms,
-                                        client_blob *take, void *context);
+enum client_snapshot_form {
+    CLIENT_SNAPSHOT_ETCD = 1,
+    CLIENT_SNAPSHOT_NAMED, /* etcd's format, with the identity of the cluster */
+    CLIENT_SNAPSHOT_NATIVE
+};
+
+/* Downloads a snapshot of one server's store. A server that lacks the requested form sends another
+ * one. timeout_ms limits the wait for each message, not the whole call. */
+enum grpc_status client_snapshot(struct client *client, enum client_snapshot_form form,
+                                 uint64_t timeout_ms, client_blob *take, void *context);
 
 /*
  * These return the error text of the last failed call, and the server that it is about. Both are

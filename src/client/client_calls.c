@@ -176,29 +176,17 @@ static bool take_blob(void *context, const uint8_t *message, size_t size)
     return more;
 }
 
-static enum grpc_status snapshot_in_format(struct client *client,
-                                           Etcdserverpb__SnapshotRequest__Format format,
-                                           uint64_t timeout_ms, struct snapshot_taker taker)
+enum grpc_status client_snapshot(struct client *client, enum client_snapshot_form form,
+                                 uint64_t timeout_ms, client_blob *take, void *context)
 {
+    struct snapshot_taker taker = {.take = take, .context = context};
     Etcdserverpb__SnapshotRequest request = ETCDSERVERPB__SNAPSHOT_REQUEST__INIT;
     enum grpc_status code;
 
-    request.format = format;
+    request.format = form == CLIENT_SNAPSHOT_NATIVE ? ETCDSERVERPB__SNAPSHOT_REQUEST__FORMAT__NATIVE
+                                                    : ETCDSERVERPB__SNAPSHOT_REQUEST__FORMAT__ETCD;
+    request.names_cluster = form == CLIENT_SNAPSHOT_NAMED;
     code = client_stream(client, "/etcdserverpb.Maintenance/Snapshot", &request.base, timeout_ms,
                          take_blob, &taker);
     return taker.is_malformed ? GRPC_INTERNAL : code;
-}
-
-enum grpc_status client_snapshot(struct client *client, uint64_t timeout_ms, client_blob *take,
-                                 void *context)
-{
-    return snapshot_in_format(client, ETCDSERVERPB__SNAPSHOT_REQUEST__FORMAT__ETCD, timeout_ms,
-                              (struct snapshot_taker){.take = take, .context = context});
-}
-
-enum grpc_status client_native_snapshot(struct client *client, uint64_t timeout_ms,
-                                        client_blob *take, void *context)
-{
-    return snapshot_in_format(client, ETCDSERVERPB__SNAPSHOT_REQUEST__FORMAT__NATIVE, timeout_ms,
-                              (struct snapshot_taker){.take = take, .context = context});
 }

@@ -86,7 +86,7 @@ class Operator:
         self.permitted = None  # restore or recover
         self.may_found = False  # from the request until its job ends
         self.beginnings, self.founders = 0, set()  # the count of foundings, restores and recoveries; the containers that founded
-        self.identities, self.name, self.writes, self.was_restored = [], None, 0, False
+        self.identities, self.name, self.writes = [], None, 0
         self.backups, self.numbers = {}, itertools.count(1)  # the name of the store in each file
         self.revision, self.chart, self.flags = 0, CHART, []  # the flags are for installations, upgrades and rollbacks
 
@@ -99,7 +99,6 @@ class Operator:
         if "is now the only member" in pod.log() or "Restored '" in pod.log():
             assert self.permitted == task, f"the job {task} has acted, although nobody has asked for it"
             self.permitted, self.beginnings = None, self.beginnings + 1
-            self.was_restored |= task == "restore"
 
     def check_foundings(self):
         """Replica 0 logs a founding for a restored volume too."""
@@ -108,7 +107,7 @@ class Operator:
                 self.founders.add(container)
                 if not (self.town.volume("data-db-0") / "data/base.snapshot").exists():
                     assert self.may_found, "an empty store has begun, although nobody has asked for it"
-                    self.beginnings, self.was_restored = self.beginnings + 1, False
+                    self.beginnings += 1
                     self.may_found = any("-found-" in pod.name for pod in self.town.jobs.values())
 
     def check_new_store(self, identity, name):
@@ -208,7 +207,7 @@ class Operator:
         files = {name for name in os.listdir(self.town.volume("db-backups")) if name.endswith(".db")}
         print("back up:", *sorted(files))
         for file in self.backups.keys() - files:
-            assert self.backups.pop(file) == self.name or self.was_restored, f"the backup {file} of another store is deleted"
+            assert self.backups.pop(file) == self.name, f"the backup {file} of another store is deleted"
         self.backups.update(dict.fromkeys(files - self.backups.keys(), self.name))
         return pod.status() == 0
 
@@ -561,24 +560,22 @@ def test_story_of_a_repair_whose_value_returns(operator, task):
     assert operator.beginnings == 2
 
 
-def test_story_of_a_forgotten_claim_of_backups(town):
-    """A store that began without the claim would later rotate the backups of the first store away."""
-    operator, backups = Operator(town, has_backups=False), "replicas=1,backup.enabled=true,backup.claim=mine"
-    town.api.call("POST", CLAIMS, {"metadata": {"name": "mine"},
-                                   "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}})
-    assert operator.deploy("install", backups, "found")
+@pytest.mark.parametrize("kind", ["helm", "helm template"])
+def test_story_of_a_forgotten_claim_of_backups(town, kind):
+    """The job that begins the second store does not mount the claim, so it cannot protect the backups of the first."""
+    operator = Operator(town) if kind == "helm" else Applier(town)
+    assert operator.install(1)
     operator.wait_until_whole()
-    assert town.back_up("db-backup-1").status() == 0
-    assert operator.upgrade("backup.enabled=false,backup.claim=")
+    assert operator.back_up() and operator.upgrade("backup.enabled=false,backup.claim=elsewhere")
+    first, revision = *operator.backups, operator.writes + 10
     operator.lose(0)
-    assert not operator.deploy("upgrade", "newStoreRevision=3", None) and "backup.claim=mine" in operator.output
-    operator.uninstall()
-    assert not operator.install(1) and "backup.claim=mine" in operator.output
-    assert operator.deploy("install", backups, None)
-    operator.wait_until_nobody_asks()
     assert operator.begin_empty()
+    town.until(lambda: len(operator.identities) == 2, "the second store serves")
+    assert operator.upgrade("backup.enabled=true,backup.claim=")
     operator.wait_until_whole()
-    assert (town.volume("mine") / "db-backup-1.db.keep").exists()
+    town.until(lambda: operator.writes > revision, "the second store has later revisions than the backup")
+    assert operator.back_up() and operator.back_up()
+    assert first in operator.backups and len(operator.backups) == 2 and not (town.volume("db-backups") / f"{first}.keep").exists()
 
 
 def test_story_of_an_installation_whose_request_for_an_empty_store_returns(operator):
@@ -586,30 +583,11 @@ def test_story_of_an_installation_whose_request_for_an_empty_store_returns(opera
     operator.wait_until_whole()
     operator.uninstall()
     operator.lose(0)
-    assert not operator.deploy("install", "replicas=1,newStoreRevision=1", None) and "forceRevision=1" in operator.output
-    assert operator.deploy("install", "replicas=1,newStoreRevision=1,forceRevision=1", "found")
-    operator.town.until(lambda: len(operator.identities) == 2, "the second store serves")
-
-
-@pytest.mark.parametrize("change", ["backup.enabled=false", "backup.claim=mine"])
-def test_story_of_helm_template_that_forgets_the_claim_of_the_backups(town, change):
-    operator = Applier(town)
-    town.api.call("POST", CLAIMS, {"metadata": {"name": "mine"},
-                                   "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}})
-    assert operator.install(1)
-    operator.wait_until_whole()
-    assert operator.back_up() and operator.upgrade(change)
-    operator.lose(0)
-    logs = []
-    town.on_job = lambda task, pod: logs.append(pod.log())
+    for values in "newStoreRevision=1", "newStoreRevision=1,forceRevision=1":
+        assert not operator.deploy("install", "replicas=1," + values, None) and "install without it" in operator.output
+    assert operator.deploy("install", "replicas=1", None) and "newStoreRevision=2" in operator.output
     assert operator.begin_empty()
-    town.until(lambda: any("backups-in-another-claim" in log for log in logs) or operator.beginnings > 1, "the job ends")
-    assert operator.beginnings == 1
-
-    town.on_job = operator.check_job
-    operator.forget_sizes()
-    assert operator.upgrade() and operator.begin_empty()
-    town.until(lambda: len(operator.identities) == 2, "the second store serves")
+    operator.town.until(lambda: len(operator.identities) == 2, "the second store serves")
 
 
 def test_story_of_wrong_and_withdrawn_requests_for_an_empty_store(town):

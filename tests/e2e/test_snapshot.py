@@ -324,3 +324,20 @@ def test_rotation_reads_what_stays_and_trusts_no_date(make_cluster, tmp_path):
     assert save("db-4") == "db-3 db-4"
     os.utime(tmp_path / "db-4", (0, 0))
     assert "db-4" in save("db-5")
+
+
+def test_rotation_leaves_the_snapshots_of_another_cluster(make_cluster, tmp_path):
+    """The second cluster has later revisions than the first, so only its identity tells them apart."""
+    old, new = (make_cluster(1).started().nodes[0] for _ in range(2))
+
+    def save(node, name, keep):
+        node.client.put(b"key", name.encode())
+        decree("snapshot", "save", tmp_path / name, "--rotate=db-*", f"--keep={keep}", "--endpoints", node.endpoint)
+        return " ".join(sorted(file.name for file in tmp_path.glob("db-*")))
+
+    for _ in range(5):
+        new.client.put(b"key", b"value")
+    assert [save(old, f"db-{number}", 2) for number in (1, 2, 3)][-1] == "db-2 db-3"
+    assert [save(new, f"db-{number}", 1) for number in (4, 5, 6)][-1] == "db-2 db-3 db-6"
+    assert save(old, "db-7", 2) == "db-3 db-6 db-7"
+    decree("snapshot", "restore", tmp_path / "db-7", "--data", tmp_path / "restored")

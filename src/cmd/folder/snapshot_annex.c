@@ -72,6 +72,7 @@ int snapshot_annex_read(const char *path, struct kv *kv, struct snapshot_annex *
                                                           : ordered_log_last(load.log) + 1 -
                                                                 ordered_log_first(load.log),
                                          .alarms = reader.alarm_count,
+                                         .identity = reader.identity,
                                          .has_run_in_etcd = reader.has_run_in_etcd};
     annex_load_release(&load);
     return error;

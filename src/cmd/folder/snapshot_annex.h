@@ -16,6 +16,7 @@ struct snapshot_annex {
     bool has_registers, has_log;
     struct register_totals registers;
     uint64_t log_items, alarms;
+    uint64_t identity; /* of the cluster that was saved, or 0 if the file does not name it */
     bool has_run_in_etcd;
 };
 

@@ -11,10 +11,14 @@ int snapshot_status(int argc, char **argv);
 int snapshot_restore(int argc, char **argv);
 int snapshot_convert(int argc, char **argv);
 
-/*
- * Reads a snapshot as `decree snapshot status` does, and returns its revision. If it is damaged,
- * this writes a sentence and returns 0.
- */
-int64_t snapshot_sound_revision(const char *path, char *sentence);
+/* Says of which store a snapshot is, and of which moment. */
+struct snapshot_origin {
+    uint64_t identity; /* of the cluster, or 0 if the file does not name it */
+    int64_t revision;  /* 0 if the file is damaged */
+};
+
+/* Reads a whole snapshot, as `decree snapshot status` does. If it is damaged, this writes a sentence
+ * and returns all zero. */
+struct snapshot_origin snapshot_read_origin(const char *path, char *sentence);
 
 #endif

@@ -29,8 +29,8 @@ enum { KEY_ROTATE = 0x300, KEY_KEEP, KEY_FALLBACK };
 
 static const struct argp_option options[] = {
     {"rotate", KEY_ROTATE, "PATTERN", 0,
-     "Delete old snapshots in FILE's folder whose names match, such as 'db-*'. On a full disk, the oldest make room; "
-     "the newest always stays",
+     "Delete old snapshots in FILE's folder whose names match, such as 'db-*'. Those of another cluster stay. On a full disk, "
+     "the oldest make room, but the newest of each cluster always stays",
      1},
     {"keep", KEY_KEEP, "N", 0, "With --rotate: how many stay after a save, including FILE", 1},
     {"fallback", KEY_FALLBACK, "HOST:PORT,...", 0,
@@ -145,6 +145,13 @@ static int judge(const struct saving *saving, const struct client *client, enum 
                         saving->sum_came ? "its SHA-256 checksum is wrong" : "its end is missing");
 }
 
+static enum client_snapshot_form form_of(const struct save_arguments *arguments)
+{
+    if (arguments->settings.names_native)
+        return CLIENT_SNAPSHOT_NATIVE;
+    return arguments->pattern != NULL ? CLIENT_SNAPSHOT_NAMED : CLIENT_SNAPSHOT_ETCD;
+}
+
 static int receive(struct saving *saving, const struct save_arguments *arguments)
 {
     uint64_t silence_ms = arguments->settings.timeout_ms;
@@ -155,9 +162,7 @@ static int receive(struct saving *saving, const struct save_arguments *arguments
         return status;
     silence_ms = silence_ms > 0 ? silence_ms : SILENCE_MS;
     status = judge(saving, client,
-                   arguments->settings.names_native
-                       ? client_native_snapshot(client, silence_ms, take_blob, saving)
-                       : client_snapshot(client, silence_ms, take_blob, saving));
+                   client_snapshot(client, form_of(arguments), silence_ms, take_blob, saving));
     client_free(client);
     return status;
 }

@@ -31,7 +31,7 @@ struct series_file {
     char name[NAME_MAX + 1];
     struct timespec written;
     uint64_t bytes;
-    int64_t revision; /* 0 if the file is damaged */
+    struct snapshot_origin origin;
 };
 
 struct series {
@@ -42,6 +42,7 @@ struct series {
     struct stat own;
     /* The file being saved is complete, and counts as the newest. */
     bool is_saved;
+    struct snapshot_origin saved; /* the origin of that file; all zero unless is_saved */
     struct series_file *files;
     size_t count, capacity;
     uint64_t deleted_count, deleted_bytes;
@@ -125,27 +126,51 @@ static int series_compare(const void *left, const void *right)
     return strcmp(a->name, b->name);
 }
 
-static int64_t series_read(const char *path)
+static struct snapshot_origin series_read(const char *path)
 {
     char sentence[SENTENCE_BYTES];
-    int64_t revision = snapshot_sound_revision(path, sentence);
+    struct snapshot_origin origin = snapshot_read_origin(path, sentence);
 
-    if (revision == 0)
+    if (origin.revision == 0)
         fprintf(stderr, "warning: %s\n", sentence);
-    return revision;
+    return origin;
 }
 
-/* Counts the undamaged snapshots that have a later date than the one at `index`, and at least its
- * revision. */
-static uint64_t series_count_successors(const struct series *series, size_t index,
-                                        int64_t saved_revision)
+static bool is_of_other_cluster(struct snapshot_origin old, struct snapshot_origin later)
 {
-    int64_t least = series->files[index].revision > 0 ? series->files[index].revision : 1;
-    uint64_t count = saved_revision >= least;
+    return old.identity != 0 && old.identity != later.identity;
+}
+
+static bool is_replaced_by(struct snapshot_origin old, struct snapshot_origin later)
+{
+    return later.revision > 0 && later.revision >= old.revision && !is_of_other_cluster(old, later);
+}
+
+/* Counts the snapshots that have a later date than the one at `index`, and can replace it. */
+static uint64_t series_count_successors(const struct series *series, size_t index)
+{
+    struct snapshot_origin old = series->files[index].origin;
+    uint64_t count = is_replaced_by(old, series->saved);
 
     for (size_t i = index + 1; i < series->count; i++)
-        count += series->files[i].revision >= least;
+        count += is_replaced_by(old, series->files[i].origin);
     return count;
+}
+
+/* Sorts the older snapshots by their dates, and reads them and the new one, `file`. */
+static int series_read_all(struct series *series, const char *file)
+{
+    char path[PATH_MAX + NAME_MAX + 1];
+
+    qsort(series->files, series->count, sizeof(series->files[0]), series_compare);
+    if (series->is_saved && (series->saved = series_read(file)).revision == 0)
+        return command_fail(EX_IOERR, "decree: '%s' cannot be read back, so nothing is deleted\n",
+                            file);
+    for (size_t i = 0; i < series->count; i++) {
+        (void)snprintf(path, sizeof(path), "%s/%s", series->folder, series->files[i].name);
+        series->files[i].origin = series_read(path);
+    }
+    return EXIT_OK;
 }
 
 /* Deletes the snapshots for which `kept` newer undamaged ones exist. It begins with the oldest, and
@@ -153,29 +178,25 @@ static uint64_t series_count_successors(const struct series *series, size_t inde
 static int series_delete_replaced(struct series *series, const char *file, uint64_t kept,
                                   uint64_t bytes)
 {
-    char path[PATH_MAX + NAME_MAX + 1];
-    int64_t saved_revision;
-    int status = EXIT_OK;
+    int status;
 
     if (series->count == 0 || series->count + series->is_saved <= kept)
         return EXIT_OK;
-    qsort(series->files, series->count, sizeof(series->files[0]), series_compare);
-    saved_revision = series->is_saved ? series_read(file) : 0;
-    if (series->is_saved && saved_revision == 0)
-        return command_fail(EX_IOERR, "decree: '%s' cannot be read back, so nothing is deleted\n",
-                            file);
-    for (size_t i = 0; i < series->count; i++) {
-        (void)snprintf(path, sizeof(path), "%s/%s", series->folder, series->files[i].name);
-        series->files[i].revision = series_read(path);
-    }
+    status = series_read_all(series, file);
     for (size_t i = 0; status == EXIT_OK && i < series->count && series->deleted_bytes <= bytes;
          i++) {
-        if (series_count_successors(series, i, saved_revision) >= kept)
-            status = series_delete(series, &series->files[i]);
-        else if (series->is_saved && series->files[i].revision > saved_revision)
+        const struct series_file *old = &series->files[i];
+
+        if (series->is_saved && is_of_other_cluster(old->origin, series->saved))
+            fprintf(stderr,
+                    "warning: %s/%s stays until you delete it, because it is of another cluster\n",
+                    series->folder, old->name);
+        else if (series_count_successors(series, i) >= kept)
+            status = series_delete(series, old);
+        else if (series->is_saved && old->origin.revision > series->saved.revision)
             fprintf(stderr,
                     "warning: %s/%s stays, because it has a later revision than the cluster\n",
-                    series->folder, series->files[i].name);
+                    series->folder, old->name);
     }
     return status;
 }

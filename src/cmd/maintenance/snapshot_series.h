@@ -3,8 +3,12 @@
  *
  * It looks at the files in the new snapshot's folder whose names match a pattern. A snapshot is
  * deleted only if enough newer ones exist. These are read first, and must be undamaged. "Newer"
- * means both a later date and at least the same revision, so that neither a wrong clock nor an
- * emptied cluster displaces the good snapshots.
+ * means both a later date and at least the same revision, so that a wrong clock does not displace
+ * the good snapshots.
+ *
+ * If a snapshot names its cluster, only newer ones of that cluster count. So an emptied or restored
+ * store never displaces the snapshots of the store before it. They all stay while the disk has room.
+ * On a full disk all but the newest may go, because the new store would otherwise have no backup.
  *
  * Only a plain file with the size of a whole snapshot counts, so that other files stay.
  * NAME stays, and does not count, while a file NAME.keep exists.

@@ -134,11 +134,13 @@ static int check_file(const char *path, struct status_row *ret_row, char *senten
     return 0;
 }
 
-int64_t snapshot_sound_revision(const char *path, char *sentence)
+struct snapshot_origin snapshot_read_origin(const char *path, char *sentence)
 {
     struct status_row row;
 
-    return check_file(path, &row, sentence) == 0 ? row.store_revision : 0;
+    if (check_file(path, &row, sentence) != 0)
+        return (struct snapshot_origin){0};
+    return (struct snapshot_origin){row.annex.identity, row.store_revision};
 }
 
 static void snapshot_status_print_json(const struct status_row *row, bool native)

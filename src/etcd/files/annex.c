@@ -43,6 +43,14 @@ static int take_own_alarm(struct annex_walk *walk, uint64_t number, struct kv_by
     return 0;
 }
 
+static int take_identity(struct annex_walk *walk, uint64_t identity, struct kv_bytes value)
+{
+    if (walk->count != 0 || identity == 0 || value.size != 0)
+        return annex_damaged(walk, "the identity of the cluster makes no sense");
+    walk->reader->identity = identity;
+    return 0;
+}
+
 static int take_remaining(struct annex_walk *walk, uint64_t id, struct kv_bytes value)
 {
     if (value.size != 8 || (int64_t)big_endian_read(value.data) < 1)
@@ -69,6 +77,8 @@ static bool enters_own(void *context, struct kv_bytes bucket)
         walk->take = take_stream;
     else if (is_named(bucket, ANNEX_ALARMS_BUCKET))
         walk->take = take_own_alarm;
+    else if (is_named(bucket, ANNEX_CLUSTER_BUCKET))
+        walk->take = take_identity;
     else if (is_named(bucket, ANNEX_LEASES_BUCKET))
         walk->take = take_remaining;
     else

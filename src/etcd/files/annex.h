@@ -7,6 +7,7 @@
  *
  *     bucket            key                                         value
  *     decreeAlarms      8 bytes: from 0, in the order of raising    8 bytes member; 1 byte type: 1 NOSPACE, 2 CORRUPT
+ *     decreeCluster     8 bytes: the cluster's identity             empty
  *     decreeLeases      8 bytes: the lease's id                     8 bytes: remaining seconds, at least 1
  *     decreeLog         8 bytes: from 0, without gaps               the next bytes of the ordered log
  *     decreeRegisters   8 bytes: from 0, without gaps               the next bytes of the registers
@@ -14,12 +15,15 @@
  * A lease without an entry has all of its granted time left. machines/log/log_state.h has the format
  * of the ordered log, and member/cores/register_backup.h that of the registers.
  *
+ * decreeCluster has one entry, and is written only on request. It lets a rotation of snapshots tell
+ * those of different clusters apart. A restore ignores it.
+ *
  * Using etcd's own buckets for alarms and leases would do harm. If etcd finds remaining seconds in
  * its bucket `lease`, it from then on renews the lease only to that time. And the alarms would name
  * members that no longer exist.
  *
- * Once etcd runs on the file, decreeAlarms and decreeLeases go out of date, because etcd does not
- * update them. So they are ignored if `meta` has a "consistent_index", which etcd's restore adds.
+ * Once etcd runs on the file, decreeAlarms, decreeCluster and decreeLeases go out of date, because
+ * etcd does not update them. So they are ignored if `meta` has a "consistent_index", which etcd's restore adds.
  * decreeLog and decreeRegisters stay as decree wrote them.
  *
  * Commit 86f3e2fc is the first that writes these buckets.
@@ -31,6 +35,7 @@
 #include "kv.h"
 
 #define ANNEX_ALARMS_BUCKET "decreeAlarms"
+#define ANNEX_CLUSTER_BUCKET "decreeCluster"
 #define ANNEX_LEASES_BUCKET "decreeLeases"
 #define ANNEX_LOG_BUCKET "decreeLog"
 #define ANNEX_REGISTERS_BUCKET "decreeRegisters"
@@ -69,6 +74,7 @@ struct annex_reader {
     /* These fields are the results. */
     bool has_run_in_etcd;
     uint64_t alarm_count;
+    uint64_t identity;  /* of the cluster that was saved, or 0 if the file does not name it */
     const char *reason; /* the reason for CORRUPT, unless take() has returned that error */
     uint64_t reason_at; /* the file offset of the page with that error */
 };

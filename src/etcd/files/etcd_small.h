@@ -16,8 +16,8 @@ struct small_entry {
 };
 
 /* Appends the small buckets to `copy`. The buckets that can be large are left out: `key`,
- * `lease`, decreeLeases, decreeLog and decreeRegisters (annex.h). The caller checks whether the
- * buffer has run out of memory. */
+ * `lease`, decreeLeases, decreeLog and decreeRegisters (annex.h). So is decreeCluster, which is no
+ * part of the store. The caller checks whether the buffer has run out of memory. */
 void etcd_small_copy(const struct kv *kv, struct byte_buffer *copy);
 
 /* Reads the next entry from the bytes that etcd_small_copy() has written. Returns false at the

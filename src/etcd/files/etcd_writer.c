@@ -25,6 +25,7 @@ enum stage {
     STAGE_HISTORY,
     STAGE_LEASES,
     STAGE_REMAINING,
+    STAGE_CLUSTER,
     STAGE_LOG,
     STAGE_REGISTERS,
     STAGE_END,
@@ -44,7 +45,8 @@ struct etcd_writer {
     size_t lease_count;
     size_t unheaped, unsorted; /* the progress of the heapsort of the leases */
     const struct annex_source *annex;
-    void *opened; /* what the annex's open() has returned, or NULL */
+    void *opened;      /* what the annex's open() has returned, or NULL */
+    uint64_t identity; /* 0 if the file does not name its cluster */
     bool is_measured;
     uint64_t left;
 
@@ -199,6 +201,14 @@ static void add_lease(struct etcd_writer *writer)
     }
 }
 
+static void add_identity(struct etcd_writer *writer)
+{
+    if (writer->identity != 0 && writer->count == 0)
+        add_chunk(writer, ANNEX_CLUSTER_BUCKET, writer->identity, 0);
+    else
+        next_stage(writer);
+}
+
 /* Reads the next bytes of the ordered log or the registers into writer->chunk. The chunk becomes
  * an entry only when it is full or the stream ends. So both passes produce the same entries,
  * however many bytes each read returns. Returns 0, ANNEX_WAITS or an error. */
@@ -257,6 +267,9 @@ static int add_next(struct etcd_writer *writer, unsigned *work)
     case STAGE_REMAINING:
         add_lease(writer);
         break;
+    case STAGE_CLUSTER:
+        add_identity(writer);
+        break;
     case STAGE_LOG:
         *work += CHUNK_WORK;
         return add_of_stream(writer, ANNEX_LOG, ANNEX_LOG_BUCKET);
@@ -306,6 +319,12 @@ void etcd_writer_free(struct etcd_writer *writer)
     byte_buffer_release(&writer->small);
     free(writer->leases);
     free(writer);
+}
+
+void etcd_writer_name_cluster(struct etcd_writer *writer, uint64_t identity)
+{
+    assert(writer->stage == STAGE_SMALL && !writer->is_measured);
+    writer->identity = identity;
 }
 
 int etcd_writer_measure(struct etcd_writer *writer)

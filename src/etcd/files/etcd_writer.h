@@ -22,6 +22,9 @@ struct etcd_writer;
 struct etcd_writer *etcd_writer_new(const struct kv *kv, const struct annex_source *annex);
 void etcd_writer_free(struct etcd_writer *writer); /* NULL is fine */
 
+/* Adds the identity of the cluster to the file, unless it is 0. Call this before the first pass. */
+void etcd_writer_name_cluster(struct etcd_writer *writer, uint64_t identity);
+
 /* Does a slice of the first pass, which computes the size of the file. Returns ANNEX_MORE,
  * ANNEX_WAITS, or 0 when the size is known. Errors: those of annex_source.read(). */
 int etcd_writer_measure(struct etcd_writer *writer);

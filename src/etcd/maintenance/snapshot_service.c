@@ -56,6 +56,7 @@ struct snapshot_stream {
     uint64_t begun_ms, waiting_since_ms;
     uint64_t time_ms; /* the time that the snapshot may take, once it is measured */
     bool measured, summed;
+    bool names_cluster; /* The client wants the cluster's identity in the file. */
 };
 
 _Static_assert(sizeof(struct snapshot_stream) <= GRPC_STATE_BYTES, "a call has room for it");
@@ -187,12 +188,17 @@ static int stream_open_writer(struct snapshot_stream *stream)
 {
     const struct services *services = call_services(snapshot_call_of(stream));
     struct backend *backend = services->backend;
+    const struct roster *roster = backend->ops->roster(backend);
 
     if (!lessor_has_checkpointed_all(services->lessor) &&
         tasks_now_ms(services->tasks) - stream->begun_ms < LEASES_MS_MAX)
         return ANNEX_WAITS;
     stream->writer = etcd_writer_new(backend->ops->kv(backend), backend->annex);
-    return stream->writer == NULL ? DECREE_NOMEM : ANNEX_MORE;
+    if (stream->writer == NULL)
+        return DECREE_NOMEM;
+    if (stream->names_cluster && roster != NULL)
+        etcd_writer_name_cluster(stream->writer, roster->identity);
+    return ANNEX_MORE;
 }
 
 static void stream_measure(struct snapshot_stream *stream)
@@ -382,11 +388,13 @@ static const char *stream_refusal(const struct snapshot_pump *pump)
     return NULL;
 }
 
-static void stream_begin(struct snapshot_stream *stream, struct snapshot_pump *pump, bool is_native)
+static void stream_begin(struct snapshot_stream *stream, struct snapshot_pump *pump, bool is_native,
+                         bool names_cluster)
 {
     const char *why_not = stream_refusal(pump);
 
-    *stream = (struct snapshot_stream){.pump = pump, .begun_ms = tasks_now_ms(pump->tasks)};
+    *stream = (struct snapshot_stream){
+        .pump = pump, .begun_ms = tasks_now_ms(pump->tasks), .names_cluster = names_cluster};
     list_init(&stream->link);
     list_append(&pump->working, &stream->link);
     if (++pump->count == 1) {
@@ -428,7 +436,8 @@ static int snapshot_call_message(struct grpc_call *call, const uint8_t *message,
                  call->is_of_decree);
     if (!rights_admit(call))
         return DECREE_FULL;
-    stream_begin(snapshot_stream_of(call), call_services(call)->snapshots, is_native);
+    stream_begin(snapshot_stream_of(call), call_services(call)->snapshots, is_native,
+                 request->names_cluster);
     return 0;
 }
 

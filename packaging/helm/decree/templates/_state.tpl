@@ -19,7 +19,6 @@ What an installation or upgrade finds in the cluster, and what follows from it, 
   once            the job does nothing if its volume has a file that begins like this
   hasBackups      the claim of the backups exists, or will exist
   earlier         the variables of all earlier requests
-  otherBackups    the other claims that have taken backups of this release, and still exist
 */}}
 {{- define "decree.state" -}}
 {{- /* All templates must get the same answer, so it is kept in their common context. */}}
@@ -103,20 +102,10 @@ What an installation or upgrade finds in the cluster, and what follows from it, 
 {{- $repair := print "REPAIR_" (print .Values.recoverPod "/" (base (.Values.restoreFile | default "")) | sha256sum | trunc 12) }}
 {{- $retries := and (eq $repair (get $request "repair")) (eq $running 0) }}
 
-{{- $otherBackups := list }}
-{{- range $key, $claim := $secret }}
-{{- if and (hasPrefix "BACKUPS_" $key) (ne (b64dec $claim) (include "decree.backupClaim" $)) }}
-{{- $found := lookup "v1" "PersistentVolumeClaim" $space (b64dec $claim) }}
-{{- if and $found (not $found.metadata.deletionTimestamp) }}
-{{- $otherBackups = append $otherBackups (b64dec $claim) }}
-{{- end }}
-{{- end }}
-{{- end }}
-
 {{- dict "sees" $sees "set" $set "running" $running "ready" $ready "members" $members "repairs" $repairs
   "shrinks" (and (not $repairs) (gt $running 0) (gt $members (int .Values.replicas)))
   "mayFound" $mayFound "task" $task "act" (ternary $act "" (ne $task "")) "once" $once
-  "revision" (toString $revision) "records" $records "wasAsked" $wasAsked "otherBackups" $otherBackups
+  "revision" (toString $revision) "records" $records "wasAsked" $wasAsked
   "repeatsAsking" (and $founds $isAsked .Release.IsInstall (hasKey $secret "ASKED_1"))
   "repair" (ternary $repair "" $repairs) "repeatsRepair" (and $repairs (hasKey $secret $repair) (not $retries))
   "hasBackups" (not (empty (or .Values.backup.enabled $backups)))
@@ -163,36 +152,6 @@ envFrom:
       {{- end }}
 {{- end }}
 
-{{/*
-The keys that stand for the present claim of the backups in NAME-sizes, as a JSON list. There is one for each of 16 bits of a hash of
-its name. With the argument true the bits are inverted, and then nearly every other claim has one of the keys.
-*/}}
-{{- define "decree.claimKeys" -}}
-{{- $keys := list }}
-{{- range $place, $digit := include "decree.backupClaim" (first .) | sha256sum | trunc 16 | splitList "" }}
-{{- $keys = append $keys (print "BACKUPS_" $place "_" (ternary 0 1 (eq (lt $digit "8") (not (last $))))) }}
-{{- end }}
-{{- toJson $keys }}
-{{- end }}
-
-{{/* This volume has a file if NAME-sizes has noted a claim of backups that the job does not mount. */}}
-{{- define "decree.otherBackupsVolume" -}}
-{{- $keys := include "decree.claimKeys" (list . true) | fromJsonArray }}
-{{- if not .Values.backup.enabled }}
-{{- $keys = list "BACKUPS_0_0" "BACKUPS_0_1" }}
-{{- end -}}
-- name: helm
-  projected:
-    sources:
-      - secret:
-          name: {{ include "decree.name" . }}-sizes
-          optional: true
-          items:
-            {{- range $index, $key := $keys }}
-            - {key: {{ $key }}, path: backups-in-another-claim-{{ $index }}}
-            {{- end }}
-{{- end }}
-
 {{/* The pod of a job that requests an empty store. Takes the context, and the beginning of the files that stop the job, or "". */}}
 {{- define "decree.founder" -}}
 {{- $once := last . }}
@@ -225,11 +184,11 @@ spec:
       {{- else }}
       envFrom:
         - secretRef: {name: {{ include "decree.name" . }}-sizes, optional: true}
-      env:
-        - {name: DECREE_UNLESS, value: /etc/decree/helm/backups-in-another-claim}
       {{- end }}
       volumeMounts:
+        {{- if $state.sees }}
         - {name: helm, mountPath: /etc/decree/helm, readOnly: true}
+        {{- end }}
         {{- if $state.hasBackups }}
         - {name: backups, mountPath: /backups}
         {{- end }}
@@ -237,8 +196,6 @@ spec:
   volumes:
     {{- if $state.sees }}
     {{- include "decree.recordVolume" $state.records | nindent 4 }}
-    {{- else }}
-    {{- include "decree.otherBackupsVolume" . | nindent 4 }}
     {{- end }}
     {{- if $state.hasBackups }}
     - name: backups

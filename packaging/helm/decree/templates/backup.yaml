@@ -49,6 +49,7 @@ metadata:
   {{- include "decree.metadata" (list . "backup" (include "decree.backupClaim" .)) | nindent 2 }}
   annotations:
     helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
 spec:
   {{- include "decree.claim" .Values.backup | nindent 2 }}
 ---

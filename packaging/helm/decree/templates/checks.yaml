@@ -39,7 +39,7 @@
 {{- $pods = append $pods (print $name "-" .) }}
 {{- end }}
 {{- if and .Values.recoverPod (not (has .Values.recoverPod $pods)) }}
-{{- fail (print "recoverPod must be one of " (join ", " $pods) ". Keep the number of replicas until the cluster is back") }}
+{{- fail (print "recoverPod must be one of " (join ", " $pods) ". Set replicas to the number of members, and keep it until the cluster is back") }}
 {{- end }}
 {{- if and (gt $replicas 1) (list .Values.extraArgs .Values.extraEnv | toJson | regexMatch "(?i)force.new.cluster\"|force-new-cluster=[t1]") }}
 {{- fail "--force-new-cluster would make a cluster of each replica. Use recoverPod instead" }}
@@ -79,13 +79,9 @@
 {{- fail (print $value " was requested before, and would stop all members again. If it is left over, add --set restoreFile=,recoverPod= to this command. To " $state.task " again, add " $force) }}
 {{- end }}
 
-{{- if and $state.repeatsAsking (not $isForced) }}
-{{- fail (print "an earlier installation had newStoreRevision=1 too. If it is left over, remove it. To begin another empty store, add " $force) }}
-{{- end }}
-
-{{- /* The job protects only the backups in the present claim. Those in another one would be rotated away when it is used again. */}}
-{{- if and (eq $state.task "found") $state.otherBackups (not $isForced) }}
-{{- fail (print "an empty store may begin, but earlier backups are in the claim " (join " and " $state.otherBackups) ". The job protects only those in one claim, which you can choose with --set backup.claim=" (first $state.otherBackups) ". In the others, make an empty file FILE.keep beside each backup FILE, and then add " $force) }}
+{{- /* Each installation has revision 1. So forceRevision cannot overrule this, because it could be left over too. */}}
+{{- if $state.repeatsAsking }}
+{{- fail "an earlier installation had newStoreRevision=1 too, so install without it. If the pods then wait, helm prints the upgrade that begins an empty store" }}
 {{- end }}
 
 {{- /* Helm forgets the job of a failed upgrade. That does no harm only if this upgrade asks for the same empty store. */}}

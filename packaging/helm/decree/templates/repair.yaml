@@ -59,7 +59,7 @@ apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
   {{- include "decree.metadata" (list . "member" $claim) | nindent 2 }}
-  annotations: {helm.sh/resource-policy: keep}
+  annotations: {helm.sh/resource-policy: keep, argocd.argoproj.io/sync-options: "Prune=false,Delete=false"}
 spec:
   {{- include "decree.claim" .Values.storage | nindent 2 }}
 {{- end }}

@@ -16,12 +16,11 @@ ACT_x. With the value --version, the job succeeds and does nothing. Three object
                  stringData to the data of a Secret and never removes a key for it, so a rollback does not undo this
   NAME-rollback  a hook of the rollback sets the variable of its revision to --version, also if no upgrade has followed that one
 
-NAME-spent also notes each value of a restore or recovery, and each claim that has taken backups. checks.yaml needs both.
+NAME-spent also notes each value of a restore or recovery, so that checks.yaml can refuse one that returns.
 
 The output of `helm template` cannot tell a first installation from a later one, so it always has a founding job, unless
 manualFounding is set. That job runs again only if it is deleted or its pod changes, and backups or its own trace stop it then.
 That output cannot see claims either. So NAME-sizes collects all numbers of replicas, and a new store waits for the highest.
-It also collects the claims of the backups. An empty store does not begin if its job cannot protect the backups in one of them.
 */}}
 {{- $name := include "decree.name" . }}
 {{- $state := include "decree.state" . | fromJson }}
@@ -37,10 +36,6 @@ It also collects the claims of the backups. An empty store does not begin if its
 {{- with $state.repair }}
 {{- $_ := set $request "repair" . }}
 {{- $_ := set $spent . "true" }}
-{{- end }}
-{{- if .Values.backup.enabled }}
-{{- $claim := include "decree.backupClaim" . }}
-{{- $_ := set $spent (print "BACKUPS_" (sha256sum $claim | trunc 12)) $claim }}
 {{- end }}
 {{- with $state.task }}
 {{- $_ := set $request $state.act (get (dict "found" "serve" "restore" "snapshot" "recover" "recover") .) }}
@@ -74,11 +69,6 @@ metadata:
 stringData: {{ toJson $spent }}
 {{- else }}
 {{- $sizes := dict (print "DECREE_HAD_REPLICAS_" (int .Values.replicas)) "true" }}
-{{- if .Values.backup.enabled }}
-{{- range include "decree.claimKeys" (list . false) | fromJsonArray }}
-{{- $_ := set $sizes . "true" }}
-{{- end }}
-{{- end }}
 ---
 apiVersion: v1
 kind: Secret
