@@ -391,8 +391,8 @@ static bool names_known_etcd(struct run *run)
 }
 
 /* Orders the cluster to follow etcd. The checks of etcd run only for a new migration, or with
- * --check. A migration that is under way may already have fenced etcd, that is, made it refuse
- * writes. */
+ * --check. A migration that is under way may already have made etcd refuse writes, and the checks
+ * would report that as an obstacle. */
 static int begin_to_follow(struct run *run)
 {
     if (!is_in(run, "none passing") && !names_known_etcd(run))

@@ -37,8 +37,8 @@ static const Decree__V1__MigrationProgress *progress_of(const Decree__V1__Migrat
     return report->progress != NULL ? report->progress : &none;
 }
 
-/* Returns by how many revisions decree is behind etcd, or etcd behind decree on the way back.
- * The report's figure for etcd is updated only twice a second, so the difference can be
+/* Returns by how many revisions decree is behind etcd, or etcd behind decree while the data returns
+ * to etcd. The report's figure for etcd is updated only twice a second, so the difference can be
  * negative. That counts as 0. */
 static int64_t lag_of(const Decree__V1__MigrationReport *report)
 {

@@ -63,9 +63,14 @@ static bool set_alarm(struct remote *remote, uint64_t id, Etcdserverpb__AlarmTyp
     return remote_tell(remote, &request.base);
 }
 
-/* Disarms this cluster's CORRUPT alarms, and then its NOSPACE alarms. The order matters if a new
- * fence is raised meanwhile. etcd before 3.6 obeys only the kind of alarm that began or ended
- * last, and with this order that kind is CORRUPT. */
+/* Disarms the alarms with which this cluster of decree has made etcd refuse writes: first the
+ * CORRUPT ones, then the NOSPACE ones.
+ *
+ * The order matters if a new pair of alarms is raised meanwhile. A kind of alarm begins with its
+ * first alarm, and ends with its last. etcd before 3.6 obeys only the kind that began or ended
+ * last, which must be CORRUPT. In the other order, the new NOSPACE alarm could begin its kind,
+ * while the old CORRUPT alarm keeps the new one from beginning anything.
+ */
 bool alarm_fences_lift(struct remote *remote, const struct alarm_fences *fences,
                        uint64_t attempt_max)
 {

@@ -30,7 +30,8 @@ struct alarm_fences {
     } own[ALARM_FENCES_MAX];
     size_t own_count;
     bool has_foreign_fence; /* Another cluster of decree has fenced etcd. */
-    /* etcd has an alarm that is not this cluster's fence. Another cluster's fence counts too. */
+    /* etcd has an alarm that this cluster of decree has not raised. It may be etcd's own, or one
+     * with which another cluster of decree blocks writes. */
     bool has_other_alarm;
     /* etcd has a NOSPACE alarm of its own, not one that decree has raised to block writes. */
     bool is_full;

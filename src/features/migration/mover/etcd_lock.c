@@ -172,9 +172,10 @@ static void write_grants(struct writer *writer, const struct kv *users)
     }
 }
 
-/* Computes the flags of the lock's record. The lock changes root's password only if the operator
- * has logged in as root with a password. That is decided when the first record is written, because
- * only then is the operator's password known to be root's. Later records copy the flag. */
+/* Computes the flags for the record from which etcd is unlocked later (etcd_lock.h). Locking
+ * replaces root's password only if the operator has logged in as root with a password. That is
+ * decided when the first record is written. Afterwards the migration may have replaced the
+ * password, so the operator's is not known to be root's. Later records copy the flag. */
 static uint8_t flags_of(const struct etcd_lock *lock, const struct kv *users)
 {
     const Decree__V1__MigrationSource *source = lock->remote->source;
@@ -311,8 +312,10 @@ bool etcd_lock_close(struct etcd_lock *lock, const struct kv *present)
     return changes_send(lock->remote, &changes) && etcd_lock_set_root(lock, true);
 }
 
-/* Plans the grants that give the users their recorded roles back, unless the user or role is gone by now. Returns true if
- * root is to keep its role. */
+/* Plans the grants that give the users back the roles that lock->grants has recorded before they
+ * were revoked. It skips a user or role that is gone by now. Returns true if the record lists the
+ * role root for the user root. If it does not, root has that role only because locking needs it to
+ * turn authentication on. */
 static bool plan_grants(struct changes *changes, const struct etcd_lock *lock,
                         const struct kv *present)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_lock.h -- fences etcd by taking its users' rights away. In a locked etcd, authentication is on,
- * and only the migration's own user has a role.
+/* etcd_lock.h -- fences etcd by taking its users' rights away. In a locked etcd, authentication is
+ * on, and only the migration's own user has a role.
  *
  * The user root is the exception, because etcd does not let it lose its role. So the lock changes
  * root's password instead, if the operator has given that password.
@@ -8,15 +8,18 @@
  * Before it takes any rights, the lock stores a record of them in etcd. So etcd can be unlocked
  * without decree, with the credentials that the migration had. The record is stored as the key of a
  * permission, in a role that no user has. The role's name is "decree-migration-" and 7 hexadecimal
- * digits of the owner's identity. Of several records, the one with the highest serial counts.
+ * digits of the identity of the decree cluster that locks etcd (fence_owner.h). Of several records,
+ * the one with the highest serial counts.
  *
  * Commit 2bde2604 is the first that writes the record.
  *
- *     RECORD   byte 1, varint serial, byte flags, and for each role of each user: BYTES user, BYTES role
- *     flags    1 authentication is to be on, 2 the user root is to exist, 4 the lock changes root's password
+ *     RECORD   a byte with the format's version (1), varint serial, byte flags,
+ *              and for each role of each user: BYTES user, BYTES role
+ *     flags    1 authentication is to be on, 2 the user root is to exist,
+ *              4 the lock changes root's password
  *
- * All changes are sent with remote_act(), and each function can be repeated. One that returns false leaves the reason in
- * remote->text.
+ * All changes are sent with remote_act(), and each function can be repeated. One that returns false
+ * leaves the reason in remote->text.
  */
 #ifndef DECREE_ETCD_ETCD_LOCK_H
 #define DECREE_ETCD_ETCD_LOCK_H
@@ -24,20 +27,26 @@
 #include "fence_owner.h"
 #include "remote.h"
 
-/* From etcd 3.6 on, etcd still checks rights and obeys other alarms while an alarm is raised. */
+/* etcd 3.4 and 3.5 check no rights while any alarm is raised, and obey only one kind of alarm at a
+ * time (alarm_fence.h). This is the first minor version without these faults. */
 #define MINOR_WITH_RIGHTS 6u
 
 struct etcd_lock {
     struct remote *remote;
     char role[32];
-    bool exists;     /* etcd has the role that holds this cluster's record. */
-    bool is_foreign; /* etcd has such a role of another cluster of decree. */
-    uint64_t serial; /* the record's number; 0: no record, so no rights were taken */
+    /* Locking first records the users' roles in etcd, as the key of a permission in a role of its
+     * own. `exists` says that etcd has that role for this cluster of decree. */
+    bool exists;
+    /* etcd has a role in which another cluster of decree records the users' roles. */
+    bool is_foreign;
+    /* This numbers the newest record of the users' roles. It is 0 if etcd has no record, and then
+     * no role has been revoked. */
+    uint64_t serial;
     uint8_t flags;
     struct byte_buffer grants;
 };
 
-/* Reads from etcd the lock's record, which lists the rights that it has taken. Call
+/* Reads from etcd the record of the roles that locking revokes from etcd's users. Call
  * etcd_lock_release() afterwards, also after a failure. */
 bool etcd_lock_find(struct remote *remote, const struct fence_owner *owner,
                     struct etcd_lock *ret_lock);
@@ -57,9 +66,9 @@ bool etcd_lock_changes_root(const struct etcd_lock *lock);
  * operator's password. Does nothing unless etcd_lock_changes_root() is true. */
 bool etcd_lock_set_root(struct etcd_lock *lock, bool is_shut);
 
-/* Locks etcd: writes the record, adds the migration's own user, takes the roles of the other users, and changes root's
- * password. If the remote has a deadline, that is moved earlier by the time needed to give the
- * roles back. */
+/* Locks etcd: records the users' roles in etcd, adds the migration's own user, revokes the roles of
+ * the other users, and changes root's password. If lock->remote, the client of etcd, has a
+ * deadline, that is moved earlier by the time needed to grant the roles again. */
 bool etcd_lock_close(struct etcd_lock *lock, const struct kv *present);
 bool etcd_lock_is_closed(const struct etcd_lock *lock, const struct kv *present);
 

@@ -34,9 +34,10 @@ static bool open_locks(struct remote *remote, bool *ret_had_lock)
     return is_done;
 }
 
-/* Waits for REMOTE_DOUBT_MS, because the last calls of decree's members may still be on their
- * way to etcd. Then it lifts the alarms and opens the locks. It deletes the migration's own user
- * last, because that may be the only user with the rights for these steps. */
+/* Waits for REMOTE_DOUBT_MS, because the last calls of decree's members may still be on their way
+ * to etcd. Then it disarms the alarms with which a migration has blocked writes, and gives etcd's
+ * users back the rights that a migration has revoked (etcd_lock.h). It deletes the migration's own
+ * user last, because that may be the only user with the rights for these steps. */
 bool etcd_rescue_run(struct remote *remote, struct etcd_rescue *ret_rescue)
 {
     uint64_t until_ms = remote_now_ms(remote) + REMOTE_DOUBT_MS;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_rescue.h -- lets an etcd serve again after its cluster of decree was lost, in whichever phase that happened. */
+/* etcd_rescue.h -- lets an etcd serve again after the loss of the decree cluster to which it was
+ * being migrated. It works in every phase of the migration. */
 #ifndef DECREE_ETCD_ETCD_RESCUE_H
 #define DECREE_ETCD_ETCD_RESCUE_H
 
@@ -9,8 +10,9 @@ struct etcd_rescue {
     int64_t revision;
     bool was_fenced;
     bool has_other_alarm; /* etcd refuses writes for a reason of its own. */
-    /* etcd had REMOTE_OWN_USER, but no record of a lock. The release 0.3.0 wrote no such record, so
-     * it may have taken roles from users that cannot be given back. */
+    /* etcd had REMOTE_OWN_USER, but no record of the roles that were revoked from its users
+     * (etcd_lock.h). The release 0.3.0 revokes roles without writing that record. So users may lack
+     * roles, and the rescue cannot know which. */
     bool lacks_record;
 };
 

@@ -76,17 +76,19 @@ bool fence_close_lock(struct mover *mover, const struct kv *present)
     return is_done || mover_fail_remote(mover);
 }
 
-/* Disarms the NOSPACE alarms that etcd has raised by itself. While such an alarm is raised, an
- * etcd before 3.6 checks no rights, and still accepts deletions. Clients could then change keys
- * although etcd is locked. */
+/* Disarms the NOSPACE alarms that etcd has raised by itself. While such an alarm is raised, an etcd
+ * before 3.6 checks no rights, and still accepts deletions. Clients could then change keys although
+ * their roles have been revoked to keep them out (etcd_lock.h). */
 static bool end_fullness(struct mover *mover)
 {
     return mover_may_act(mover) &&
            (alarm_fences_end_fullness(&mover->remote, &mover->owner) || mover_fail_remote(mover));
 }
 
-/* Locks etcd if it has a lock already, or is older than 3.6 and has authentication on. Otherwise
- * it raises an alarm. If etcd lists an alarm of this cluster but still accepts writes, that
+/* Makes etcd refuse writes, in one of two ways. It locks etcd, that is, revokes the users' roles
+ * (etcd_lock.h), if etcd is older than 3.6 and has authentication on. It also does so if etcd has
+ * the record of an earlier locking, which may be incomplete or partly undone. Otherwise this
+ * function raises an alarm. If etcd lists an alarm of this cluster but still accepts writes, that
  * alarm is lifted first, or the new one would have no effect. */
 bool fence_raise(struct mover *mover)
 {
@@ -108,10 +110,11 @@ bool fence_raise(struct mover *mover)
 
 /* ---- lifting ---- */
 
-/* Disarms all alarms that this cluster has raised in etcd, even those with a later attempt than the
- * mover's. That is safe, because the mover confirms that its attempt is the current one after it
- * has listed the alarms. So no listed alarm belongs to a newer mover. An alarm with a later attempt
- * can only stem from a part of the log that `decree recover` has lost. */
+/* Disarms all alarms that this cluster has raised in etcd. Each alarm carries the number of the
+ * attempt (migration.h) in which it was raised, and even those with a number above mover->attempt
+ * are disarmed. That is safe, because after listing the alarms, this confirms that mover->attempt
+ * is still the current one. So no listed alarm comes from a later leader. A higher number can only
+ * stem from a part of the log that `decree recover` has lost. */
 bool fence_lift_alarms(struct mover *mover)
 {
     struct alarm_fences fences;
@@ -125,9 +128,10 @@ bool fence_lift_alarms(struct mover *mover)
            (alarm_fences_lift(&mover->remote, &fences, UINT64_MAX) || mover_fail_remote(mover));
 }
 
-/* Gives the users their roles back at once, but removes the lock's record only later. A delayed
- * call of an earlier mover could still take a role away, and the record is then needed to
- * restore it. So the record stays in etcd until no such call can arrive. */
+/* Gives etcd's users their roles back at once, but removes the record of these roles (etcd_lock.h)
+ * only later. A delayed call, such as one from a former leader of decree, could still revoke a
+ * role, and the record is then needed to restore it. So the record stays in etcd until no such call
+ * can arrive. */
 bool fence_open_lock(struct mover *mover, bool *ret_is_gone)
 {
     struct remote *remote = &mover->remote;
@@ -152,9 +156,10 @@ bool fence_open_lock(struct mover *mover, bool *ret_is_gone)
 
 /* ---- guarding ---- */
 
-/* Checks whether the lock still keeps clients out of etcd. One thing cannot be checked: whether
- * somebody has given root a usable password again. So whenever etcd's users have changed, this
- * also replaces root's password. */
+/* Checks whether etcd is still locked, that is, whether its users still lack their roles
+ * (etcd_lock.h). Locking may also have given root a password that no client has. Whether somebody
+ * has changed that password since cannot be checked. So whenever etcd's users have changed, this
+ * sets it again. */
 static bool check_lock(struct mover *mover, struct etcd_lock *lock, bool *ret_holds)
 {
     struct remote *remote = &mover->remote;
@@ -222,9 +227,10 @@ static void log_breach(void *argument, const struct member_view *view)
         "etcd has lost its fence or has changed, although decree serves; stop etcd, and see `decree migrate --status`");
 }
 
-/* Decides whether a failed test of the fence is an error, and returns false if so. It is an error
- * if etcd has refused the mover's login, because etcd may then be open to others. It is not an
- * error if etcd does not answer, because the operator is expected to stop etcd. */
+/* Called when etcd could not be asked whether it still refuses writes. Returns false if that is an
+ * error. It is an error if etcd has refused the login, because etcd then runs, and may accept
+ * writes unnoticed. It is not an error if etcd does not answer, because the operator is expected to
+ * stop etcd. */
 static bool judge_failed_test(struct mover *mover)
 {
     enum grpc_status status = mover->remote.status;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* fence_owner.h -- identifies which cluster of decree has fenced an etcd. Several clusters may have
- * followed the same etcd. */
+/* fence_owner.h -- identifies which cluster of decree has fenced an etcd, that is, made it refuse
+ * writes. Several clusters may have copied the same etcd. */
 #ifndef DECREE_ETCD_FENCE_OWNER_H
 #define DECREE_ETCD_FENCE_OWNER_H
 
@@ -10,7 +10,9 @@
 #define FENCE_IDENTITY_MASK ((UINT64_C(1) << 28) - 1)
 
 struct fence_owner {
-    uint64_t identity; /* New fences are marked with this identity. */
+    /* This identity of the decree cluster goes into each new fence, which blocks writes to etcd:
+     * into the member id of an alarm (alarm_fence.h), or the name of a role (etcd_lock.h). */
+    uint64_t identity;
     /* Fences with these identities belong to this cluster too; 0 marks an unused entry. They are
      * needed for a migration that release 0.3.0 has begun. That release has not recorded which
      * identity it used, and `decree recover` may have changed the cluster's identity since. */

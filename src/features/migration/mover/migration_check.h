@@ -16,15 +16,18 @@ struct migration_check {
     /* This is the client of etcd, whose source the caller has set. After the check, its cluster_id
      * is etcd's. */
     struct remote *remote;
-    const struct checked_member *members; /* at least one member of decree */
+    /* These are the members of decree whose room is checked. The array is never empty, but may lack
+     * members that do not answer. */
+    const struct checked_member *members;
     size_t member_count;
     /* If this is set, the migration is refused if decree has any keys or leases. It is false if
-     * decree holds an old copy of etcd's data. */
+     * decree's data belongs to an earlier or running migration, because a new copy of etcd replaces
+     * such data. */
     bool must_be_empty;
     void *context;
     /* This is called for each finding of the check. The text may contain any bytes. */
     void (*found)(void *context, enum finding_kind kind, const char *text);
-    size_t obstacles; /* the number of obstacles that were found */
+    size_t obstacles;
 };
 
 /* Runs all checks, and calls found() for each finding. Returns false if etcd cannot be asked;

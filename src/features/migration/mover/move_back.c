@@ -1,8 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* move_back.c -- brings an etcd with an earlier state of the store up to date, and hands over to it; see mover_inside.h.
+/* move_back.c -- brings an etcd with an earlier state of the store up to date, and makes it serve
+ * in decree's place; see mover_inside.h.
  *
- *     check etcd -> lock it -> lift the fence -> rounds of changes, leases and compactions -> compare the hashes
- *                -> pause decree -> the last round -> commit -> unlock etcd
+ *     check etcd -> lock it -> disarm decree's alarms
+ *       -> rounds of changes, leases and compactions -> compare the hashes of both stores
+ *       -> pause decree -> the last round -> commit -> unlock etcd
+ *
+ * An alarm blocks all writes, also decree's. A lock (etcd_lock.h) only takes the rights of etcd's
+ * clients away. The commit is the entry in decree's log from which on etcd has the data.
  */
 #include <inttypes.h>
 
@@ -18,9 +23,9 @@
 #define MISMATCHES_MAX 3u
 #define SHORT_LEASE_SECONDS 15
 #define LONG_LEASES_IN_PAUSE_MAX 256u
-/* After making etcd change its leader, the mover waits this long. The former leader may have
- * begun to revoke expired leases. The wait lets those revocations fail while etcd is still
- * fenced. */
+/* After making etcd change its leader, the mover waits this long. The former leader may have begun
+ * to revoke expired leases. The wait lets those revocations fail while decree's alarm still makes
+ * etcd refuse all writes. */
 #define REVOKED_MS 200u
 
 /* ---- checking that etcd holds an earlier state of this store ---- */
@@ -165,10 +170,14 @@ static bool check_leases(struct mover *mover)
     return is_fine;
 }
 
-/* Records in the log that the way back is about to change etcd, and whether etcd's
- * authentication is on. It also records which of decree's passwords etcd has. An etcd without a
- * fence was restored from a snapshot of decree. For such an etcd of version 3.4, its auth
- * revision tells how recent its passwords are. */
+/* Records in the log that the return of the data is about to change etcd, and whether etcd's
+ * authentication is on. It also records up to which auth revision etcd has decree's passwords.
+ *
+ * is_fenced says that etcd has this cluster's alarm or lock, as the etcd that decree has replaced
+ * does. Any other etcd is taken to be restored from a snapshot of decree. From version 3.5 on, such
+ * an etcd is simply sent all password hashes. Version 3.4 accepts no hashes, so its own auth
+ * revision is used to tell how recent its passwords are.
+ */
 static bool touch(struct mover *mover, bool is_fenced)
 {
     uint64_t mark, passwords_revision = mover->state.passwords_revision;
@@ -268,8 +277,8 @@ static bool run_round(struct mover *mover)
     return is_done;
 }
 
-/* Publishes that the hashes are being compared. No changes go to etcd meanwhile, so the estimate of
- * when it catches up is cleared. */
+/* Shows in the migration's status that the hashes of decree's store and etcd's are being compared.
+ * No changes go to etcd meanwhile, so the estimate of when it catches up is cleared. */
 static bool note_comparing(struct mover *mover)
 {
     mover->progress.left_ms = 0;
@@ -364,8 +373,9 @@ static bool leave_etcd(struct mover *mover)
            mover_fail_remote(mover);
 }
 
-/* Renews the long leases that renew_in_pause() has postponed, the shortest first. If the
- * migration's own user is gone from etcd, an earlier mover has done this already. */
+/* Renews the long leases that renew_in_pause() has postponed, the shortest first. Then it deletes
+ * the migration's own user from etcd. So if that user is gone, the renewals have been made
+ * already. */
 bool move_back_renew_the_rest(struct mover *mover)
 {
     struct lease_rows short_ones = {0}, long_ones = {0};
@@ -424,9 +434,9 @@ static bool send_the_rest(struct mover *mover)
     return mover_is_current(mover);
 }
 
-/* Fails this try of the hand-over, because unlocking etcd would take longer than clients may be
- * paused. Unlocking comes after the hand-over is committed, when it cannot be taken back. The next
- * try estimates the time again. */
+/* Fails this try to make etcd serve again. It is called if unlocking etcd would take longer than
+ * clients may be paused. Unlocking comes after decree has committed the switch to etcd, so the
+ * switch could not be undone if the time ran out. The next try estimates the time again. */
 static bool refuse_long_opening(struct mover *mover)
 {
     struct mover_work *work = &mover->work;
@@ -467,10 +477,10 @@ static bool hand_over(struct mover *mover)
     return mover_fail(mover, verdict, "the hand-over was taken back: %s", trouble);
 }
 
-/* Hands over to etcd, or prepares for that. While writers are being slowed, a write could wait
- * both for its delay and for the pause. If that sum would be too long, this only switches to the
- * shorter delay of pace_last_delay_ms(). The hand-over follows in a later call, once the longer
- * delays have run out. */
+/* Makes etcd serve in decree's place with hand_over(), which pauses all clients, or prepares for
+ * that. While writers are being slowed, a write could wait both for its delay and for that pause.
+ * If the sum would be too long, this only switches to the shorter delay of pace_last_delay_ms().
+ * The hand-over follows in a later call, once the longer delays have run out. */
 static bool approach_hand_over(struct mover *mover)
 {
     uint64_t longest_ms = migration_longest_delay_ms(&mover->state);
@@ -498,8 +508,9 @@ static bool go_back(struct mover *mover)
         return false;
     if (!mover_note(mover, REPLAYING))
         return false;
-    if (work->is_proven &&
-        work->locked_revision != mover->auth_revision) /* send new users before the pause */
+    /* Send etcd any changes of users now, so that they do not lengthen the pause of clients in
+     * hand_over(). */
+    if (work->is_proven && work->locked_revision != mover->auth_revision)
         return return_users_can_travel(mover, mover->state.passwords_revision) &&
                return_users_set(mover, USERS_LOCKED);
     began_ms = mover_now_ms(mover);
@@ -518,8 +529,9 @@ static bool go_back(struct mover *mover)
     return approach_hand_over(mover);
 }
 
-/* Begins a new attempt, so that no earlier mover gets permission to change etcd any more. Calls
- * that such a mover has already sent may still arrive. */
+/* Begins a new attempt (migration.h). From then on, mover_may_act() fails for a former leader that
+ * still works on the migration, so it sends etcd no more changes. Calls that it has already sent
+ * may still arrive. */
 static bool begin_own_attempt(struct mover *mover)
 {
     if (!mover_enter(mover, (enum migration_phase)mover->state.phase, mover->revision))
@@ -531,9 +543,10 @@ static bool begin_own_attempt(struct mover *mover)
     return true;
 }
 
-/* Fences etcd again after the way back was called off. An alarm is preferred, because it also stops
- * root and the expiry of leases. But an etcd before 3.6 with users is locked, because it skips its
- * permission checks while an alarm is raised. */
+/* Makes etcd refuse writes again, after the return of the data to it was called off. An alarm is
+ * preferred, because it also stops root and the expiry of leases. But an etcd before 3.6 skips its
+ * permission checks while an alarm is raised. So if such an etcd has users, their roles are revoked
+ * instead (etcd_lock.h). */
 static bool fence_again(struct mover *mover)
 {
     bool is_old = false;
@@ -547,9 +560,9 @@ static bool fence_again(struct mover *mover)
            return_users_set(mover, USERS_AS_BEFORE);
 }
 
-/* Does the next piece of work on the way back to etcd. If the phase is CLOSED here, an earlier
- * mover has left a hand-over unfinished. This mover cannot know how far it got, so it undoes the
- * hand-over. */
+/* Does the next piece of work in returning the data to etcd. If the phase is CLOSED here, an
+ * earlier call of hand_over(), for example on a former leader, has paused the clients and not
+ * finished. How far it got is unknown, so decree goes back to serving. */
 bool move_back_step(struct mover *mover)
 {
     uint64_t now_ms = mover_now_ms(mover);

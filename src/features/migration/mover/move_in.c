@@ -33,9 +33,9 @@ static void close_watch(struct mover *mover)
     byte_buffer_reset(&mover->batch, 0);
 }
 
-/* Opens a watch of all keys, and notes that the hashes must be compared again. That is needed
- * because a new watch can miss changes. Before etcd 3.4.36 and 3.5.18, a watch that begins at
- * the compacted revision lacks that revision's deletions. */
+/* Opens a watch of all keys, and notes that the hashes of etcd's store and decree's must be
+ * compared again. That is needed because a new watch can miss changes. Before etcd 3.4.36 and
+ * 3.5.18, a watch that begins at the compacted revision lacks that revision's deletions. */
 static bool open_watch(struct mover *mover, int64_t revision)
 {
     Etcdserverpb__WatchCreateRequest create = ETCDSERVERPB__WATCH_CREATE_REQUEST__INIT;
@@ -305,10 +305,12 @@ static bool prove(struct mover *mover)
 
 struct cut {
     bool is_old_etcd, locks;
-    /* This is remote.users_changed as it was before the fence was raised. */
+    /* This is remote.users_changed as it was before the cut-over. Locking etcd changes its users,
+     * and check_users() needs this value to tell those changes from anybody else's. */
     uint64_t users_changed;
-    /* This part of the allowed pause is reserved for unlocking etcd after a failure.
-     * etcd_lock_close() also reserves the time for giving the roles back. */
+    /* This part of the allowed pause is reserved for unlocking etcd after a failure. It does not
+     * cover granting etcd's users their revoked roles again. etcd_lock_close() reserves that time
+     * in addition. */
     uint64_t reserve_ms;
 };
 
@@ -376,8 +378,8 @@ static bool note_fence(struct mover *mover)
     return mover_note(mover, "taking over");
 }
 
-/* Fences etcd, and copies its last changes. Then it checks that the fence has held all the time,
- * and that no other cluster of decree is taking over from this etcd too. */
+/* Makes etcd refuse writes, and copies its last changes. Then it checks that etcd has refused them
+ * all the time, and that no other cluster of decree is taking over from this etcd too. */
 static bool take_the_rest(struct mover *mover, const struct cut *cut, uint64_t began_ms)
 {
     return raise_fence(mover, cut) && do_chores(mover, true) &&
@@ -391,10 +393,11 @@ static bool take_the_rest(struct mover *mover, const struct cut *cut, uint64_t b
             mover_fail(mover, MOVER_TRIES_AGAIN, "the watch of etcd broke during the pause"));
 }
 
-/* Undoes a failed cut-over, so that decree passes clients' calls on to etcd again. A lock is
- * opened before calls resume, because clients would take its "permission denied" for a real
- * answer. An alarm is lifted only afterwards, because the relay (relay.h) recognizes the calls
- * that an alarm has blocked, and repeats them. */
+/* Undoes a failed cut-over, so that decree passes clients' calls on to etcd again. The cut-over has
+ * blocked writes either by revoking the users' roles (etcd_lock.h) or with an alarm. Roles are
+ * given back before calls resume, because clients would take "permission denied" for a real answer.
+ * An alarm is lifted only afterwards, because the relay (relay.h) recognizes the calls that an
+ * alarm has blocked, and repeats them. */
 static bool withdraw(struct mover *mover)
 {
     bool is_unlocked;
@@ -428,10 +431,11 @@ static bool close_the_gap(struct mover *mover)
 /* A login takes about this long at etcd's default cost of bcrypt. A migration that has only a certificate cannot measure it. */
 #define USUAL_LOGIN_MS 70u
 
-/* Fails unless --max-pause allows enough time to lock etcd and to unlock it again. Locking makes
- * etcd hash three passwords, and takes all roles. Unlocking reads the users, gives the roles back,
- * and hashes up to two passwords. A change of a role is assumed to cost as much as reading a
- * user. */
+/* Fails unless --max-pause allows enough time to lock etcd and to unlock it again. Locking revokes
+ * the roles of all users. It also makes etcd hash three passwords: it creates the migration's own
+ * user, logs in as that user, and replaces root's password. Unlocking reads the users, gives the
+ * roles back, and hashes up to two passwords. A change of a role is assumed to cost as much as
+ * reading a user. */
 static bool check_time_for_lock(struct mover *mover, struct cut *cut)
 {
     uint64_t login_ms = mover->remote.source->user[0] == '\0'

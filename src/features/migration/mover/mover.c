@@ -18,9 +18,11 @@
  * missed the end of the migration. */
 #define LEADERLESS_MS 60000u
 
-/* This is the callback remote.may_act. It returns true if the mover may change etcd now. It
- * always confirms anew that the mover's attempt is current. remote_act() needs a confirmation
- * that was made after etcd has read the calls' headers, so an earlier one would not do. */
+/* This is the callback remote.may_act. It returns true if the mover may change etcd now. It always
+ * confirms anew that no later attempt (migration.h) has replaced mover->attempt. remote_act() calls
+ * it after etcd has read the headers of the changes, and so has started their timeouts. An earlier
+ * confirmation would not do, because nothing limits how long after it the changes could take
+ * effect. */
 static bool may_act_now(void *actor)
 {
     struct mover *mover = actor;
@@ -84,9 +86,10 @@ static bool bound_history(struct mover *mover)
     return mover_propose(mover, MIGRATION_HOLD, 0, 0, true, (struct kv_bytes){0});
 }
 
-/* Returns true in the phases in which any member may lift fences. In these phases, the fences of
- * the present attempt and of all earlier ones are obsolete. They stay obsolete for ever, so even
- * a member with an outdated state may lift them. */
+/* Returns true in the phases in which any member may lift fences, that is, undo what makes etcd
+ * refuse writes. Each fence belongs to an attempt, a number that rises with each change of phase
+ * (migration.h). In these phases, the fences of the present attempt and of all earlier ones are
+ * obsolete. They stay obsolete for ever, so even a member with an outdated state may lift them. */
 static bool lifts_fences(enum migration_phase phase)
 {
     return phase == MIGRATION_COPYING || phase == MIGRATION_FOLLOWING ||
@@ -95,8 +98,9 @@ static bool lifts_fences(enum migration_phase phase)
 
 static bool work_in_phase(struct mover *mover)
 {
-    /* No mover locks etcd in these phases. Only a delayed call from an earlier phase still
-     * could, and none can take effect after REMOTE_DOUBT_MS. */
+    /* In these phases, nobody revokes the roles of etcd's users (etcd_lock.h). Only a delayed call
+     * from an earlier phase still could, and none can take effect after REMOTE_DOUBT_MS.
+     * fence_open_lock() keeps the record of the roles in etcd until then. */
     if (mover->work.alone_ms == 0 && lifts_fences((enum migration_phase)mover->state.phase))
         mover->work.alone_ms = mover_now_ms(mover) + REMOTE_DOUBT_MS;
     if (mover->state.owes_renewals != 0 && migration_relays(&mover->state))
@@ -244,9 +248,10 @@ static void renew_due_leases(struct mover *mover)
     lease_rows_release(&due);
 }
 
-/* Returns true if etcd has this cluster's fence. That shows that it is still the original etcd.
- * While decree serves, another etcd may have been started at the same addresses, and nothing but
- * the fence tells the two apart. */
+/* Returns true if etcd has this cluster's fence: the alarm or the lock (etcd_lock.h) with which the
+ * cut-over has blocked writes. That shows that it is still the original etcd. While decree serves,
+ * another etcd may have been started at the same addresses, and nothing but the fence tells the two
+ * apart. */
 static bool has_own_fence(struct mover *mover)
 {
     struct alarm_fences fences;
@@ -282,8 +287,10 @@ static bool lift_void_alarms(struct mover *mover)
 }
 
 /* Returns true if this member should renew etcd's leases while decree serves. Normally only the
- * leader does. With authentication, etcd may be locked, and leases still expire in a locked
- * etcd. So then all members renew them. */
+ * leader does, because an alarm keeps etcd from revoking them. With authentication, etcd may have
+ * no alarm, and only its users' roles revoked (etcd_lock.h). Leases then still expire, and each
+ * expiry could make a revision that decree lacks. So all members renew them, and the renewals do
+ * not depend on one leader. */
 static bool tends_while_serving(const struct mover *mover)
 {
     return mover->state.holds != 0 && (mover->view.leads || mover->is_auth_enabled);

@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: MIT */
-/* mover.h -- the mover, which carries out a live migration from etcd to decree, or back. It reaches etcd and its own member only
- * through mover_ports.h.
+/* mover.h -- the mover, which carries out a live migration from etcd to decree, or back. It reaches
+ * etcd and its own member only through mover_ports.h.
  *
- * Each member has three movers. The first calls mover_step() again and again; it acts only on the leader, and takes the migration
- * from phase to phase (migration.h). The second calls mover_tend(): it keeps etcd's leases alive and lifts obsolete fences. That
- * work needs no leader, and must go on while the first is busy. The third calls mover_tell_users(), which reads etcd's users
- * whenever the member's relay asks for them.
+ * Each member has three movers. The first calls mover_step() again and again; it acts only on the
+ * leader, and takes the migration from phase to phase (migration.h). The second calls mover_tend():
+ * it keeps etcd's leases alive and disarms obsolete alarms with which decree has blocked writes to
+ * etcd. That work needs no leader, and must go on while the first is busy. The third calls
+ * mover_tell_users(), which reads etcd's users whenever the relay asks for them. The relay is the
+ * part of the member that passes clients' calls on to etcd (relay.h).
  *
- * A mover remembers nothing that matters. So it may be killed between any two calls of its ports, or run on after another has
- * replaced it. docs/internals/migration.md says why that is safe.
+ * A mover remembers nothing that matters. So it may be killed between any two calls of its ports,
+ * or run on after another has replaced it. docs/internals/migration.md says why that is safe.
  */
 #ifndef DECREE_ETCD_MOVER_H
 #define DECREE_ETCD_MOVER_H
@@ -20,16 +22,18 @@
  * then prints how to restore one. */
 #define MOVER_RESTORE "; go back to an etcd that is restored from a new snapshot of decree"
 
-/* At the end of a move back to etcd, clients must log in there again. The mover shows this status
- * text while it waits for that, for at most MOVER_LOGINS_MS. Only then does it publish how long
- * clients were paused. */
+/* At the end of a move back to etcd, clients must log in there again. The migration's status shows
+ * this text while decree waits for that, for at most MOVER_LOGINS_MS. The status shows how long
+ * clients were paused only after this wait has ended. */
 #define MOVER_AWAITS_LOGINS "waiting for clients to log in at etcd"
 #define MOVER_LOGINS_MS 10000u
 
 struct mover;
 
-/* Makes a mover. `link` and `member` are copied. logger is borrowed, and may be NULL; it is used
- * only within member_port.look(). Returns NULL when out of memory. */
+/* Makes a mover, which carries out a migration when the functions below are called. `link` and
+ * `member` are copied. `logger` is borrowed, and may be NULL. The mover logs only in the callbacks
+ * that it passes to member->look(), so between two turns of the member. Returns NULL when out of
+ * memory. */
 struct mover *mover_new(const struct link_port *link, const struct member_port *member,
                         const struct logger *logger);
 void mover_free(struct mover *mover);

@@ -78,7 +78,8 @@ struct mover_work {
     unsigned mismatches, tries;
     uint64_t next_try_ms;
     bool has_own_attempt;
-    /* After this time, no delayed call of an earlier mover can change etcd. It is 0 if unknown. */
+    /* After this time, no delayed call from an earlier attempt (migration.h), such as a former
+     * leader's, can change etcd. It is 0 if unknown. */
     uint64_t alone_ms;
 
     /* While decree serves, the mover regularly checks that etcd still refuses writes. This is
@@ -90,13 +91,14 @@ struct mover_work {
 
     /* told_mark and told_enabled describe etcd's users as mover_tell_users() last gave them to the
      * relay. */
-    uint64_t told_mark; /* their version, from remote_users_mark(); 0: none yet */
+    /* the version number of etcd's users and roles, from remote_users_mark(); 0: none yet */
+    uint64_t told_mark;
     bool told_enabled;
 
     /* The following fields are for the move from etcd to decree. */
     bool has_lifted; /* Alarms that earlier attempts may have left have been lifted. */
-    /* While a failed cut-over is being taken back, this is when it paused the clients. Otherwise it
-     * is 0. */
+    /* While a failed cut-over is being taken back, this holds the time at which that cut-over
+     * paused the clients. Otherwise it is 0. */
     uint64_t paused_since_ms;
     /* The mover has loaded the details of the operator's request for a cut-over (wish_order and
      * wish_identity) into mover.progress; see keep_wish(). */
@@ -122,16 +124,17 @@ struct mover_work {
     /* Locking etcd has taken `revocations` roles away from users, which took revocations_ms.
      * opening_ms estimates how long unlocking will take. */
     uint64_t revocations, revocations_ms, opening_ms;
-    /* After the hand-over, await_logins() waits at most this long. If the renewal of long leases
-     * was postponed, it has to wait for that too. The limit is then at most a quarter of their
-     * shortest TTL. */
+    /* Once etcd serves again, await_logins() waits at most this long for clients to log in there.
+     * Any postponed renewals of long leases begin only after that wait. So renew_in_pause() lowers
+     * this limit to at most a quarter of the shortest TTL among those leases. */
     uint64_t login_wait_ms;
     struct pace pace;
     /* Until this time, decree's writers stay slowed even if the mover meets an error. A few
      * seconds of writes at full speed could take etcd minutes to catch up on. */
     uint64_t limited_until_ms;
-    /* A hand-over is near, so decree's writers have the short delay of pace_last_delay_ms(). `pace`
-     * does not change that delay. */
+    /* The switch to etcd is near, and will pause all clients. So decree's writers, which are slowed
+     * for etcd to catch up, have the fixed delay of pace_last_delay_ms(). It is shorter than the
+     * longest that `pace` can cause, and `pace` does not change it. */
     bool has_last_delay;
     /* replay.c sends up to CHAIN_REVISIONS + extra_revisions revisions to etcd at once. */
     size_t extra_revisions;
@@ -166,8 +169,9 @@ struct mover {
     /* These are the leases that etcd had when it was last asked. */
     struct lease_rows leases;
     struct lease_rows named_leases; /* the leases that the changes in `batch` refer to */
-    /* These are the times when mover_tend() last listed etcd's leases, last saw a leader, and first
-     * saw the present attempt. */
+    /* These are the times when mover_tend() last listed etcd's leases, last saw that decree has a
+     * leader, and first saw the present value of state.attempt, which rises with each change of
+     * phase. */
     uint64_t listed_ms, led_ms, phase_ms;
 
     enum mover_verdict verdict;
@@ -198,16 +202,20 @@ static inline void mover_rest(struct mover *mover, uint64_t ms)
 
 bool mover_visit(struct mover *mover, member_look *look, void *argument);
 
-/* Both copy the member's state into the mover. mover_is_current() also checks that the mover may
- * go on. It fails if a new attempt has begun, if another member leads, or if the time for the
- * clients' pause (remote.deadline_ms) is up. */
+/* Both copy the member's state into `mover`. mover_is_current() also checks that its work on the
+ * migration may go on. It fails if state.attempt, which rises with each change of phase, differs
+ * from mover->attempt. It also fails if another member leads, or if the time for the clients' pause
+ * (remote.deadline_ms) is up. */
 bool mover_look(struct mover *mover);
 bool mover_is_current(struct mover *mover);
 
-/* Confirms that the mover's attempt was still the current one a moment ago. Call it before each change to etcd. */
+/* Confirms that mover->attempt was still the migration's current attempt a moment ago. Each change
+ * of phase begins a new one, and a new leader may begin one too (migration.h). Call it before each
+ * change to etcd. */
 bool mover_may_act(struct mover *mover);
 
-/* Proposes a command for the mover's attempt, waits until it is applied, and reads the member's state again. */
+/* Proposes a command, waits until it is applied, and reads the member's state again. The command
+ * carries mover->attempt, and the store refuses it if a later attempt (migration.h) has begun. */
 bool mover_propose(struct mover *mover, enum migration_kind kind, uint64_t first, uint64_t second,
                    uint64_t third, struct kv_bytes data);
 bool mover_enter(struct mover *mover, enum migration_phase phase, int64_t revision);
@@ -242,7 +250,8 @@ bool mover_hash_etcd(struct mover *mover, struct store_hash *ret_hash);
 void mover_count_pause(struct mover *mover, uint64_t began_ms);
 bool mover_note_proof(struct mover *mover, struct store_hash hash, uint64_t order);
 
-/* Returns a store with a copy of the member's users, for kv_free(); or NULL. */
+/* Returns a new store with a copy of the member's users. The caller frees it with kv_free().
+ * Returns NULL when out of memory, or if the member stops. */
 struct kv *mover_copy_users(struct mover *mover);
 
 /* ---- mover_leases.c ---- */
@@ -282,13 +291,16 @@ bool fence_refuse_foreign(struct mover *mover, enum mover_verdict verdict);
 
 bool fence_raise_alarm(struct mover *mover, bool is_old_etcd);
 bool fence_close_lock(struct mover *mover, const struct kv *present);
-/* Makes etcd refuse its clients' writes. It takes the users' rights away if etcd already has this
- * cluster's lock, or is older than 3.6 and has authentication on. Otherwise it raises an alarm. */
+/* Makes etcd refuse its clients' writes, normally with an alarm. But an etcd before 3.6 checks no
+ * rights while an alarm is raised. So if such an etcd has authentication on, this revokes the
+ * users' roles instead (etcd_lock.h). It also does so if this cluster has locked etcd in that way
+ * before, and the record of it is still in etcd. */
 bool fence_raise(struct mover *mover);
 
 bool fence_lift_alarms(struct mover *mover);
-/* Gives etcd's users their rights back. *ret_is_gone is false while the lock's record or the
- * migration's own user must still stay in etcd; then call this again later. */
+/* Gives etcd's users back the roles that were revoked to lock etcd. The record of these roles and
+ * the user REMOTE_OWN_USER (etcd_lock.h) stay in etcd while a delayed call could still revoke a
+ * role. *ret_is_gone is false until they are removed; call this again later. */
 bool fence_open_lock(struct mover *mover, bool *ret_is_gone);
 
 bool fence_guard(struct mover *mover);
@@ -305,7 +317,8 @@ bool first_copy_run(struct mover *mover,
 bool first_copy_download(struct mover *mover, struct bolt_file *ret_file);
 void first_copy_drop_download(struct mover *mover);
 
-/* Computes the same hash as mover_hash_etcd(), but from a snapshot, so that etcd goes on answering. */
+/* Computes the same hash as mover_hash_etcd(), but from a snapshot. A member of etcd takes no
+ * writes while it computes the hash itself, but does while it sends a snapshot. */
 bool snapshot_hash(struct mover *mover, struct store_hash *ret_hash);
 
 /* Checks that no client has a stream open directly at etcd. etcd's metrics do not show whose
@@ -319,7 +332,9 @@ bool move_in_step(struct mover *mover);
 /* Keeps the store's copy of etcd's users up to date while etcd serves (the phase PASSING). */
 bool move_in_keep_users(struct mover *mover);
 bool move_back_step(struct mover *mover);
-/* Renews etcd's leases after the way back, while state.owes_renewals is set. */
+/* Renews the long leases in etcd after the data has returned to it, if the pause had no time for
+ * that (state.owes_renewals). Clients count a TTL from their last renewal in decree, so etcd would
+ * otherwise end these leases too early. */
 bool move_back_renew_the_rest(struct mover *mover);
 
 /* Slows decree's writers at the start of the migration back to etcd if they are very fast, before

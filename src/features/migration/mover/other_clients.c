@@ -41,8 +41,9 @@ static struct watched_member *watched(struct other_clients *clients, uint64_t id
 }
 
 /* Takes the count of other clients' calls from three reads of an etcd member's /metrics, and puts
- * the median into `page`. This first count is the baseline for all later ones. If it were too low,
- * the next correct count would look like a call of another client. */
+ * the median into `page`. A single read can be too low, because the count is the difference of two
+ * counters that are not read at the same instant. This first count is the baseline for all later
+ * ones. If it were too low, the next correct count would look like a call of another client. */
 static bool settle_first_count(struct mover *mover, size_t url, struct metrics_page *page)
 {
     struct metrics_page second, third;
@@ -64,8 +65,8 @@ static bool settle_first_count(struct mover *mover, size_t url, struct metrics_p
 
 /* Reads the metrics of a member of etcd. The number of calls by other clients is the difference of
  * two counters, which are not read at the same instant. So one of decree's own calls can make it
- * too high or too low on a single page, whereas a real call stays. A page that shows new calls is
- * therefore read again. */
+ * too high or too low in a single read of /metrics, whereas another client's call raises it in all
+ * later reads. So if a read shows new calls, it is repeated. */
 static bool read_page(struct mover *mover, size_t url, struct metrics_page *ret_page)
 {
     for (unsigned reads = 1; remote_metrics(&mover->remote, url, ret_page); reads++) {

@@ -14,8 +14,9 @@
 #define FAILED_TRIALS_MAX 2u
 #define GAP_US_MIN 20u
 #define GAP_US_MAX 200000u
-/* A write's delay and the pause of the hand-over may together take this long. A write should end
- * within 2 s, and this leaves 100 ms for the write itself. */
+/* A write that is delayed for etcd to catch up may also meet the pause in which clients are
+ * switched to etcd. Both waits together may take this long. A write should end within 2 s, and this
+ * leaves 100 ms for the write itself. */
 #define HELD_MS_MAX 1900u
 #define LAST_DELAY_MS_MIN 100u
 

@@ -30,14 +30,15 @@ struct pace {
     unsigned failed_trials;
 };
 
-/* Measures both rates, and adjusts gap_us. `position` is etcd's revision, and `revision` is
- * decree's. */
+/* Measures how fast etcd applies revisions and how fast decree's writers make them, and adjusts
+ * gap_us. `position` is etcd's revision, and `revision` is decree's. */
 void pace_update(struct pace *pace, uint64_t now_ms, int64_t position, int64_t revision);
 
-/* Returns the delay that slowed writes should get just before a hand-over. A write that is being
- * delayed when the pause begins must wait for both, and the result keeps that sum below 2 s.
- * Returns 0 if the present delay can stay. That is so if longest_delay_ms is short enough
- * already, or if pause_ms is so long that no useful delay would be left. */
+/* Returns the delay that slowed writes should get just before clients are switched to etcd, which
+ * pauses them for up to pause_ms. A write may have to wait for its delay and then for that pause.
+ * The result keeps the sum below 2 s, the time in which a write should end. Returns 0 if the
+ * present delay can stay. That is so if longest_delay_ms is short enough already, or if pause_ms is
+ * so long that no useful delay would be left. */
 uint64_t pace_last_delay_ms(uint64_t pause_ms, uint64_t longest_delay_ms);
 
 #endif

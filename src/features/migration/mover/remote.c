@@ -258,8 +258,9 @@ static bool log_in(struct remote *remote)
                ? authenticate_own_user(remote)
                : authenticate(remote, remote->source->user, remote->source->password);
     if (call.response == NULL) {
-        /* No login has confirmed the present password, so assume that etcd has a former one.
-         * etcd_lock_add_own_user() then sets it again. */
+        /* No login has confirmed that REMOTE_OWN_USER has the password remote_own_password() in
+         * etcd. So assume that it has another, which makes etcd_lock_add_own_user() set the right
+         * one. */
         remote->has_former_password = true;
         return is_switched_off(&call) || note_failure(remote, &call);
     }

@@ -23,8 +23,8 @@
 /* The migration creates this user in etcd for itself. The user keeps its rights while etcd is
  * locked. */
 #define REMOTE_OWN_USER "decree-migration"
-/* The name of the role that holds the record of the rights taken from etcd's users begins with this
- * prefix; see etcd_lock.h. */
+/* Before the migration revokes the roles of etcd's users, it lists them in a permission of an extra
+ * role (etcd_lock.h). This is the prefix of that role's name. */
 #define REMOTE_LOCK_ROLE REMOTE_OWN_USER "-"
 #define REMOTE_BATCH 64u
 /* A change that remote_act() has sent cannot take effect in etcd later than this, counted from when
@@ -54,7 +54,8 @@ struct remote {
      * is 0 if none were sent. */
     uint64_t sent_ms;
 
-    /* The source's URLs come first, and then those that etcd's members advertise. */
+    /* The URLs that the operator has given (source->urls) come first, and then those that etcd's
+     * members advertise. */
     char urls[REMOTE_URLS_MAX][REMOTE_URL_BYTES];
     size_t url_count, at;
     bool is_connected;
@@ -65,8 +66,9 @@ struct remote {
     char token[REMOTE_TOKEN_BYTES];
     bool is_own_user;
     bool lacks_own_user; /* etcd has refused the last login as REMOTE_OWN_USER */
-    /* REMOTE_OWN_USER may have another password in etcd than remote_own_password(): the last login
-     * needed an earlier password, or gave no token. */
+    /* REMOTE_OWN_USER may have another password in etcd than remote_own_password() returns now.
+     * Either the last login worked only with one of that function's other choices, or it confirmed
+     * no password, because it failed or authentication is off. */
     bool has_former_password;
     /* This password for REMOTE_OWN_USER is derived from the private key in `source`. It is empty
      * without a key. */
@@ -164,8 +166,9 @@ bool remote_metrics(struct remote *remote, size_t index, struct metrics_page *re
  * *is_enabled to whether authentication is on, because switching that on may leave the mark
  * unchanged.
  *
- * On entry, *is_enabled must hold what the caller believes. If that is true, etcd 3.4 is not
- * asked, because it would log a warning.
+ * On entry, *is_enabled must hold what the caller believes. If it is set, etcd 3.4 is not asked
+ * whether authentication is on, and it stays set. That question takes a failed login, for which
+ * etcd logs a warning.
  */
 bool remote_users_mark(struct remote *remote, uint64_t *ret_mark, bool *is_enabled);
 

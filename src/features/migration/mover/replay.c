@@ -42,8 +42,9 @@
 /* At most this many bytes of a revision's deletions are kept in memory. Further deletions are only
  * counted. */
 #define DELETED_BYTES_MAX ((size_t)2 << 20)
-/* Every etcd accepts a request of this size. A revision with many ops whose txn is larger is sent
- * as the revocation of a lease instead; see make_revocation(). */
+/* Every etcd accepts a request of this size. If a revision has many ops and its txn is larger than
+ * this, make_revocation() checks whether it only deletes keys, as the end of a lease does. If so,
+ * it tries to make the same revision by revoking that lease. */
 #define REQUEST_BYTES ((size_t)1 << 20)
 #define CHANGES_PER_LOOK 1024u
 #define FLAT_OPS_MAX 120u
@@ -52,14 +53,15 @@
 #define NESTED_OPS 32u
 #define CHAIN_REVISIONS 16u
 #define WINDOW_GROWTH 8u
-/* If more than CHAIN_REVISIONS revisions are sent at once, each call carries the txns of only
- * SHORT_CHAIN of them. The chain of the n-th call ends SHORT_CHAIN_AHEAD revisions after the
- * n-th revision. */
+/* Concurrent calls reach etcd in any order, so each carries a chain: the nested txns of several
+ * successive revisions, of which etcd applies the one that is next. If more than CHAIN_REVISIONS
+ * revisions are sent at once, each chain has only SHORT_CHAIN of them. The chain of the n-th call
+ * then ends SHORT_CHAIN_AHEAD revisions after the n-th revision, so the chains overlap. */
 #define SHORT_CHAIN 8u
 #define SHORT_CHAIN_AHEAD 2u
-/* Sending more than CHAIN_REVISIONS revisions at once does not always pay. If such a long window
- * has advanced etcd by fewer than CHAIN_REVISIONS, no long window is tried for this many
- * windows. */
+/* A window is the revisions that are sent at once. One with more than CHAIN_REVISIONS does not
+ * always pay, because its calls do nothing if they arrive far out of order. If fit_window() finds
+ * that too few calls have made a revision, no such long window is tried for this many windows. */
 #define RESTING_WINDOWS 16u
 #define WINDOW_REVISIONS REMOTE_BATCH
 /* This limits the bytes of a chain, which is a request with the nested txns of several revisions.
@@ -72,13 +74,14 @@
 #define STAND_IN_SECONDS 60
 /* Members of the release 0.3.0 delay each write by at most this time. */
 #define DELAY_MS_MAX 512u
-/* After an error, the limit on decree's writers ends once etcd has applied nothing for this
- * long. */
+/* decree's writers stay slowed through errors for this long after etcd's last progress. An error
+ * after that time ends the slowing, which is of no use while etcd applies nothing. */
 #define LIMIT_KEPT_MS 15000u
-/* At the start of the way back, etcd's rate is not known yet. So the rate of decree's writers is
- * measured for AHEAD_WATCH_MS, and compared with AHEAD_PER_SECOND revisions, which is more than
- * most etcds can apply. Faster writers must leave AHEAD_GAP_US between writes. If no etcd
- * answers, this limit stays for AHEAD_KEPT_MS, which gives the operator time to restore an etcd. */
+/* When the data begins to return to etcd, it is not known yet how fast etcd applies revisions. So
+ * the rate of decree's writers is measured for AHEAD_WATCH_MS, and compared with AHEAD_PER_SECOND
+ * revisions, which is more than most etcds can apply. Faster writers must leave AHEAD_GAP_US
+ * between writes. The operator may still be restoring the etcd that is to get the data. So this
+ * limit stays for AHEAD_KEPT_MS even if no etcd answers. */
 #define AHEAD_WATCH_MS 200u
 #define AHEAD_PER_SECOND 1500u
 #define AHEAD_GAP_US 1000u
@@ -91,7 +94,8 @@ struct portion {
      * portion ends early. */
     int64_t first, last;
     /* The changes are encoded as in change_bytes.h. The first one may belong to the revision before
-     * `first`, and then has no value. */
+     * `first`. add_guards() compares its key to check that etcd has reached that revision, so its
+     * value is left out. */
     struct byte_buffer bytes;
     struct kv_walk walk;
     int64_t main;
@@ -270,7 +274,8 @@ struct op {
 struct revision_txn {
     const struct kv_change *changes;
     size_t count;
-    /* This is one of the changes that the previous revision made, or NULL if none is needed or known. */
+    /* This is any one change of the previous revision. add_guards() compares its key to check that
+     * etcd has reached that revision. It is NULL if the portion has no such change. */
     const struct kv_change *before;
     uint64_t skipped;
     Etcdserverpb__TxnRequest txn;
@@ -363,11 +368,12 @@ static void add_compare(struct revision_txn *txn, struct kv_bytes key,
     txn->txn.compare = txn->compare_list;
 }
 
-/* Adds the compares that let the txn apply only if etcd is at the previous revision. To show
- * that the txn has not run yet, it prefers a key that existed before, and requires that key to
- * be older than this revision. If the txn only creates keys, it can only require that one of
- * them is missing. That is no proof, because the key may have been deleted again. Then only
- * remote_act() stops a late txn. */
+/* Adds the compares that let the txn apply only if etcd is at the previous revision. To show that
+ * the txn has not run yet, they test one of its keys. If possible, that is a key that existed
+ * before, and it must be older than this revision. If the txn only creates keys, the compares can
+ * only require that one of them is missing. That is no proof, because the key may have been deleted
+ * again. Then only the time limit of remote_act() keeps a delayed copy of the txn from applying a
+ * second time. */
 static void add_guards(struct revision_txn *txn)
 {
     const struct kv_change *change = txn->changes;
@@ -423,9 +429,10 @@ static bool find_range(struct mover *mover, struct portion *portion, const struc
     return true;
 }
 
-/* Handles a revision that is too large for a txn. If the revision only deletes keys, this
- * guesses that it came from the end of a lease. The txn is then replaced with a revocation of
- * the first key's lease. The next comparison of the hashes shows whether the guess was right. */
+/* Handles a revision that is too large for a txn. If the revision only deletes keys, this guesses
+ * that it came from the end of a lease. The txn is then replaced with a revocation of the first
+ * key's lease. The hashes of etcd's store and decree's are compared again later, which shows
+ * whether the guess was right. */
 static bool make_revocation(struct mover *mover, struct revision_txn *txn)
 {
     Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
@@ -486,7 +493,9 @@ static bool make_txn(struct mover *mover, struct portion *portion, struct revisi
 
 /* ---- sending ---- */
 
-/* Returns the revision that a chain of txns has made, or 0 if none of them has applied. `last` is the chain's last revision. */
+/* Returns the revision that one call has made in etcd, or 0 if it has made none. The call's request
+ * nests the txns of successive revisions up to `last`, each in the else branch of the next. At most
+ * one of them applies, and `message` is the response that shows which. */
 static int64_t revision_made(const ProtobufCMessage *message, int64_t last)
 {
     const Etcdserverpb__TxnResponse *response = (const void *)message;
@@ -534,8 +543,9 @@ static bool fail_foreign_change(struct mover *mover, int64_t revision)
                       revision);
 }
 
-/* Works out from the answers which revision etcd has reached, and sets work.position on success. `lasts` has the last
- * revision of each call's chain. */
+/* Works out from the answers which revision etcd has reached, and sets work.position on success.
+ * Each call carries the txns of several revisions, and `lasts` has the highest of them for each
+ * call. */
 static bool judge_answers(struct mover *mover, const struct remote_call *calls,
                           const int64_t *lasts, size_t count)
 {
@@ -606,9 +616,11 @@ static const ProtobufCMessage *make_chain(struct arena *arena, const struct revi
 
 struct window_load {
     size_t ops, bytes;
-    /* has_large says that a revision has too many ops or bytes to be one of a full chain.
-     * has_passing_key says that a key is changed and then deleted within the window. If either
-     * is set, the window gets at most CHAIN_REVISIONS revisions. */
+    /* These describe the window, the revisions that are sent at once. has_large says that one of
+     * them has so many ops or bytes that CHAIN_REVISIONS like it would not fit into one request.
+     * has_passing_key says that a key is changed and then deleted within the window, so that a late
+     * call could create it again. If either is set, the window gets at most CHAIN_REVISIONS
+     * revisions. */
     bool has_large, has_passing_key;
 };
 
@@ -745,8 +757,9 @@ bool replay_limit_ahead(struct mover *mover)
                          (struct kv_bytes){0});
 }
 
-/* Slows decree's writers down if etcd cannot keep up with them. It also lets compactions free the history that etcd has
- * received. */
+/* Slows decree's writers down if etcd cannot keep up with them. decree keeps compacted history for
+ * as long as etcd lacks it, so this function also raises migration.floor, to free the part that
+ * etcd has received. */
 static bool keep_pace(struct mover *mover)
 {
     struct pace *pace = &mover->work.pace;

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* return_users.c -- locks etcd's clients out during the way back, and then gives etcd the users of decree; see mover_inside.h.
+/* return_users.c -- locks etcd's clients out while the data returns to etcd, and then gives etcd
+ * the users of decree; see mover_inside.h.
  *
- * An alarm would stop the mover too, so etcd is locked (etcd_lock.h). For each users_goal, the mover computes the users that
- * etcd should have, and sends only the difference. So any try can be repeated.
+ * An alarm would keep clients from writing, but would also block the changes that decree sends. So
+ * etcd is locked instead: its users lose their roles (etcd_lock.h). For each users_goal, the mover
+ * computes the users that etcd should have, and sends only the difference. So any try can be
+ * repeated.
  */
 #include "array.h"
 #include "etcd_lock.h"
@@ -35,7 +38,8 @@ static void edit(struct kv *kv, enum auth_action action, struct kv_bytes user, s
                         0);
 }
 
-/* Adds the user if it is missing, and grants it the role root. A new user has an empty hash, which stands for "any password". */
+/* Adds the user if it is missing, and grants it the role root. A new user has an empty hash, so
+ * plan_passwords() sends etcd no password for it. */
 static void ensure_root_role(struct kv *kv, struct kv_bytes user)
 {
     edit(kv, AUTH_USER_ADD, user, ROOT);
@@ -132,8 +136,9 @@ static bool delete_changed_users(struct plan *plan)
     return true;
 }
 
-/* Plans to set the password hashes that etcd lacks. root may need one too, because an earlier lock may have created it
- * with the migration's secret. */
+/* Plans to set the password hashes that etcd lacks. The user root may need its hash even if that
+ * has not changed in decree. Locking etcd (etcd_lock.h) creates root if it is missing, and gives it
+ * a password of the migration's own. */
 static bool plan_passwords(struct plan *plan, enum users_goal goal)
 {
     struct kv_user user, twin;
@@ -160,9 +165,10 @@ static bool plan_switch(struct plan *plan)
            plan_add(plan, (struct command_auth){.action = AUTH_ENABLE});
 }
 
-/* Begins to lock etcd: writes the lock's record, and adds the migration's own user. That user
- * must exist first, because the lock also takes away the role of the operator's user. If the
- * migration's user exists and only needs another password, reach_goal() sets that at the end. */
+/* Begins to lock etcd: records the users' roles in etcd (etcd_lock.h), and adds the migration's own
+ * user. That user must exist before any role is revoked. The operator's user loses its role too, so
+ * the migration needs another login to go on. If the migration's user exists and only needs another
+ * password, reach_goal() sets that at the end. */
 static bool begin_lock(struct plan *plan)
 {
     struct kv_user own;
@@ -194,8 +200,10 @@ static bool read_present(struct plan *plan)
            mover_fail_remote(plan->mover);
 }
 
-/* Estimates how long it will take to unlock etcd. That reads the users, grants what the lock has revoked, and makes a few
- * more calls. If no revocations were timed, a grant is assumed to cost as much as reading a user. */
+/* Estimates how long it will take to unlock etcd. That reads the users, grants them `grants` roles,
+ * and makes a few more calls. A grant is assumed to cost as much as revoking a role did while etcd
+ * was being locked (plan_send()). If fewer than half as many revocations were timed as there are
+ * grants, it is assumed to cost as much as reading a user. */
 static void estimate_opening(struct mover_work *work, uint64_t read_ms, uint64_t users,
                              uint64_t grants)
 {
@@ -208,11 +216,13 @@ static void estimate_opening(struct mover_work *work, uint64_t read_ms, uint64_t
                        (2 * work->revocations >= grants ? as_revocations_ms : as_reads_ms);
 }
 
-/* Changes etcd's users so that etcd is locked, open, or as before, according to `goal`.
+/* Gives etcd decree's users, in the form that `goal` names. With USERS_LOCKED they have no roles.
+ * The other two goals unlock etcd. With USERS_OPEN, authentication is then on if it is on in
+ * decree. With USERS_AS_BEFORE, it is on if it was on in etcd before the data began to return.
  *
- * Unlocking deletes the migration's own user last. So if that user is gone, an earlier mover has
- * already unlocked etcd. A refused login of that user also counts as proof, because the
- * operator's user may no longer have the right to list the users.
+ * Unlocking deletes the migration's own user last. So if that user is gone, etcd is unlocked
+ * already. The list of users would show that, but the operator's user may lack the right to read it
+ * by now. So a refused login of the migration's user also counts as proof that it is gone.
  */
 static bool reach_goal(struct plan *plan, enum users_goal goal)
 {

@@ -36,7 +36,8 @@ struct hashing {
     size_t count, room;
     uint8_t *is_current; /* a bitmap with one bit for each change */
     uint64_t place, noted_bytes;
-    /* `keyless` is the snapshot's kv_keyless() revision. It becomes 0 once the hash has passed that
+    /* `keyless` is the revision of the change without a key that `etcdutl snapshot restore
+     * --bump-revision` leaves in etcd's history, or 0. It becomes 0 once the hash has passed that
      * revision. */
     int64_t compacted, keyless;
     struct crc32c crc;
@@ -157,8 +158,9 @@ static int hash_change(void *context, const struct kv_change *change)
     return 0;
 }
 
-/* Computes the hash from the snapshot's file. If the store is compacted and has no keys, etcd is
- * asked for the hash instead, because it computes that hash by a different rule. */
+/* Computes the hash from the snapshot's file. If the snapshot is compacted and has no keys, etcd is
+ * asked for the hash instead. In that case HashKV follows another rule (etcd_hash.h), which this
+ * file does not implement. */
 static bool hash_file(struct hashing *hashing, struct store_hash *ret_hash)
 {
     if (!walk(hashing, note_change))

@@ -101,8 +101,9 @@ bool mover_tell_users(struct mover *mover)
     mover->attempt = mover->state.attempt;
     for (unsigned tries = 0; tries < MOVER_TRIES_MAX && telling.has_failed; tries++)
         telling.has_failed = !read_users(mover, &telling);
-    /* Discard the users if etcd may have been locked while they were read, because a lock takes
-     * their roles. Clients' calls wait during a cut-over anyway. */
+    /* Discard the users if a cut-over may have revoked their roles (etcd_lock.h) while they were
+     * read. The request stays open, and a later read answers it. The delay does little harm,
+     * because clients' calls wait during a cut-over anyway. */
     if (mover_look(mover) &&
         (mover->state.phase == MIGRATION_FENCED || mover->state.attempt != mover->attempt)) {
         mover->work.told_mark = 0;

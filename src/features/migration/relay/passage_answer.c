@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* passage_answer.c -- decides whether etcd's answer to a call holds, and replies or repeats the call; see passage_inside.h. */
+/* passage_answer.c -- decides whether etcd's answer to a relayed call is valid. It then sends the
+ * answer to the client, or repeats the call; see passage_inside.h. */
 #include "auth_state.h"
 #include "grpc_parse.h"
 #include "kv_propose.h"
@@ -52,10 +53,10 @@ static void passage_fail_unknown(struct passage *passage)
         grpc_fail_unknown(call, "the store has moved from etcd to decree meanwhile");
 }
 
-/* Returns true if etcd's answer to a change of users may go to the client. It may if a
- * linearizable read of decree shows that etcd still serves. During a pause the answer waits.
- * After a cut-over, the call fails with an unknown outcome, because decree's copy of the users
- * may lack the change. */
+/* Returns true if etcd's answer to a change of users may go to the client. It may if a linearizable
+ * read of decree shows that the migration is still in a phase in which etcd serves. In the phases
+ * in which neither side serves, the answer waits. After a cut-over, the call fails with an unknown
+ * outcome, because decree's copy of the users may lack the change. */
 static bool passage_settle_users(struct passage *passage)
 {
     const struct migration *migration = relay_migration(passage->relay);
@@ -128,8 +129,10 @@ static bool passage_change_proof(struct passage *passage)
         passage->relay->refuses_any_token = true;
     else if (!passage->borrows_certificate && passage_has_named_certificate(passage->call) &&
              etcd_says(passage, "user name is empty"))
-        passage->borrows_certificate =
-            true; /* etcd's authentication is on, but the store's copy does not show that yet. */
+        /* etcd demands a user, so its authentication is on, although the store's copy of etcd's
+         * users does not show that yet. Treat the client as in passage_needs_certificate(): decree
+         * checks its rights, and calls etcd with decree's own certificate. */
+        passage->borrows_certificate = true;
     else
         return false;
     return true;

@@ -40,12 +40,13 @@ struct passage {
     struct relay_spools spools;
     bool takes_pieces;
     size_t taken; /* the bytes of `queue` that were sent to the client */
-    /* The first `cleared` bytes of `queue` may go to the client. An answer to a lease renewal is
-     * cleared only by a linearizable read of decree. When the present read ends, `cleared` rises
-     * to `clearing`. */
+    /* The first `cleared` bytes of `queue` may go to the client. An answer to a lease renewal must
+     * first wait for a linearizable read of decree. That read shows that decree had not taken over
+     * yet, so the renewal in etcd counts. When the present read ends, `cleared` rises to
+     * `clearing`. */
     size_t cleared, clearing;
-    /* A stream keeps the messages that it has sent before etcd's first answer, so that it can send them again to another
-     * member. Each follows its gRPC prefix. */
+    /* A stream keeps the messages that it has sent before etcd's first answer, so that it can send
+     * them again to another member. Each message is stored after its gRPC prefix. */
     struct byte_buffer unanswered;
     /* The call can no longer be repeated, because it is too large, or is a stream on which etcd has
      * already answered. */
@@ -96,9 +97,9 @@ void passage_fail(struct passage *passage, enum etcd_error error);
 void passage_go_home(struct passage *passage);
 void passage_on_backend(void *argument, int error, decree_slot slot, void *result);
 
-/* Makes a linearizable read of decree, without blocking. The first call begins the read, and
- * returns false. The passage then runs again later, and repeats the call. That returns true once
- * for each read that has succeeded. */
+/* Makes a linearizable read of decree, without blocking. At first this function begins the read,
+ * and returns false. passage->task runs again later, and calls this function again. It returns true
+ * once for each read that has succeeded. */
 bool passage_confirm(struct passage *passage);
 
 /* ---- passage_queue.c ---- */
@@ -114,9 +115,10 @@ void passage_forget_taken(struct passage *passage);
 bool passage_has_named_certificate(const struct grpc_call *call);
 bool passage_needs_certificate(const struct grpc_call *call);
 
-/* Checks the rights of a client with a certificate, which etcd cannot do, and rewrites a login
- * (relay_rights.h). Returns true if the request may go to etcd. Otherwise the passage runs again
- * later, or has ended. */
+/* Checks the rights of a client with a certificate, which etcd cannot do. A login is instead
+ * rewritten to have only one name and one password (relay_rights.h). Returns true if the request
+ * may go to etcd. Otherwise passage->task runs again later, or the client's call has failed and
+ * `passage` is freed. */
 bool passage_hear(struct passage *passage);
 
 void passage_send(struct passage *passage);
@@ -126,9 +128,9 @@ bool passage_changes_users(const struct grpc_call *call);
  * gap apart, so the total rate is limited, however many writers there are. */
 uint64_t passage_draw_due_ms(struct relay *relay, uint64_t now_ms);
 
-/* Decides whether the call goes to the local store, goes to etcd, waits or fails. Changes of
- * users already wait once a cut-over has been ordered, because the fence that stops other writes
- * would not stop them. */
+/* Decides whether the call goes to the local store, goes to etcd, waits or fails. Most calls wait
+ * only during the pause of a cut-over. Changes of users wait from the time it is ordered, because
+ * etcd would accept them even when it has been made to refuse other writes. */
 void passage_depart(struct passage *passage);
 
 /* ---- passage_answer.c ---- */

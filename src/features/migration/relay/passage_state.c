@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* passage_state.c -- ends a call that was passed on to etcd, and makes linearizable reads of decree
- * for such a call; see passage_inside.h. */
+/* passage_state.c -- ends a call that was passed on to etcd. It also makes the linearizable reads
+ * of decree that show whether etcd is still the side that serves; see passage_inside.h. */
 #include <stdio.h>
 
 #include "passage_inside.h"

@@ -87,9 +87,9 @@ static void relay_stop(void *relay)
     passages_end(relay);
 }
 
-/* Returns why the member cannot serve clients during a migration, or NULL. The short pause of a
- * cut-over or hand-over counts as an outage only if etcd cannot be reached, because then the
- * pause cannot end. */
+/* Returns why the member cannot serve clients during a migration, or NULL. Clients are briefly
+ * paused when they are switched from etcd to decree, or back. That counts as an outage only if etcd
+ * cannot be reached, because then the pause cannot end. */
 static const char *relay_outage(const struct services *services)
 {
     const struct relay *relay = services->features[service_feature_place(&migration_services)];
@@ -104,8 +104,9 @@ static const char *relay_outage(const struct services *services)
     return "it cannot pass calls on to etcd, and `decree migrate --status` at this member shows why";
 }
 
-/* Returns a warning if the old etcd is not safely fenced, or NULL. fence_guard() in mover/fence.c writes what it finds
- * into the migration's note. */
+/* Returns a warning if the old etcd has, or may have, accepted writes since decree took over, or
+ * NULL. fence_guard() in mover/fence.c checks etcd, and this function reads its findings from
+ * migration->note. */
 static const char *fence_danger(const struct services *services)
 {
     const struct migration *migration = kv_migration(services->backend->ops->kv(services->backend));

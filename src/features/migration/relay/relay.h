@@ -1,18 +1,21 @@
 /* SPDX-License-Identifier: MIT */
-/* relay.h -- the relay, which passes the calls of a member's clients on to etcd during a migration, or makes them wait. A PASSAGE
- * is one such call.
+/* relay.h -- the relay, which passes the calls of a member's clients on to etcd during a migration,
+ * or makes them wait. A PASSAGE is one such call.
  *
- *     admit --> the store serves --------------------------------------------------> the method's handler
- *           \-> a passage: waits while nobody serves -> a linearizable read -> etcd     ^
- *                      \------------------ the store serves by now ---------------------/
+ *     admit -+-> decree's store serves -> the method's handler
+ *            \-> a passage, which waits while nobody serves
+ *                  +-> etcd serves -> a linearizable read of decree -> etcd
+ *                  \-> decree's store serves by now -> the method's handler
  *
- * The linearizable read of decree shows that etcd was still in charge after the call arrived. So a member that has missed the
- * cut-over never returns old data from etcd. A call that etcd refuses because of the fence has done nothing; it waits, and goes
- * to the side that serves next. Streams end at each cut-over, and their clients resume them.
+ * The linearizable read of decree shows that etcd was still in charge after the call arrived. So a
+ * member that has missed the cut-over never returns old data from etcd. The cut-over makes etcd
+ * refuse writes. A call that etcd refuses for that reason has done nothing; it waits, and goes to
+ * the side that serves next. Streams end at each cut-over, and their clients resume them.
  *
- * When a member of etcd fails, a call goes to another one if that is safe: if etcd has surely not begun it, if it only reads, or if
- * it is a stream without an answer so far. Any other call ends as UNAVAILABLE, as it would at that member. The client of a watch
- * then resumes it after its last revision, so no event is lost or doubled.
+ * When a member of etcd fails, a call goes to another one if that is safe: if etcd has surely not
+ * begun it, if it only reads, or if it is a stream without an answer so far. Any other call ends as
+ * UNAVAILABLE, as it would at that member. The client of a watch then resumes it after its last
+ * revision, so no event is lost or doubled.
  */
 #ifndef DECREE_ETCD_RELAY_H
 #define DECREE_ETCD_RELAY_H

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* relay_passage.c -- takes the calls of clients, runs their passages, and carries streams both ways; see relay_passage.h. */
+/* relay_passage.c -- takes the calls of clients that must go to etcd or wait, and takes each
+ * through its steps. It also carries the messages of streams both ways; see relay_passage.h. */
 #include "relay_passage.h"
 
 #include "grpc_parse.h"

@@ -54,7 +54,8 @@ struct relay_request {
     void (*ended)(void *owner, const struct relay_end *end);
 };
 
-/* The server passes a struct relay_port to this feature, in etcd_options.feature_ports. */
+/* These are the migration's hooks into etcd's services (service_feature.h). The server passes them
+ * a struct relay_port, in etcd_options.feature_ports. */
 extern const struct service_feature migration_services;
 
 struct relay_port {

@@ -123,8 +123,9 @@ static bool may_contend(const struct judge *judge, enum auth_access access,
            note_lease(judge->leases, AUTH_WRITE, lease);
 }
 
-/* Returns true if the caller may use the key of an election's leader. The key's lease is checked
- * too, because etcd renews it in Proclaim and Resign. */
+/* Returns true if the caller may use the key of an election's leader. In Proclaim and Resign, etcd
+ * also renews the lease that the request names. So the lease is checked as for any renewal, which
+ * needs the right to write all its keys. */
 static bool may_lead(const struct judge *judge, const V3electionpb__LeaderKey *leader)
 {
     return leader != NULL &&

@@ -11,7 +11,8 @@
 
 #include "etcd_errors.h"
 
-/* The leases that a request names. The caller must be allowed to use their keys. All zero is an empty list. */
+/* The leases that a request names. The client's right to use their keys is still to be checked. All
+ * zero is an empty list. */
 struct relay_leases {
     int64_t *ids; /* The owner frees this with free(). */
     size_t count, room;
@@ -32,7 +33,9 @@ enum etcd_error relay_rights_judge(const struct kv *users, struct command_caller
 bool relay_rights_cover_lease(const struct kv *users, struct command_caller caller,
                               enum auth_access access, struct kv_bytes answer);
 
-/* Rewrites an Authenticate request so that it has only one name and one password. */
+/* Rewrites an Authenticate request so that it has only one name and one password. Protobuf allows a
+ * field to occur several times, and the last one is kept. So etcd cannot read another name than
+ * decree does. */
 enum etcd_error relay_rights_write_login(struct byte_buffer *message);
 
 #endif

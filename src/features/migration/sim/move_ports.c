@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* move_ports.c -- the ports of a simulated mover: its link to etcd, and its member of decree; see move_world.h. */
+/* move_ports.c -- simulates the two interfaces (mover_ports.h) through which the code that carries
+ * out a migration reaches etcd and its own member of decree; see move_world.h. */
 #include <assert.h>
 
 #include "kv_extension.h"
@@ -8,8 +9,8 @@
 /* ---- the link ---- */
 
 /* Decides whether the calls reach etcd, and returns true if so. It holds them up if world->hold
- * says so. As in a real etcd, calls whose headers were sent ahead are dropped once their timeout
- * has passed. */
+ * says so. With terms->may_send, the headers go out before the requests, to start etcd's timeout
+ * (remote_act()). As in a real etcd, such calls are dropped once that timeout has passed. */
 static bool calls_arrive(struct move_world *world, struct link_call *const *calls, size_t count,
                          const struct link_terms *terms)
 {
@@ -133,8 +134,8 @@ static bool append_event(void *context, const struct kv_change *change)
 }
 
 /* Returns the events of the next revision. They are read from the model's history, which
- * compactions never free. That stands for the real link, which keeps the messages that it has
- * received. */
+ * compactions never free. So a compaction takes no events from an open watch. The same holds in the
+ * server, where etcd_link.c keeps the messages that it has received. */
 static enum link_news link_watch_next(void *context, uint64_t wait_ms, struct kv_bytes *ret_message,
                                       char *reason)
 {
@@ -260,9 +261,9 @@ static int member_confirm(void *context)
     return ((struct move_actor *)context)->is_dead ? DECREE_LOST : 0;
 }
 
-/* Notes until when a write may be held back by the limit that slows decree's writers for etcd to
- * catch up. A shorter delay does not release the writes that are already held. Only the end of the
- * limit does. */
+/* While decree's writers are slowed for etcd to catch up, this notes the latest time until which a
+ * write may be held. If state->delay_ms is lowered, the writes that are already held keep their
+ * times. They are released early only if it becomes 0. */
 static void note_limit(struct move_world *world, const struct migration *state)
 {
     uint64_t delay_ms = (state->delay_ms & MIGRATION_GAP) != 0 ? migration_longest_delay_ms(state)

@@ -13,7 +13,9 @@
 #include "move_world.h"
 #include "sim_feature.h"
 
-#define GAP_MAX 80u /* At most this many calls of the mover lie between two faults. */
+/* A fault that is not planned for a certain phase comes after at most this many further calls that
+ * the migration makes to etcd or to decree's log. */
+#define GAP_MAX 80u
 
 #define PHASES MIGRATION_RECALLING /* This is the number of the migration's phases, without NONE. */
 #define KINDS_OF_ETCD 4u           /* The simulated etcd is old or new, and has users or none. */
@@ -33,9 +35,9 @@ struct run {
     enum migration_phase loss_phase;
 };
 
-/* Returns the phase in which the run must cancel the move, or NONE if it need not. A
- * cancellation is needed if the loss is planned for LIFTING or RECALLING, because nothing else
- * leads to these phases. */
+/* Returns the phase in which the run must cancel the move, or NONE if it need not. A cancellation
+ * is needed if the run's last fault, the loss of etcd or of decree, is planned for LIFTING or
+ * RECALLING, because nothing else leads to these phases. */
 static enum migration_phase phase_to_cancel(struct run *run)
 {
     bool is_in_pause = prng_below(&run->faults, 2) == 0;
@@ -70,8 +72,8 @@ static void choose_fault(void *owner)
     world->after_fault = run->faults_left == 0 ? NULL : choose_fault;
 }
 
-/* Checks the store that is left after the loss of the other side. Its keys must be exactly those
- * that the client's writes had made at its revision. It must also accept a new write. */
+/* Checks the store that is left after etcd or decree was lost. Its keys must be exactly those that
+ * the client's writes had made at its revision. It must also accept a new write. */
 static void check_serves(struct run *run, struct kv *kv)
 {
     struct command put = {.op = COMMAND_PUT, .u.put.key = TEXT("k0")};
@@ -244,8 +246,9 @@ static void run_seed(struct run *run, uint64_t seed)
                world->has_users ? "with" : "without");
     run->loss_phase = (enum migration_phase)(1 + seed / KINDS_OF_ETCD % PHASES);
     run->loss = seed % ROUND < ROUND / 2 ? MOVE_FAULT_DECREE_LOST : MOVE_FAULT_ETCD_LOST;
-    /* Choose fewer faults if the loss is planned for an early phase, which would otherwise be
-     * over before the last fault is due. */
+    /* The faults come one after another, and the last is the loss of etcd or decree, in loss_phase.
+     * Choose fewer if that phase is early. Otherwise it would be over before the last fault is due,
+     * and no side would be lost. */
     run->faults_left = (run->loss_phase >= MIGRATION_LIFTING ? 2 : 1) +
                        (unsigned)prng_below(&run->faults,
                                             run->loss_phase <= MIGRATION_SERVING ? 2 : 4);

@@ -92,9 +92,11 @@ static bool root_logs_in(struct move_world *world)
     return move_etcd_answers(world, "/etcdserverpb.Auth/Authenticate", &login.base, "");
 }
 
-/* Offers a client's write to etcd. A locked etcd would still accept calls for leases. But
- * clients send those only through decree, whose relay repeats them after a cut-over. So with
- * users, they are applied here only while decree passes calls on to etcd. */
+/* Offers a client's write to etcd. If etcd has users, a cut-over may block writes by revoking their
+ * roles, and etcd then still accepts calls for leases. In reality that does no harm: clients send
+ * these calls through decree, which repeats them on its own store after the cut-over. This model
+ * does not repeat calls. So if etcd has users, it refuses calls for leases and compactions while a
+ * migration does not pass calls on to etcd. */
 static enum kv_error write_to_etcd(struct move_world *world, struct command command, bool is_root)
 {
     bool is_for_keys = command.op == COMMAND_PUT || command.op == COMMAND_DELETE_RANGE;
@@ -274,8 +276,9 @@ bool move_meets_fault(struct move_actor *actor, bool is_at_etcd)
     if (fault == MOVE_FAULT_STALL)
         move_run_until(world, !world->has_served);
     if (fault == MOVE_FAULT_RECOVER) {
-        /* Half of the time, former_identity is wrong. That models two recoveries in a row, after
-         * which the cluster no longer knows its first identity. */
+        /* former_identity should be the identity before this recovery, but half of the time it gets
+         * another value. That models two recoveries in a row. The cluster then has forgotten its
+         * first identity, which marks the alarms and locks that it has put into etcd. */
         world->former_identity = world->identity + world->calls % 2;
         world->identity += 2;
     }
@@ -350,8 +353,9 @@ void move_check_users(struct move_world *world)
                 MOVE_RIGHTS, "a user of etcd lacks its role");
 }
 
-/* Lets a new mover make one step, in which it must fence etcd. The client makes no writes during
- * that step. Then it makes several, and each checks that etcd refuses it. */
+/* Lets a new mover (mover.h) make one step, in which it must make etcd refuse writes. The client
+ * makes no writes during that step. Afterwards the client tries several, and move_write() fails the
+ * run if etcd accepts one. */
 void move_check_fence(struct move_world *world)
 {
     struct move_actor actor;
@@ -372,8 +376,9 @@ void move_world_release(struct move_world *world)
     kv_free(world->truth);
 }
 
-/* Checks the end of a move. First a member gets the chance to lift fences that were raised late.
- * Then one side must accept a write, and must have all earlier writes. */
+/* Checks the end of a move. First a member gets the chance to disarm any alarm that a delayed call
+ * has raised in etcd after its cut-over was called off. Then one side must accept a write, and must
+ * have all earlier writes. */
 void move_check_one_side_has_all(struct move_world *world)
 {
     const struct kv *kv = move_decree_has_data(world) ? world->decree : world->backend.kv;
@@ -411,8 +416,9 @@ static void insist(struct move_world *world, enum migration_kind kind)
                 "decree refuses the command that the manual names");
 }
 
-/* Runs movers until the wanted side serves. Whenever the other side serves and no move is under
- * way, the simulated operator gives the order again. The run fails if a mover gives up. */
+/* Runs the migration until decree serves if has_served is true, or else until etcd serves again.
+ * Whenever the other side serves and no move is under way, the simulated operator orders the move
+ * again. The run fails if the migration gives up. */
 void move_run_until(struct move_world *world, bool has_served)
 {
     struct move_actor actor;

@@ -46,7 +46,8 @@ enum move_fault {
     MOVE_FAULT_KILL,
     MOVE_FAULT_LOSS,   /* The call has its effect, but its answer is lost. */
     MOVE_FAULT_CANCEL, /* The operator calls the move off, and begins again later. */
-    MOVE_FAULT_STALL,  /* The mover freezes until another has ended the move. */
+    /* The mover freezes, until that of a new leader has completed the move to decree, or back. */
+    MOVE_FAULT_STALL,
     /* A person disarms etcd's alarms before the cut-over from etcd to decree is committed. */
     MOVE_FAULT_DISARM,
     MOVE_FAULTS,
@@ -57,8 +58,9 @@ enum move_fault {
     MOVE_FAULT_OF_TEST /* The fault has no effect of its own, and only calls after_fault(). */
 };
 
-/* A test can hold up the first call of one method until the way back has ended. This says where
- * the call waits: before or after the mover confirms its attempt, or in the network. */
+/* A test can hold up the first call of one method until the data has returned to etcd. This says
+ * where the call waits: before or after the mover checks that it has not been replaced
+ * (link_terms.may_send), or in the network. */
 enum move_hold {
     MOVE_HOLD_NONE = 0,
     MOVE_HOLD_BEFORE_PROOF,
@@ -67,8 +69,8 @@ enum move_hold {
     MOVE_HOLDS
 };
 
-/* An actor is whoever calls the ports: a mover from its start to its death, or the operator's
- * command. */
+/* An actor is whoever calls etcd or decree through mover_ports.h. It is either the operator's
+ * command, or a mover, which carries out the migration on one leader until a fault kills it. */
 struct move_actor {
     struct move_world *world;
     struct mover *mover;
@@ -88,8 +90,8 @@ struct move_world {
     struct prng prng;
     uint64_t now_ms;
     enum move_fault fault;
-    /* These count the commands that the mover proposes in the phase FENCED, in which clients are
-     * paused, and the calls of HashKV that reach etcd. */
+    /* `pauses` counts the commands that are proposed in the phase FENCED, so it is 0 if no cut-over
+     * has paused the clients. `hashes` counts the calls of HashKV that reach etcd. */
     unsigned pauses, hashes;
     unsigned calls, fault_at; /* The fault comes when `calls` reaches fault_at. */
     unsigned faults, tried_writes, writes;
@@ -98,14 +100,20 @@ struct move_world {
     /* etcd reports version 3.5. That version skips its permission checks while an alarm is raised,
      * so the run fails if etcd has both users and an alarm. */
     bool is_old_etcd;
-    bool delays_one;        /* The call that an exchange reorders goes last, instead of first. */
+    /* link_exchange() may move one of its concurrent calls, because a real etcd gets them in any
+     * order. If this is set, that call goes last instead of first. */
+    bool delays_one;
     unsigned metrics_pages; /* counts the reads of etcd's /metrics */
-    bool has_high_pages;    /* Every second read shows too many calls of other clients. */
-    unsigned low_page;      /* The read with this number shows too few; 0: none does. */
-    uint64_t quiet_ms;      /* the operator's --quiet-time */
+    /* Every second read of /metrics shows more calls by clients other than decree than were really
+     * made. */
+    bool has_high_pages;
+    /* The read of /metrics with this number shows fewer such calls than were made; 0: none does. */
+    unsigned low_page;
+    uint64_t quiet_ms; /* the operator's --quiet-time */
     bool has_users, is_decree_lost, is_etcd_lost;
     uint64_t identity, former_identity;
-    /* Unless this is NONE, only the calls that are made in this phase count toward fault_at. */
+    /* The next fault comes after a number of calls to etcd or to decree's log (fault_at). Unless
+     * this is NONE, only the calls that are made in this phase count. */
     enum migration_phase fault_phase;
     /* This is called after a fault, and may choose the next one. */
     void (*after_fault)(void *owner);
@@ -123,10 +131,12 @@ struct move_world {
     uint64_t hash_ms, role_ms;
     unsigned writes_in_rest; /* The client makes this many writes during the mover's next sleep. */
     uint64_t closed_ms, longest_pause_ms;
-    /* While writers are slowed for the way back, these describe the write that may be held the
-     * longest. It is released at due_ms, after a wait of held_ms. */
+    /* While the data returns to etcd, decree's writers may be slowed so that etcd can catch up.
+     * Then these describe the write that may be held the longest. It is released at due_ms, after a
+     * wait of held_ms. */
     uint64_t due_ms, held_ms;
-    /* This is the longest time that a write may already have waited when a hand-over began. */
+    /* This is the longest delay that a slowed write could have had when clients were paused for the
+     * switch back to etcd. It is the maximum over the run. */
     uint64_t held_at_pause_ms;
     /* This callback may change the snapshot that etcd sends. */
     void (*on_snapshot)(struct byte_buffer *snapshot);
@@ -173,11 +183,12 @@ void move_restart(struct move_world *world);
 /* Lifts all alarms of etcd. */
 void move_disarm(struct move_world *world);
 
-/* Runs before each call of a port, and brings about the fault that is due. Returns true if the answer to this call is lost. */
+/* Runs before an actor calls etcd, reads etcd's watch or proposes a command to decree, and brings
+ * about the fault that is due. Returns true if the answer to this call is lost. */
 bool move_meets_fault(struct move_actor *actor, bool is_at_etcd);
 
-/* Runs movers until decree serves, or until etcd serves again if has_served is false. It returns
- * early if a side is lost. */
+/* Runs the migration until world->has_served equals has_served. With true, that is until decree
+ * serves. With false, it is until etcd serves again. It returns early if a side is lost. */
 void move_run_until(struct move_world *world, bool has_served);
 
 void move_check_one_side_has_all(struct move_world *world);
@@ -200,7 +211,7 @@ void move_actor_init(struct move_world *world, struct move_actor *actor);
 void move_actor_release(struct move_actor *actor);
 struct link_port move_actor_link(struct move_actor *actor);
 
-/* Lets the mover make one step, in which it must not die. */
+/* Lets the mover make one step. The run fails if the mover dies in that step. */
 void move_step(struct move_actor *actor);
 
 #endif

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* migration.c -- applies the operator's orders and the changes of phase, and saves the migration's state in images; see
- * migration.h.
- */
+/* migration.c -- applies the operator's orders and the changes of phase, and saves the migration's
+ * state with the store's saved state (its image); see migration.h. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -50,7 +49,8 @@ static bool is_in(const struct kv *kv, unsigned phases)
     return (phases >> kv_migration(kv)->phase & 1u) != 0;
 }
 
-/* Replaces a field with a copy of the bytes. The old bytes are wiped, because the source holds a password and a private key. */
+/* Replaces a field with a copy of the bytes. The old bytes are wiped, because the field may be
+ * migration.source, which has etcd's credentials: a password and a private key. */
 static void set_bytes(struct kv *kv, struct kv_bytes *field, struct kv_bytes bytes)
 {
     uint8_t *old = (uint8_t *)(uintptr_t)field->data;
@@ -197,9 +197,10 @@ static enum kv_error order_back(struct kv *kv, const struct command_extension *o
     return KV_OK;
 }
 
-/* Calls off the migration back to etcd. If etcd may have been changed, the phase RECALLING fences
- * it again. Otherwise the store simply goes on serving. New addresses from the order BACK are then
- * forgotten, because they may belong to an unrelated cluster, which must not be fenced. */
+/* Calls off the migration back to etcd. If etcd may have been changed, the phase RECALLING makes it
+ * refuse writes again. Otherwise the store simply goes on serving, and forgets any new addresses
+ * that the operator has given with the order BACK. They may belong to an unrelated cluster, whose
+ * writes must not be blocked. */
 static void begin_recall(struct kv *kv)
 {
     struct migration *migration = state_of(kv);
@@ -264,9 +265,10 @@ static enum kv_error order_abandon(struct kv *kv, const struct command_extension
     return KV_OK;
 }
 
-/* Records that etcd's last writes may be lost. The status shows that until the next order. The
- * store's revision goes into the note: if etcd comes back, fence_guard() counts its later revisions
- * as missing in decree. */
+/* Records that etcd's last writes may be lost. The status shows that until the operator gives
+ * another order, such as BACK or FINISH. The store's revision goes into migration.note, as
+ * fenced_revision. If etcd comes back, fence_guard() reads it there, and counts etcd's later
+ * revisions as missing in decree. */
 static void note_lost_writes(struct kv *kv)
 {
     uint8_t note[1 + VARINT_BYTES_MAX];
@@ -487,7 +489,8 @@ static void set_state(struct kv *kv, const struct migration *state)
 
 /* Moves the migration's state to the empty store that replaces this one. The new store frees no
  * history until the copy of etcd is complete, because etcd's snapshot may show a compaction half
- * done. */
+ * done. It then has records that the compaction should have removed. The store removes those in a
+ * walk over its history, which has to see all of them. */
 static void migration_pass_on(const struct kv *kv, struct kv *successor)
 {
     int64_t compacted = (int64_t)kv_migration(kv)->floor - 1;

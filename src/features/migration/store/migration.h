@@ -1,41 +1,54 @@
 /* SPDX-License-Identifier: MIT */
-/* migration.h -- the replicated state of a live migration from etcd and back, and the commands that change it.
+/* migration.h -- the replicated state of a live migration from etcd and back, and the commands that
+ * change it.
  *
- *     NONE -> COPYING <-> FOLLOWING <-> FENCED ==> SERVING -> RETURNING <-> CLOSED ==> OPENING -> PASSING
- *                \-----------\------------\-> LIFTING -> PASSING    \---------\-> RECALLING -> SERVING
+ *     to decree    NONE -> COPYING <-> FOLLOWING <-> FENCED ==> SERVING
+ *     called off   COPYING, FOLLOWING or FENCED -> LIFTING -> PASSING
+ *     to etcd      SERVING -> RETURNING <-> CLOSED ==> OPENING -> PASSING
+ *     called off   RETURNING or CLOSED -> RECALLING -> SERVING
  *
- * To FENCE etcd is to make it refuse writes, with an alarm (alarm_fence.h) or with a LOCK, which takes its users' rights
- * away (etcd_lock.h). The SOURCE is etcd's addresses and credentials. The WAY BACK is the migration from decree to etcd.
- * The two double arrows are the commit points: only they pass the data to the other side. A new migration begins in NONE or
- * PASSING, and the way back also in NONE. The order ABANDON leads from any phase to SERVING, when etcd is lost.
+ * To FENCE etcd is to make it refuse writes, with an alarm (alarm_fence.h) or with a LOCK, which
+ * takes its users' rights away (etcd_lock.h). The SOURCE is etcd's addresses and credentials. The
+ * WAY BACK is the migration from decree to etcd. The two double arrows are the commit points: only
+ * they pass the data to the other side. A new migration begins in NONE or PASSING, and the way back
+ * also in NONE. The order ABANDON leads from any phase to SERVING, when etcd is lost.
  * docs/internals/migration.md has the argument.
  *
- * An order comes from the operator. A step comes from a mover, which is the code that carries a migration out (mover.h). It
- * names the attempt that its mover has read. Each change of the phase begins a new attempt, so the steps of a mover that
- * was replaced are void.
+ * An order comes from the operator. A step comes from a mover, which is the code that carries a
+ * migration out (mover.h). It names the attempt that its mover has read. Each change of the phase
+ * begins a new attempt, so the steps of a mover that was replaced are void.
  *
  * The fields of struct command_extension; numbers that are not named are 0:
  *
- *     kind       numbers                                             data
- *     FOLLOW     etcd's cluster id                                   the source
+ *     kind       numbers                                     data
+ *     FOLLOW     etcd's cluster id                           the source
  *     CUT_OVER   pause_ms, quiet_ms, ignores_clients
- *     BACK       pause_ms, two random numbers                        the source, or nothing to keep it
+ *     BACK       pause_ms, two random numbers                the source, or nothing to keep it
  *     CANCEL, FINISH
  *     ABANDON    1: also if the last revision may be incomplete
- *     ENTER      the phase; for a commit the revision; 1: gives up   why it gives up
+ *     ENTER      the phase; for a commit the revision;       why the order is given up
+ *                1 if the mover gives up the last order
  *     RENEW      etcd's compacted revision, plus 1
- *     CHANGES    1 if the last revision may go on                    CHANGEs (change_bytes.h)
- *     COMPACT    the revision; that of kv_keyless()
- *     LEASES                                                         for each: 8 bytes id, varint seconds; 0: it has ended
- *     USERS      the auth revision; users_mark                       for each: BYTES an auth command
- *     HOLD       floor, plus 1; delay_ms; 1: holds no more
- *     TOUCH      enum migration_touch; passwords_revision; etcd's cluster id
- *     OWE        1: renewals are owed; 0: they were made
- *     STREAMS    1: the members end the streams that they pass on, and let new ones wait; 0: streams pass again
- *     NOTE                                                           the note
+ *     CHANGES    1 if the last revision may go on            CHANGEs (change_bytes.h)
+ *     COMPACT    the revision; in COPYING, the revision of
+ *                etcd's change without a key (kv_keyless())
+ *     LEASES                                                 for each: 8 bytes id, varint
+ *                                                            seconds; 0: it has ended
+ *     USERS      the auth revision; users_mark               for each: BYTES an auth command
+ *     HOLD       floor, plus 1; delay_ms; 1 to stop keeping
+ *                compacted history for the way back
+ *     TOUCH      enum migration_touch; passwords_revision;
+ *                etcd's cluster id
+ *     OWE        1: decree must still renew etcd's long
+ *                leases; 0: it has done so
+ *     STREAMS    1: the members end the streams that they
+ *                pass on, and let new ones wait;
+ *                0: streams pass again
+ *     NOTE                                                   the mover's progress, for `note`
  *
- * The state in an image: the numbers of MIGRATION_NUMBERS in their order, with 8 bytes each; then BYTES source, BYTES note,
- * BYTES failure and BYTES former_source. Snapshots for users do not have it.
+ * The state in an image: the numbers of MIGRATION_NUMBERS in their order, with 8 bytes each; then
+ * BYTES source, BYTES note, BYTES failure and BYTES former_source. Snapshots for users do not have
+ * it.
  */
 #ifndef DECREE_KV_MIGRATION_H
 #define DECREE_KV_MIGRATION_H
@@ -92,9 +105,10 @@ enum migration_kind {
     MIGRATION_TOUCH,
     MIGRATION_OWE,
     MIGRATION_NOTE,
-    /* The release 0.3.0 lacks ABANDON and STREAMS. They came with the commits 6e47290c and
-     * 28f1c057. */
-    MIGRATION_ABANDON, /* This is an operator's order, not a mover's step. */
+    /* The values are stored in the log, so new kinds go last. Members of the release 0.3.0 cannot
+     * apply the next two. The commits 6e47290c and 28f1c057 are the first that write them. */
+    /* With this order, the operator declares etcd lost, and the store serves without it. */
+    MIGRATION_ABANDON,
     MIGRATION_STREAMS
 };
 
@@ -107,29 +121,29 @@ enum migration_touch { MIGRATION_UNTOUCHED = 0, MIGRATION_WAS_OPEN, MIGRATION_HA
  * The order BACK may name another etcd, which could be an unrelated cluster. So that etcd is "on
  * trial" until the way back begins to change it. If the way back is called off before then, the
  * earlier `source` and source_id are restored. */
-#define MIGRATION_NUMBERS(X)                                                                   \
-    X(phase)           /* enum migration_phase */                                              \
-    X(attempt)         /* rises with each change of phase; 0: never migrated */                \
-    X(order)           /* counts the operator's orders */                                      \
-    X(source_id)       /* etcd's cluster id; 0: any */                                         \
-    X(wants_cut_over)  /* the operator has ordered a cut-over, with the next three options */  \
-    X(pause_ms)        /* writers may be paused for at most this long */                       \
-    X(quiet_ms)        /* etcd must have had no direct client for this long */                 \
-    X(ignores_clients) /* the check for direct clients is skipped */                           \
-    X(last_main)       /* with last_sub: the revision of the last copied change */             \
-    X(last_sub)                                                                                \
-    X(is_partial)         /* more changes of last_main may follow */                           \
-    X(has_users)          /* etcd's users were copied whole at least once */                   \
-    X(users_mark)         /* etcd's auth revision at the last copy, plus 1; 0: unknown */      \
-    X(passwords_revision) /* etcd has the passwords that were set up to this auth revision */  \
-    X(holds)              /* compactions keep the history above `floor` */                     \
-    X(floor)              /* the revision above which history is kept, plus 1 */               \
-    X(delay_ms)           /* slows writers (MIGRATION_GAP); also migration_relays_streams() */ \
-    X(touch)              /* enum migration_touch */                                           \
-    X(owes_renewals)      /* etcd may end long leases earlier than their clients expect */     \
-    X(is_on_trial)        /* the etcd in `source` is on trial; see above */                    \
-    X(former_id)          /* the value of source_id before the trial */                        \
-    X(secret_high)        /* with secret_low: the password of the user that locks etcd */      \
+#define MIGRATION_NUMBERS(X)                                                                      \
+    X(phase)           /* enum migration_phase */                                                 \
+    X(attempt)         /* rises with each change of phase; 0: never migrated */                   \
+    X(order)           /* counts the operator's orders */                                         \
+    X(source_id)       /* etcd's cluster id; 0: any */                                            \
+    X(wants_cut_over)  /* the operator has ordered a cut-over, with the next three options */     \
+    X(pause_ms)        /* writers may be paused for at most this long */                          \
+    X(quiet_ms)        /* etcd must have had no direct client for this long */                    \
+    X(ignores_clients) /* the check for direct clients is skipped */                              \
+    X(last_main)       /* with last_sub: the revision of the last copied change */                \
+    X(last_sub)                                                                                   \
+    X(is_partial)         /* more changes of last_main may follow */                              \
+    X(has_users)          /* etcd's users were copied whole at least once */                      \
+    X(users_mark)         /* etcd's auth revision at the last copy, plus 1; 0: unknown */         \
+    X(passwords_revision) /* etcd has the passwords that were set up to this auth revision */     \
+    X(holds)              /* compactions keep the history above `floor` */                        \
+    X(floor)              /* the revision above which history is kept, plus 1 */                  \
+    X(delay_ms)           /* slows writers (MIGRATION_GAP); in FOLLOWING it holds streams back */ \
+    X(touch)              /* whether the way back may have changed etcd: enum migration_touch */  \
+    X(owes_renewals)      /* decree must still renew etcd's long leases; see renew_in_pause() */  \
+    X(is_on_trial)        /* the etcd in `source` is on trial; see above */                       \
+    X(former_id)          /* source_id as it was before the order BACK gave etcd's addresses */   \
+    X(secret_high)        /* with secret_low: the password of the user that locks etcd */         \
     X(secret_low)
 
 struct migration {
@@ -140,7 +154,7 @@ struct migration {
      * not decode them. */
     struct kv_bytes source, note;
     /* This text for people says why the operator's last order, such as a cut-over, was given up. If
-     * etcd itself was given up, it may say which writes decree lacks. */
+     * the operator has declared etcd lost (ABANDON), it may say which writes decree lacks. */
     struct kv_bytes failure;
     struct kv_bytes former_source;
     /* The store is to be replaced by an empty one, for a new copy of etcd. This is set from the
@@ -193,7 +207,8 @@ static inline bool migration_relays_streams(const struct migration *migration)
 }
 
 /* Returns true if the store is a complete copy of some revision. It is incomplete while etcd's
- * snapshot is being copied; `holds` is set during that time. */
+ * snapshot is being copied. While etcd has the data, migration->holds is set exactly from the start
+ * of such a copy until its completion, so it shows that. */
 static inline bool migration_has_whole_store(const struct migration *migration)
 {
     return migration_serves(migration) || migration->phase == MIGRATION_CLOSED ||

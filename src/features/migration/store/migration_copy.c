@@ -104,9 +104,10 @@ enum kv_error migration_copy_leases(struct kv *kv, const struct command_extensio
 
 /* ---- users ---- */
 
-/* Applies the step USERS, which changes users and roles. All its changes are made at etcd's auth
- * revision. Each user has the auth revision of its last password in `since`. If that is higher
- * than etcd's revision, it is lowered to it. */
+/* Applies the step USERS, which changes users and roles. The step names etcd's auth revision, and
+ * each of its changes is recorded with that revision. Each user's `since` is the auth revision at
+ * which its password was last set. For a user that the store had before this migration, that may be
+ * above etcd's revision, so `since` is lowered to etcd's. */
 enum kv_error migration_copy_users(struct kv *kv, const struct command_extension *step)
 {
     uint64_t revision = step->numbers[0] > 2 ? step->numbers[0] : 2;

@@ -30,7 +30,7 @@
 struct spooled { /* A stream from etcd whose messages are buffered in a file. */
     struct grpc_client_call call;
     struct etcd_link *link;
-    int file; /* -1: none */
+    int file; /* the unnamed file with the messages; -1 if the stream has none */
     uint64_t written, taken, total;
     bool is_open, has_news;
     char reason[LINK_TEXT_BYTES]; /* why the stream has ended; empty: no error */
@@ -43,7 +43,7 @@ struct etcd_link {
     atomic_bool has_news, is_stopped;
     const char *folder;
     struct source_tls tls;
-    struct grpc_client *connection; /* NULL: none */
+    struct grpc_client *connection; /* NULL before link_connect(), and after it has closed */
     bool is_ready, is_settled, is_late;
     char reason[LINK_TEXT_BYTES]; /* why the connection has ended */
     struct grpc_client_call calls[CALLS_MAX];
@@ -202,8 +202,8 @@ static bool link_begin(struct etcd_link *link, struct grpc_client_call *call)
     return !list_alone(&call->link);
 }
 
-/* Sends the request of a call. The link opens every call as a stream, so the request needs no gRPC
- * prefix. */
+/* Sends the request of a call. The link opens every call as a stream. So `request` is the bare
+ * message, and grpc_client_send() adds the gRPC prefix. */
 static bool link_send(struct etcd_link *link, struct grpc_client_call *call,
                       struct kv_bytes request)
 {

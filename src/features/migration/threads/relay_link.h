@@ -29,7 +29,8 @@ struct relay_link { /* the fields are for relay_link.c alone */
     /* This component of the member's event loop cannot finish closing while a connection is
      * open. */
     struct loop_part *owner;
-    Decree__V1__MigrationSource *source; /* NULL: there is none */
+    /* etcd's addresses and credentials, from relay_link_set_source(); may be NULL */
+    Decree__V1__MigrationSource *source;
     uint64_t source_sum;
     struct source_tls tls;
     struct relay_url urls[RELAY_LINK_URLS_MAX];
