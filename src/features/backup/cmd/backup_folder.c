@@ -341,8 +341,9 @@ bool backup_folder_has_mark(const struct backup_folder *folder)
     return folder_read_mark(folder, &mark) == 0;
 }
 
-/* The file is synced only when it is created. Later writes need no sync, because the end mark
- * may lag behind the changes. */
+/* The end mark (backup_file.h) records how far the changes are synced. Its file is synced only when
+ * it is created. Later writes need no sync, because the mark is allowed to lag behind the
+ * changes. */
 bool backup_folder_write_mark(const struct backup_folder *folder, const struct backup_mark *mark)
 {
     int file = open(backup_path(folder->path, 0, MARK_ENDING).text, O_WRONLY | O_CREAT | O_CLOEXEC,

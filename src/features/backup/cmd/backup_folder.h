@@ -84,7 +84,8 @@ bool backup_folder_has_lost_snapshot(const struct backup_folder *folder, uint64_
 /* Returns true if the folder now has an end mark (backup_file.h) whose checksum is right. */
 bool backup_folder_has_mark(const struct backup_folder *folder);
 
-/* Writes the end mark. Returns false if it cannot. */
+/* Writes the end mark (backup_file.h), which records how far the files of changes are synced.
+ * Returns false if it cannot. */
 bool backup_folder_write_mark(const struct backup_folder *folder, const struct backup_mark *mark);
 
 /* Creates the folder if it is missing, and locks it until the process ends. *lock keeps the lock

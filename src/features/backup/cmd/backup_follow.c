@@ -1,19 +1,20 @@
 /* SPDX-License-Identifier: MIT */
-/* backup_follow.c -- decree backup --follow: appends each message of decree.v1.Backup to the
- * newest file as a frame.
+/* backup_follow.c -- decree backup --follow: appends each message of decree.v1.Backup to the newest
+ * file as a frame (backup_file.h).
  *
- * Once a second, the member marks a message as "checked": a quorum has confirmed that the backup
- * is up to date with it. At each such message the follower syncs the file. It then also begins
- * or confirms a full snapshot, or begins the next file, if that is due.
+ * Once a second, the member marks a message as "checked". A quorum has then confirmed that this
+ * message brings the backup up to date. At each such message the follower syncs the file. If it is
+ * due, the follower then also begins a full snapshot, adds a finished snapshot to the backup, or
+ * begins the next file.
  *
- * When a stream ends, the file is truncated to its last whole frame. After a disk error, it is
- * truncated to its last synced frame. The next stream continues from there.
+ * A frame is "whole" if a stream can continue after it (BACKUP_WHOLE). When a stream ends, the file
+ * is truncated to its last whole frame. After a disk error, it is truncated to its last synced
+ * frame. The next stream continues from there.
  *
- * That stream may reach a member whose history differs from the backup's. So the follower sends
- * the digest of its last whole frame, and accepts the stream only if the member confirms the
- * digest. If the member cannot check it, the follower ends the stream at the first message, and
- * proves the history as backup_proof.h describes.
- */
+ * That stream may reach a member whose history differs from the backup's. So the follower sends the
+ * digest (history_digest.h) of its last whole frame, and accepts the stream only if the member
+ * confirms the digest. If the member cannot check it, the follower ends the stream at the first
+ * message, and proves the history as backup_proof.h describes. */
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -61,8 +62,8 @@
  * history. */
 enum doubt {
     DOUBT_NONE = 0,
-    /* The member can compare histories only by a digest that is computed for its own compacted
-     * revision. */
+    /* The member cannot check the backup's digest, which is missing or was computed for an earlier
+     * compaction. It needs one that is computed for its own compacted revision. */
     DOUBT_DIGEST,
     DOUBT_HASH /* The member's release cannot compare digests. */
 };
@@ -88,18 +89,22 @@ struct follower {
     bool has_lost_files; /* Files are lost or damaged; folder.sentence says how. */
 
     enum doubt doubt;
-    int64_t member_compacted; /* With DOUBT_DIGEST, this is the member's compacted revision. */
-    /* The number of the connection on which the member has proved that it has the backup's
-     * history. It is used only for a member that cannot compare digests. */
+    /* If `doubt` is DOUBT_DIGEST, the backup's digest must be computed again for this revision, at
+     * which the member has compacted its store. */
+    int64_t member_compacted;
+    /* A member of release 0.3.0 cannot compare digests of histories, so its HashKV is compared with
+     * a test restore instead. This is the number of the connection on which they have matched, or
+     * on which the present chain of files has begun. Further streams on it need no proof. */
     uint64_t proven_connection;
 
     struct full_job job;
-    /* The snapshot that `job` is taking is accepted only up to this revision. When a stream
-     * ends, this drops to the last revision received, because later ones may belong to another
-     * history. */
+    /* The snapshot that `job` is taking is discarded if its revision is higher than this. At first
+     * there is no limit. When a stream ends, the limit drops to the last revision received, because
+     * later ones may belong to another history. */
     int64_t job_revision_max;
-    /* The newest snapshot. If base.file equals `number`, the newest file of changes has its
-     * snapshot already. */
+    /* The newest full snapshot. Each file of changes gets a snapshot with the same number, which is
+     * taken while that file is written. So if base.file equals `number`, the newest file needs no
+     * further snapshot. */
     struct backup_base base;
     /* the oldest revision that the current chain of files can restore; 0: none yet */
     int64_t first_revision;
@@ -345,12 +350,11 @@ static void follower_begin_full(struct follower *follower)
 }
 
 /* Confirms a finished snapshot: writes the frame that makes it part of the backup. The new frame
- * has the same position as `frame`, which must have BACKUP_WHOLE.
+ * repeats the revision, compacted revision and digest of `frame`, which must have BACKUP_WHOLE.
  *
- * The snapshot is checked against the digest of that position, which proves the history only up
- * to its revision. So the confirmation waits until the changes have reached the snapshot's
- * revision. If a stream has ended before they did, the snapshot is discarded.
- */
+ * The snapshot's server must confirm that digest (history_digest.h), but the digest covers the
+ * history only up to frame.revision. So the confirmation waits until the changes have reached the
+ * snapshot's revision. If a stream has ended before they did, the snapshot is discarded. */
 static bool follower_name_full(struct follower *follower, struct backup_frame frame)
 {
     const struct backup_full *full = &follower->job.full;
@@ -454,8 +458,9 @@ static bool follower_on_check(struct follower *follower, const struct backup_fra
     return backup_folder_lock(&follower->folder, &follower->lock) == 0;
 }
 
-/* Returns true if the stream's first message proves that the member has the backup's history. The first stream of a chain
- * needs no proof. */
+/* Returns true if the stream's first message proves that the member has the backup's history. A
+ * stream that begins a new chain of files (backup_moments.h) needs no proof, because it continues
+ * no earlier changes. */
 static bool follower_trusts_stream(struct follower *follower,
                                    const Decree__V1__BackupChanges *changes)
 {
@@ -621,9 +626,9 @@ static unsigned follower_recover(struct follower *follower, enum grpc_status cod
     return pause_ms;
 }
 
-/* Locks the folder, and retries until that works. If another follower holds the lock, this
- * process exits at once. That can happen at any time, if the folder is deleted and another
- * follower creates it again. */
+/* Locks the folder. If another follower holds the lock, this process exits at once. All other
+ * failures are retried. Another follower can get the lock at any time, if the folder is deleted and
+ * that follower creates it again. */
 static void follower_await_lock(struct follower *follower)
 {
     int error;

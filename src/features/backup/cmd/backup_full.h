@@ -27,7 +27,8 @@ struct full_job {
     struct backup_full full;
 };
 
-/* Starts the thread. Any failure, now or later, is explained on standard error. */
+/* Starts a thread that saves a snapshot from the server `endpoint` as job->path. Any failure, now
+ * or later, is explained on standard error. */
 bool full_job_start(struct full_job *job, const struct client_settings *settings,
                     const char *endpoint);
 

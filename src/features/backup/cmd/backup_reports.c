@@ -152,7 +152,10 @@ int backup_list(const struct backup_arguments *arguments)
 struct changes_table {
     const struct backup_arguments *arguments;
     bool has_heading;
-    uint64_t history; /* identifies the history to which the last printed line belongs */
+    /* After a gap or a restore of the cluster, a backup begins a new chain of files, which users
+     * see as another "history". This is the number of the first file in the chain of the last
+     * printed line. */
+    uint64_t history;
 };
 
 static bool changes_print_line(void *context, const struct backup_revision *line)

@@ -12,7 +12,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The thread runs until the process ends, and borrows the path. Returns false if it cannot start. */
+/* Starts the thread that checks the files in the folder `path` for damage. The thread runs until
+ * the process ends, and borrows the path. Returns false if it cannot start. */
 bool backup_scrub_start(const char *path);
 
 /* Returns the highest file number among the faulty files that were found since the last call, or

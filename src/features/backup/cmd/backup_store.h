@@ -14,10 +14,9 @@
 int backup_moment_find(struct backup_folder *folder, const char *to,
                        struct backup_moment *ret_moment);
 
-/*
- * Finds the latest moment of a folder that is read already. Errors: those of
- * backup_folder_check_end(), and NOT_FOUND if there is no complete copy.
- */
+/* Finds the latest state of the store that the backup can restore. The folder must be read already.
+ * Errors: those of backup_folder_check_end(), and NOT_FOUND if the backup has no full snapshot yet
+ * from which a restore can begin. */
 int backup_moment_latest(struct backup_folder *folder, struct backup_moment *ret_moment);
 
 /* A store that is restored from a backup. A process has only one such store open at a time, because

@@ -47,7 +47,9 @@ struct undo {
     uint64_t deletion_count;
     /* These are the first and the last deletion to undo. Their revision is 0 if there is none. */
     struct deletion first, last;
-    bool is_ambiguous; /* The revisions to undo exist in several histories of the backup. */
+    /* The revisions to undo exist in several chains of files (backup_moments.h), which users see as
+     * "histories". Revision numbers can repeat after a restore of the cluster. */
+    bool is_ambiguous;
     struct cluster_match match;
 
     struct backup_moment moment;
@@ -162,8 +164,9 @@ static int undo_refuse_choice(const struct undo *undo)
 
 /* ---- their keys and values ---- */
 
-/* Finds the moment of the last deletion to undo. Its restore must begin from a snapshot that is
- * older than the first deletion to undo. */
+/* Sets undo->moment to the revision of the last deletion to undo. The store must be restored from a
+ * snapshot that is older than the first deletion to undo, because a later snapshot may lack the
+ * deleted values. */
 static int undo_find_moment(struct undo *undo)
 {
     struct backup_folder *folder = &undo->folder;

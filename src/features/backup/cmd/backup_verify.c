@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* backup_verify.c -- decree backup verify: restores from every snapshot as a test.
  *
- * Replaying the changes after a snapshot must produce exactly the keys of the chain's next
- * snapshot. If it does not, the chain mixes two histories. A follower of release 0.3.0 could
- * write such a chain.
- */
+ * Files that continue each other form a chain (backup_moments.h). Replaying the changes after a
+ * snapshot must produce exactly the keys of the next snapshot in the same chain. If it does not,
+ * the chain mixes two histories. A follower of release 0.3.0 could write such a chain. */
 #include <errno.h>
 #include <inttypes.h>
 #include <unistd.h>

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* backup_file.h -- the format of the files in the folder of `decree backup`.
  *
- *     00000007.changes     a header and frames. It begins with a new feed (change_feed.h), so it has all users and leases
- *     00000007.snapshot    an ordinary snapshot, taken while that file was written. It counts once a frame confirms it
+ *     00000007.changes     a header and frames. It begins with a new feed (change_feed.h), so it
+ *                          has all users and leases
+ *     00000007.snapshot    an ordinary snapshot, taken while that file was written. Restores use it
+ *                          only once that file has a frame with BACKUP_FULL, which "confirms" it
  *     00000000.end         the end mark, see below. Releases before 0.4.0 neither write nor read it
  *
  * The tables give offset and size. Numbers are little-endian, and a checksum is XXH3 with 64 bits.
@@ -28,8 +30,9 @@
  *     44     body: entries of the feed. With BACKUP_FULL: the snapshot's revision and size with 8 bytes each, and its SHA-256
  *         8  checksum of the frame up to here, seeded with the checksum before it
  *
- * A file counts only up to its last whole frame. A kill or a full disk may leave a part of a frame
- * behind that, and a loss of power may leave zeros. Anything else is damage.
+ * A frame is "whole" if it is completely written and has the flag BACKUP_WHOLE. Restores use a file
+ * only up to its last whole frame. At the file's end, a kill or a full disk may leave a part of a
+ * frame, and a loss of power may leave zeros. Anything else that is not a frame is damage.
  *
  * MARK
  *      0  8  "decreeE\n"
@@ -54,9 +57,10 @@
 #define BACKUP_FULL_BYTES (16u + BACKUP_SUM_BYTES)
 
 enum backup_flag {
-    /* This flag and the next record the fields is_whole and is_late of struct feed_position
-     * (change_feed.h). */
+    /* The frame ends neither inside a revision nor inside the copy of all users and leases
+     * (change_feed.h). So a restore can stop after it, and a new stream can continue there. */
     BACKUP_WHOLE = 1,
+    /* The frame's changes happened before its stream was opened. */
     BACKUP_LATE = 2,
     /* A quorum has confirmed that the backup is up to date. The frame also has BACKUP_WHOLE. */
     BACKUP_CHECKED = 4,

@@ -12,8 +12,9 @@
 /* A span is a period in which the backup saw each change as it happened. It ends if no frame is
  * confirmed as up to date (BACKUP_CHECKED) for longer than this. */
 #define CHECKS_APART_MS_MAX 5000
-/* A span continues from one stream to the next if the gap between the streams is at most this long.
- * Such gaps are normal, because the follower opens a new stream for each file. */
+/* A span is a period in which the backup saw each change as it happened. It continues from one
+ * stream to the next if the gap between the streams is at most this long. Such gaps are normal,
+ * because the follower opens a new stream for each file. */
 #define STREAMS_APART_MS_MAX 250
 
 void backup_moments_release(struct backup_moments *moments)
@@ -52,8 +53,9 @@ static bool moments_add_base(struct backup_moments *moments, const struct backup
     return true;
 }
 
-/* Extends the current span (backup_moments.h) with a checked frame, or begins a new span. It
- * also notes whether the span contains the requested time. Two spans may contain that time, if
+/* Handles a frame at which a quorum has confirmed that the backup is up to date (BACKUP_CHECKED).
+ * The frame extends the current span (backup_moments.h), or begins a new one. This also notes
+ * whether the span contains the requested time, wish.time_ms. Two spans may contain that time, if
  * the follower's clock was set back. */
 static bool moments_add_check(struct backup_moments *moments, const struct backup_place *place)
 {
@@ -97,8 +99,8 @@ static void moments_count_time(struct backup_moments *moments, int64_t time_ms)
     moments->checked_ms = time_ms;
 }
 
-/* Returns true if the requested revision was the store's current revision at some time during the
- * changes of this frame. */
+/* Returns true if the requested revision was the store's current revision at some time from
+ * `before` to `place`. These are the ends of two successive frames with BACKUP_WHOLE. */
 static bool moments_is_wished(const struct backup_wish *wish, const struct backup_place *before,
                               const struct backup_place *place)
 {
@@ -245,8 +247,9 @@ struct backup_place backup_moments_end(const struct backup_moments *moments)
     return (struct backup_place){0};
 }
 
-/* The files may have changed since the moment was found in them. The chain of checksums detects
- * that. */
+/* The files may have changed since they were first read to find `moment`. Each checksum is seeded
+ * with the one before it, so comparing the last ones detects that. The result is then the text
+ * CHANGED. */
 const char *backup_moment_replay(const struct backup_moment *moment, struct backup_reader *reader,
                                  uint64_t number, struct change_replay *replay, uint64_t *last_sum)
 {

@@ -30,8 +30,8 @@ struct backup_wish {
     uint64_t base, file, end;
 };
 
-/* A position in the backup's files: the end of a frame that stops neither inside a revision nor
- * inside the copy of users and leases (BACKUP_WHOLE). `file` is 0 if there is no position. */
+/* A position in the backup's files at which a restore can stop: the end of a frame with the flag
+ * BACKUP_WHOLE (backup_file.h). `file` is 0 if there is no position. */
 struct backup_place {
     uint64_t file, end, sum, proof;
     int64_t revision, compacted, time_ms;
@@ -43,11 +43,12 @@ struct backup_base {
     size_t chain;
     uint64_t file;
     int64_t time_ms;
-    /* The backup's followed time when this snapshot was confirmed. That is how long the follower
-     * had been receiving changes. */
+    /* How long followers had been receiving changes when this snapshot became part of the backup.
+     * The time is summed over all files that were read, whichever process wrote them. */
     int64_t followed_ms;
-    /* This is the end of the last file of changes before this snapshot's own file, in the same
-     * chain. */
+    /* The snapshot was taken while the file of changes with the number `file` was written. This is
+     * the end of the file of changes before that one. It is all zero if the snapshot's file does
+     * not continue an earlier one. */
     struct backup_place before_file;
 };
 
@@ -71,8 +72,9 @@ struct backup_chain {
     /* the oldest revision that the chain can restore; 0: it has no snapshot */
     int64_t first_revision;
     struct backup_place last;
-    /* This is the moment that the user has asked for, if this chain has it. It is not used if the
-     * user has named a time. */
+    /* The state of the store that backup_moments.wish asks for, if these files have it. It serves a
+     * request for a revision or for the latest state. A request for a time uses
+     * backup_moments.at_wish instead. */
     struct backup_moment found;
 };
 
@@ -91,18 +93,25 @@ struct backup_moments { /* The owner sets the first three fields, and zeroes the
     struct backup_base *bases;
     size_t chain_count, span_count, base_count, chain_room, span_room, base_room;
     int64_t followed_ms;
-    /* If this is not 0, the requested time is ambiguous because the clock was set back. This is
-     * the other revision that was current at that time. */
+    /* If the follower's clock was set back, it may have shown wish.time_ms twice. This is then the
+     * revision at the earlier of the two times, and at_wish has the later one. It is 0 if the time
+     * is not ambiguous. */
     int64_t rival_revision;
-    /* This is the number of the last file whose confirmed snapshot is missing, or 0. */
+    /* The number of the last snapshot that a frame lists as part of the backup (BACKUP_FULL), but
+     * whose file has since been deleted or replaced. It is 0 if there is none. */
     uint64_t lost_base;
-    bool is_torn; /* The file of changes before the last one is missing, or has lost its end. */
+    /* The file that backup_moments_add() has just read continues an earlier file, which is missing
+     * or has lost its end. */
+    bool is_torn;
 
-    /* before_wish is the last frame so far whose time is not after the requested time. It is
-     * copied to at_wish when a span turns out to contain the requested time. */
+    /* before_wish is the last frame so far whose time is not after wish.time_ms. It is copied to
+     * at_wish when that time turns out to lie in a span: a period in which the follower saw each
+     * change as it happened. */
     struct backup_place before_wish, at_wish;
     struct backup_place before_file;
-    int64_t checked_ms; /* the time of the last frame with BACKUP_CHECKED */
+    /* The time in the last frame at which a quorum has confirmed that the backup is up to date
+     * (BACKUP_CHECKED). */
+    int64_t checked_ms;
     size_t chain_at_wish, span_at_wish;
     bool is_in_span, has_new_stream;
 };
@@ -114,15 +123,15 @@ void backup_moments_release(struct backup_moments *moments);
 enum backup_read backup_moments_add(struct backup_moments *moments, struct backup_reader *reader,
                                     uint64_t number);
 
-/*
- * Finds the requested moment in this chain, after all files have been added. Returns false if the
- * chain lacks it. Only a request for a revision can match in several chains.
- */
+/* Finds the moment that moments->wish asks for, in the sequence of files moments->chains[chain].
+ * Call it after all files have been added. Returns false if that chain lacks the moment. A revision
+ * can match in several chains, but a time or "latest" matches in at most one. */
 bool backup_moments_find(const struct backup_moments *moments, size_t chain,
                          struct backup_moment *ret_moment);
 
-/* Returns the last moment that is restored from the snapshot bases[index], before the next
- * snapshot takes over. The snapshot's own revision may be later than that of all frames. */
+/* Returns the last moment that is restored from the snapshot bases[index], before the next snapshot
+ * takes over. If the recorded changes end before the snapshot's own revision, the moment has the
+ * snapshot's revision. */
 struct backup_moment backup_moments_last_of(const struct backup_moments *moments, size_t index);
 
 /* Returns the place of the last whole frame of all files. */

@@ -4,9 +4,9 @@
  * A stream looks at the store in every turn, so changes are sent in the same turn in which they
  * were applied.
  *
- * Once a second, the stream does a linearizable read. When it has sent all changes up to that
- * read, it marks that message as "checked", which tells the follower that it is up to date. A
- * member that is cut off cannot complete the read, and ends the stream.
+ * Once a second, the stream does a linearizable read, and notes the store's revision. The first
+ * message that reaches this revision is marked as "checked", which tells the follower that it is up
+ * to date. A member that is cut off cannot complete the read, and ends the stream.
  *
  * The first read comes before the feed is opened. Otherwise a lagging member would lack the
  * backup's last revision, and would be taken for a member of another cluster.
@@ -25,7 +25,7 @@
 METHODS_DECLARE(BACKUP_METHODS)
 
 #define STREAMS_MAX 4u
-/* A stream makes its linearizable read at this interval. */
+/* At this interval, a stream makes a linearizable read to prove that its changes are up to date. */
 #define CHECK_MS 1000u
 /* A linearizable read that is older than this no longer proves that a message is up to date. */
 #define CHECK_AGE_MS_MAX 2000u
@@ -245,8 +245,9 @@ static void backup_on_read(void *argument, int error, decree_slot slot, void *re
     }
 }
 
-/* Starts the stream's linearizable read, once a second. No new read starts until the stream has
- * sent all changes up to the previous one. */
+/* Starts a linearizable read once a second, to learn which revision the stream must reach to be up
+ * to date (read_revision). No new read starts until the stream has sent all changes up to that
+ * revision. */
 static void backup_check(struct task *task)
 {
     struct backup_stream *stream = list_owner(task, struct backup_stream, check);

@@ -65,7 +65,8 @@ static bool retention_look(struct retention *retention, const uint64_t *files, s
 }
 
 /* Tests a snapshot by restoring it with the changes up to the next snapshot. Returns NOT_FOUND if
- * the follower has not confirmed the snapshot yet. */
+ * the follower has not yet written the frame that makes the snapshot part of the backup
+ * (BACKUP_FULL). */
 static int retention_test(struct retention *retention, size_t index)
 {
     const struct aged_snapshot *snapshot = &retention->snapshots[index];
@@ -82,8 +83,9 @@ static int retention_test(struct retention *retention, size_t index)
     return retention->port->restore(retention->context, &moment);
 }
 
-/* Returns the time until a snapshot is tested again, after a test with this result. A snapshot that
- * has passed needs another test only if the files before it could not be deleted. */
+/* Returns the time until the next test restore of a snapshot, after one with the result `error`.
+ * Each attempt to delete the files before a snapshot begins with such a test. So a snapshot that
+ * has passed is tested again only if those files could not be deleted. */
 static int64_t retention_retry_ms(const struct retention *retention, int error)
 {
     if (error == DECREE_IO || error == DECREE_NOMEM)
@@ -101,8 +103,9 @@ static void retention_delete(struct retention *retention, uint64_t oldest, uint6
             return;
 }
 
-/* The newest snapshot that is due is tested first, because it replaces the most files. If it fails,
- * an older one may still replace some. */
+/* A snapshot is due when it is older than keep_ms. If it then passes a test restore, the files
+ * before it are deleted. The newest snapshot that is due is tested first, because it replaces the
+ * most files. If it fails, an older one may still replace some. */
 void retention_scan(struct retention *retention, const uint64_t *files, size_t file_count)
 {
     const struct retention_port *port = retention->port;

@@ -3,9 +3,9 @@
  * does no I/O.
  *
  * The age of a file is never taken from a date, because a clock or a file server may be wrong by
- * years. When a process first reads the backup's folder, a snapshot's age is the time for which
- * backup processes have received changes since it was taken (FOLLOWED TIME in backup_moments.h).
- * From then on, the age grows with this process's monotonic clock.
+ * years. When a process first reads the backup's folder, it counts how long followers have been
+ * receiving changes since each snapshot was taken (FOLLOWED TIME in backup_moments.h). That total
+ * is the snapshot's age. From then on, the age grows with this process's monotonic clock.
  *
  * When a snapshot is older than --keep, it is restored with its changes as a test. Only
  * then are the files before that snapshot deleted.
@@ -20,11 +20,12 @@
 struct retention_port {
     /* Returns the time of a monotonic clock. */
     int64_t (*steady_ms)(void *context);
-    /* Reads the size and the checksum of a snapshot. Returns NOT_FOUND if the file has no snapshot,
-     * and IO if the snapshot cannot be read. */
+    /* Reads the size and the checksum of the snapshot with the number `file`. Returns NOT_FOUND if
+     * there is no such snapshot, and IO if it cannot be read. */
     int (*identify)(void *context, uint64_t file, struct backup_full *ret_full);
-    /* Fills retention.moments from only the files `first` to `last`. Returns CORRUPT if one of them
-     * is damaged or missing, or if the snapshot of the first is lost. */
+    /* Reads only the files of changes with the numbers `first` to `last`, and notes in
+     * retention.moments what they can restore. Returns CORRUPT if one of them is damaged or
+     * missing, or if the snapshot with the number `first` is lost. */
     int (*read)(void *context, uint64_t first, uint64_t last);
     /* Restores the store of this moment as a test, and discards it. */
     int (*restore)(void *context, const struct backup_moment *moment);
@@ -46,10 +47,12 @@ struct retention { /* The owner sets the first four fields, and zeroes the rest.
     size_t count;
 };
 
-/* Notes new snapshots, and deletes the files that are due. `files` has the numbers of the files of
- * changes, in ascending order. At the first scan, retention->moments should be filled from all
- * files, because the ages of the snapshots come from it. At later scans it must be empty, so that a
- * new snapshot starts with the age 0. */
+/* Notes new snapshots, and deletes the files before a snapshot that is older than keep_ms and
+ * passes a test restore. `files` has the numbers of the files of changes, in ascending order.
+ *
+ * A snapshot that is seen for the first time gets its age from retention->moments, or the age 0 if
+ * it is not listed there. So at the first scan, retention->moments should be filled from all files.
+ * At later scans, retention->moments must be empty. */
 void retention_scan(struct retention *retention, const uint64_t *files, size_t file_count);
 void retention_release(struct retention *retention);
 

@@ -22,8 +22,8 @@ struct sim_file {
     int64_t complete_revision;
     bool is_deleted;
     bool is_spoiled; /* The snapshot looks right, but cannot be loaded. */
-    /* The retention first read the snapshot at this time. It is 0 if the retention has not read it
-     * since its last start. */
+    /* The code that deletes old files (retention.h) first read the snapshot at this time. It is 0
+     * if that code has not read it since its last simulated restart. */
     int64_t known_ms;
 };
 
@@ -40,15 +40,18 @@ struct sim_backup {
     uint64_t newest;
     uint64_t sum;              /* the checksum of the last header or frame */
     struct backup_place whole; /* the end of the newest file's last whole frame */
-    int64_t date_ms;           /* The follower's wall clock is this far ahead. */
-    bool is_first;             /* The next message is the first one of its stream. */
-    bool is_new_chain;         /* The present stream does not continue the earlier files. */
-    bool is_full;              /* The run has needed more than FILES_MAX files. */
-    bool has_sound_snapshot;   /* The newest chain has a snapshot that can be loaded. */
+    /* The follower's wall clock is this far ahead of the simulated time. */
+    int64_t date_ms;
+    bool is_first;           /* The next message is the first one of its stream. */
+    bool is_new_chain;       /* The present stream does not continue the earlier files. */
+    bool is_full;            /* The run has needed more than FILES_MAX files. */
+    bool has_sound_snapshot; /* The newest chain has a snapshot that can be loaded. */
 
     struct retention retention;
     struct backup_moments moments;
-    bool is_running;  /* The retention has scanned the folder since its start. */
+    /* The process that deletes old files (retention.h) is running. If this is false, it has not
+     * begun or was killed, and the next scan starts it anew. */
+    bool is_running;
     bool has_deleted; /* The present scan has deleted something. */
 
     struct promise *promises;
@@ -72,8 +75,8 @@ static int64_t folder_now_ms(void *context)
     return 1 + (int64_t)(folder_now_ns(context) / SIM_MILLISECOND);
 }
 
-/* Describes the file's snapshot. The checksum is a dummy, because a simulated file never has more
- * than one snapshot. */
+/* Describes the file's snapshot. The checksum is a dummy. It would only tell apart two snapshots
+ * with the same number, and the simulation never takes a second one. */
 static struct backup_full file_full(const struct sim_file *file)
 {
     return (struct backup_full){
@@ -116,8 +119,12 @@ static void folder_append(struct sim_backup *backup, const struct backup_frame *
         backup->whole = (struct backup_place){.end = changes->size, .sum = backup->sum};
 }
 
-/* Gives the snapshot to the newest file, if that has none and covers the snapshot's revision.
- * `frame` is the file's last frame. It must have BACKUP_WHOLE, and must not have BACKUP_LATE. */
+/* Stores `snapshot` as the snapshot of the newest file of changes, unless that file has one
+ * already. The snapshot's revision must lie between the file's complete_revision and
+ * frame.revision, or nothing is stored.
+ *
+ * The caller passes the file's last frame, and only if that has BACKUP_WHOLE and lacks
+ * BACKUP_LATE. */
 static void folder_offer_snapshot(struct sim_backup *backup, struct backup_frame frame,
                                   struct saved_snapshot snapshot)
 {

@@ -1,20 +1,20 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_backup.h -- keeps the files of the simulated follower, lets the shipped retention delete the
- * old ones, and checks what is left.
+/* sim_backup.h -- keeps the files of the simulated follower, and checks the "retention": the
+ * shipped code that scans those files again and again, and deletes the old ones (retention.h).
  *
  * The files have the shipped format, and stay in memory. As in `decree backup`, a new stream begins
  * a new file if the present one has its snapshot. Some snapshots cannot be loaded, and some reads
- * fail. The retention is restarted at random, sometimes in the midst of a deletion. The follower's
- * wall clock may jump ahead by a year between two streams.
+ * fail. The process that runs the retention is restarted at random, sometimes in the midst of a
+ * deletion. The follower's wall clock may jump ahead by a year between two streams.
  *
  * The checker "retention" uses the simulator's time, and not that wall clock. It has two rules:
  *
  *  1. After a deletion, it must still be possible to restore each moment of the last keep_ms.
- *  2. If the retention has known a snapshot for keep_ms, and that snapshot can be loaded, a scan must
- *     delete the files before it.
+ *  2. If the running process first read a snapshot at least keep_ms ago, and that snapshot can be
+ *     loaded, a scan must delete the files before it.
  *
- * The folder only listens to the follower and has its own random numbers, so the rest of a run is the
- * same with it as without it.
+ * This module only receives the follower's messages and has its own random numbers, so the rest of
+ * a run is the same with it as without it.
  */
 #ifndef DECREE_BACKUP_SIM_BACKUP_H
 #define DECREE_BACKUP_SIM_BACKUP_H
@@ -46,9 +46,9 @@ void sim_backup_free(struct sim_backup *backup); /* NULL is fine */
 /* Call this before each stream. is_new_chain says that the stream does not continue the backup. */
 void sim_backup_begin_stream(struct sim_backup *backup, bool is_new_chain);
 
-/* Appends a message of the stream to the newest file. If that file has no snapshot yet, and covers
- * the revision of `snapshot`, it gets this one. The snapshot's bytes are borrowed until
- * sim_backup_free(). */
+/* Appends a message of the stream to the newest file of changes. If that file has no snapshot yet,
+ * and its changes include the revision of `snapshot`, then `snapshot` is stored under the file's
+ * number. The snapshot's bytes are borrowed until sim_backup_free(). */
 void sim_backup_add(struct sim_backup *backup, const Decree__V1__BackupChanges *changes,
                     struct saved_snapshot snapshot);
 

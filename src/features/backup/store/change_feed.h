@@ -39,19 +39,22 @@ enum feed_result {
 
 struct feed_position {
     int64_t revision; /* the last revision that is complete */
-    /* The store is compacted at this revision, which is at most `revision`. -1 means unknown. The
-     * compaction came before all changes after `revision`, unless is_late is set. */
+    /* The store is compacted at this revision, which is at most `revision`. -1 means unknown.
+     * Normally the store did that compaction before it applied any change after `revision`. If
+     * is_late is set, it may have done it later. */
     int64_t compacted;
     /* This is the digest of the history (history_digest.h) for `revision` and `compacted`, or 0 if
      * unknown. */
     uint64_t digest;
-    /* This is the checksum of the revision's first entry, or 0 if unknown. Followers of release
-     * 0.3.0 use it instead of the digest. */
+    /* The checksum of the FEED_KEY entry for the first change of `revision`, or 0 if unknown.
+     * Followers of release 0.3.0 know no digests, and compare histories by this one change. */
     uint64_t proof;
-    /* The entries end neither inside a revision nor inside the copy of users and leases. */
+    /* A receiver can stop here, and continue later. The feed's output so far ends neither inside a
+     * revision nor inside the copy of all users and leases that each feed sends once. */
     bool is_whole;
-    /* The entries describe changes from before the feed was opened. So changes of users and ends of
-     * leases are missing among them. */
+    /* The feed's latest output describes changes from before the feed was opened. They come from
+     * the store's history, which has only keys. So changes of users and ends of leases are missing
+     * among them. */
     bool is_late;
 };
 
@@ -60,13 +63,15 @@ struct feed_position {
 struct change_feed {
     const struct kv *kv;
     struct feed_position at;
-    /* This computes the digest at the feed's start, and exists only while the feed opens. */
+    /* This computes what is needed for the digest of the store's history (history_digest.h) at the
+     * revision after which the feed begins. It exists only while the feed opens. */
     struct history_search *search;
     /* The feed was opened at a position with a digest, and the store's history has the same digest
      * there. So the feed's reader is known to have the same history. */
     bool is_proven;
-    /* The store's running totals, from which history_digest.h makes digests. `total` is the one
-     * at the position `at`, and next_total the one after the last entry. */
+    /* Running totals of the checksums of the store's records, from which history_digest.h makes
+     * digests. `total` covers the records up to at.revision. next_total also covers those of the
+     * next revision that the feed has already encoded. */
     uint64_t total, next_total;
     int64_t opened_at;
     /* A compaction that waits to be reported: the store was compacted at next_compacted when its
@@ -86,21 +91,20 @@ struct change_feed {
     size_t portion_bytes;
 };
 
-/* Opens the feed so that it continues after the position `from`. That is the receiver's last
- * position with is_whole. If `from` is all zero, the feed begins at the current revision. The
- * store must be complete, and is borrowed.
+/* Opens the feed so that it continues after the position `from`. The caller must pass the last
+ * position that the receiver has got with is_whole set, because no feed can continue elsewhere. If
+ * `from` is all zero, the feed begins at the current revision. The store is borrowed, and must have
+ * all its keys (kv_is_complete()).
  *
- * After FEED_MORE, call this again with the same arguments. After FEED_IDLE, the feed is open.
- * It must be closed after any result.
- */
+ * After FEED_MORE, call this again with the same arguments. After FEED_IDLE, the feed is open. It
+ * must be closed after any result. */
 enum feed_result change_feed_open(struct change_feed *feed, const struct kv *kv,
                                   const struct feed_position *from);
 void change_feed_close(struct change_feed *feed);
 
-/*
- * Call this right after the store has applied a command without an error. Commands about keys need
- * no call.
- */
+/* Call this right after the store has applied a command about leases, users or roles without an
+ * error. Other commands are ignored, because the feed reads the changes of keys from the store's
+ * history. */
 void change_feed_note(struct change_feed *feed, const struct command *command);
 
 /* Appends the next entries, if there are any, to an empty buffer, and advances feed->at past
@@ -145,9 +149,11 @@ struct change_replay {
  * the feed. */
 void change_replay_begin(struct change_replay *replay, struct kv *kv, int64_t until);
 
-/* change_replay_add() applies some entries. `compacted` and is_late are those of the feed's position
- * after these entries. change_replay_end() finishes the replay. Both return NULL, or the text of an
- * error. After an error the store can only be freed. */
+/* change_replay_add() applies the entries from one call of change_feed_fill(). `compacted` and
+ * is_late are the fields of feed->at after that call: the revision at which the store was
+ * compacted, and whether these changes happened before the feed was opened. change_replay_end()
+ * finishes the replay. Both return NULL, or the text of an error. After an error the store can only
+ * be freed. */
 const char *change_replay_add(struct change_replay *replay, struct kv_bytes entries,
                               int64_t compacted, bool is_late);
 const char *change_replay_end(struct change_replay *replay, uint64_t *ret_stand_ins);

@@ -128,9 +128,10 @@ const char *change_replay_add(struct change_replay *replay, struct kv_bytes entr
             fault = feed_entry_read(&reader, &entry) ? replay_entry(replay, &entry)
                                                      : "an entry cannot be read";
     }
-    /* Skip the compaction of late entries (changes from before the feed was opened). They carry the
-     * compaction that the store had at the opening, because the digest needs it. But that
-     * compaction may have happened after these changes. */
+    /* Ignore `compacted` if the changes are from before the feed was opened (is_late). It is then
+     * the store's compacted revision at the opening, which the feed reports because the digest of
+     * the history (history_digest.h) depends on it. But that compaction may have happened after
+     * these changes. */
     if (!replay->is_done && !is_late && compacted > replay->compacted &&
         compacted <= replay->kv->revision)
         replay->compacted = compacted;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* history_digest.c -- see history_digest.h. The store keeps a sum for each recent compaction,
- * called a note. compaction.c usually computes it, and this file does so only if it is missing. */
+/* history_digest.c -- see history_digest.h. For each recent compaction, the store keeps the sum of
+ * the checksums of all records that were removed up to then. That sum is called a "note".
+ * compaction.c usually computes it, and this file does so only if it is missing. */
 #include "history_digest.h"
 
 #include <stdlib.h>
@@ -22,7 +23,8 @@ struct history_search {
     uint64_t last_total;
     uint64_t spoiled_reads;
     bool needs_note;
-    /* This sums the records that the last compaction leaves, to make the store's note of that
+    /* This sums the checksums of the records that survive the last compaction. last_total minus
+     * this sum is the sum for the removed records, which the store keeps as its "note" of that
      * compaction. */
     struct delta_sum kept;
     struct delta_walk later; /* This walks over the records after the revision. */
@@ -62,9 +64,10 @@ static const struct compaction_note *history_find_note(const struct kv *kv, int6
     return found;
 }
 
-/* Takes the store's current total as the start of the search. Returns false if the search must
- * wait, because the total does not match the store's revision. That is the case while tombstones
- * are still to be written, or while a delta has added records of later revisions. */
+/* Takes the store's running total of record checksums as the start of the search. Returns false if
+ * the search must wait, because the total does not match the store's revision. That is the case
+ * while tombstones are still to be written, or while the store catches up with a peer and already
+ * holds records of later revisions (delta.h). */
 static bool search_begin(struct history_search *search)
 {
     const struct kv *kv = search->kv;
@@ -126,8 +129,8 @@ uint64_t history_change_sum(const struct kv_walk *walk)
 
 /* ---- digests ---- */
 
-/* Computes a digest from the running total of record checksums, and the sum that the store has
- * noted for a compaction. The shift makes room for three flag bits. */
+/* Computes a digest: the running total of record checksums, minus the checksums of the records that
+ * were removed up to the compaction of `note`. The shift makes room for three flag bits. */
 static uint64_t history_digest_by(const struct compaction_note *note, uint64_t total)
 {
     return (total - note->removed_sum) << 3 | DIGEST_IS_PRESENT;

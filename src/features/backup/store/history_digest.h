@@ -24,16 +24,18 @@
 
 /* ---- the total at a revision; it has a meaning only for this store, and until that store takes a delta ---- */
 
-/* Begins to compute the store's running total at `revision`, which lies between the compacted
- * and the current revision. The store must be complete, and is pinned during the search. The
- * search reads the records after `revision`, and the compacted records that are not freed yet.
- * Returns NULL when out of memory. */
+/* Begins a "search", which computes the store's running total of record checksums as it was at
+ * `revision`. That lies between the compacted and the current revision. The store must have all its
+ * keys (kv_is_complete()), and frees no records during the search (kv_pin()). The search reads the
+ * records after `revision`, and the compacted records that are not freed yet. Returns NULL when out
+ * of memory. */
 struct history_search *history_search_new(const struct kv *kv, int64_t revision);
 void history_search_free(struct history_search *search); /* NULL is fine */
 
-/* Does a slice of the search. Returns true if there is more to do. Otherwise it sets *ret_total,
- * and the store then has a note for its last compaction. The total is wrong if the search has
- * met a damaged value, which shows as a rise of kv_spoiled_reads(). */
+/* Does a slice of the work that history_search_new() has begun. Returns true if there is more to
+ * do. Otherwise it sets *ret_total to the running total of record checksums, and history_digest()
+ * then works for the store's last compaction. The total is wrong if the search has met a damaged
+ * value, which shows as a rise of kv_spoiled_reads(). */
 bool history_search_step(struct history_search *search, uint64_t *ret_total);
 
 /* Returns the checksum of the record at the walk's position. The store's running total is the sum
@@ -43,18 +45,21 @@ uint64_t history_change_sum(const struct kv_walk *walk);
 /* ---- digests; the compaction is at most the revision of the total ---- */
 
 /* Returns the digest for the running total of record checksums `total`, and the compacted revision
- * `compacted`. Returns 0 if the store cannot compute it, because it has a note neither for that
- * compaction nor for an earlier one. */
+ * `compacted`. That needs the sum of the removed records' checksums (a NOTE, see above). Returns 0
+ * if the store has that sum neither for this compaction nor for an earlier one. */
 uint64_t history_digest(const struct kv *kv, uint64_t total, int64_t compacted);
 
 enum history_verdict {
     HISTORY_SAME = 1,
     HISTORY_OTHER,
-    HISTORY_UNKNOWN /* The store cannot compute a digest for that compacted revision. */
+    /* The store cannot compute a digest for the compacted revision that history_compare() was
+     * given. */
+    HISTORY_UNKNOWN
 };
 
-/* Compares a digest from another store with this store's history. `total` is this store's
- * running total at the digest's revision, and `compacted` is the digest's compacted revision. */
+/* Compares a digest from another store with this store's history. The other store has computed it
+ * for some revision, and for the compacted revision `compacted`. `total` is this store's running
+ * total of record checksums at the first of these revisions. */
 enum history_verdict history_compare(const struct kv *kv, uint64_t total, int64_t compacted,
                                      uint64_t digest);
 
