@@ -222,10 +222,12 @@ struct group_plan {
     char text[CLUSTER_TEXT_BYTES], token[CLUSTER_IDENTITY_BYTES];
 };
 
-/* Builds the group's list of members from the roster that is stored in its directory. An address
- * from the process's own list takes precedence over the stored one. The group's start checks this
- * list (start_plan.c). Until the members change, it must have the founders in their original order.
- * Afterwards any list with this member will do. */
+/* Builds plan->cluster, the group's list of members, from the list that is stored in its directory.
+ * An address from the process's own list takes precedence over the stored one.
+ *
+ * The group's start checks plan->cluster (start_plan.c). Until the members change, plan->cluster
+ * must have the founders in their original order. Afterwards it only needs to contain this
+ * member. */
 static void plan_take_stored(struct group_plan *plan, const struct decree_groups *groups)
 {
     const struct roster *roster = &plan->standing.roster;
@@ -257,10 +259,11 @@ static void plan_take_stored(struct group_plan *plan, const struct decree_groups
     }
 }
 
-/* Chooses the group's cluster token. A stored group keeps the token from its identity file, and
- * it is an error if the caller has given another. This holds even after a change of members,
- * because the token distinguishes groups with the same name. A damaged identity file is ignored
- * here, because the group's start reports it. */
+/* Chooses the group's cluster token. A stored group keeps the token from its identity file, and it
+ * is an error if the caller has given another. The caller then means a different group that has the
+ * same name. The group's start compares the tokens only until the members change, but this check
+ * applies afterwards too. A damaged identity file is ignored here, because the group's start
+ * reports it. */
 static int plan_take_token(struct group_plan *plan, const struct decree_groups *groups,
                            bool is_stored, char *sentence)
 {

@@ -1,12 +1,21 @@
 /* SPDX-License-Identifier: MIT */
-/* bundle.h -- packs into one message all that the groups of a process send to another process in a turn.
+/* bundle.h -- packs into one message all that the groups of a process send to another process in a
+ * turn.
  *
- * A bundle is carried as the bytes of a "note" (member/messages.h), so every transport can send it. An urgent
- * bundle goes in a HEARTBEAT_ACK, and any other in a DECISION. The sender and receiver of that message are the
- * ids of the processes; see shared_links.h.
+ * A bundle travels as the value inside an ordinary Paxos message, so every transport can send it.
+ * An "urgent" bundle has small messages that must overtake large ones, and goes in a HEARTBEAT_ACK.
+ * Any other bundle goes in a DECISION. The sender and receiver of that message are the ids of the
+ * processes; see shared_links.h.
  *
- * THE FORMAT, as commit b8a7f54d first sends it. Numbers of 8 bytes are little-endian. A "run" is the random
- * number of one start of a process. A "life" is the generation of a group (group_folders.h).
+ * THE FORMAT, as commit b8a7f54d first sends it. Numbers of 8 bytes are little-endian. It uses
+ * these words:
+ *
+ *     run       the random number of one start of a process
+ *     life      the generation of a group, which rises when it is made again (group_folders.h)
+ *     wire id   the cluster id of a group, which never changes (roster.h)
+ *     disk      the random number that identifies a process's data directory (disk_notes.h)
+ *
+ * A bundle has these fields:
  *
  *     1 byte    version: 1
  *     8 bytes   the sender's run
@@ -36,7 +45,8 @@
  *                  8 bytes   the disk that the sender has noted for the receiver
  *                  varint    flags: 1 began_empty, 2 wants_census, 4 takes_leads
  *                  varint    the number of groups that the sender leads
- *                  Since commit d3e56bd5, one of the sender's notes on disks may follow; the notes take turns:
+ *                  Since commit d3e56bd5, one of the disks that the sender has recorded may follow.
+ *                  They take turns:
  *                  varint    a process
  *                  8 bytes   its disk
  *      9 census    8 bytes   the receiver's disk
@@ -91,7 +101,8 @@ struct process_report {
     bool takes_leads;
     uint64_t leads; /* the number of groups that it leads */
     decree_node_id other;
-    /* This is the disk number that the sender has recorded for the process `other`, or 0. */
+    /* The random number that identifies the data directory of the process `other` (disk_notes.h),
+     * as the sender has recorded it, or 0. */
     uint64_t other_disk;
 };
 

@@ -107,9 +107,9 @@ void disk_notes_see(struct disk_notes *notes, decree_node_id process, uint64_t d
     note->heard_ns = now_ns;
 }
 
-/* Records another process's disk, as a neighbour has passed it on. If the table is full and lacks
- * that process, the report is dropped. Only a direct report from a process may evict another entry;
- * see disk_notes_see(). */
+/* Records the number that identifies the disk of `process`, as a third process has passed it on. If
+ * the table is full and lacks `process`, the number is dropped. Only a process that reports its own
+ * number may evict another entry; see disk_notes_see(). */
 void disk_notes_hear(struct disk_notes *notes, decree_node_id process, uint64_t disk)
 {
     uint32_t index = notes_index(notes, process);

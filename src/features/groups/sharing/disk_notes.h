@@ -33,8 +33,9 @@
 
 #include "bytes.h"
 
-/* The size of the Bloom filter. With 1,000 groups, about one lookup in a thousand is a false
- * positive. That is harmless: the group then only has to wait for more answers from its members. */
+/* The size of a census, the Bloom filter of the names of the groups on a disk. With 1,000 groups,
+ * about one lookup in a thousand is a false positive. That is harmless: a founder of that group
+ * then only has to wait until the other members confirm that it has lost no data (founding.h). */
 #define CENSUS_BYTES 4096u
 
 /* This limits the processes whose disks are recorded. A process has at most 62 neighbours at a
@@ -54,11 +55,15 @@ struct census {
 struct disk_note {
     decree_node_id process;
     uint64_t disk;
-    bool has_census; /* That process's filter of groups (its census) has been merged into ours. */
+    /* That process has sent a Bloom filter of the groups on its disk, and the filter is merged into
+     * disk_notes.census. It shows which groups a lost disk may have shared with that process. */
+    bool has_census;
     bool is_hearsay; /* That process's disk is known only from the reports of others. */
     /* This note is on disk once disk_notes.kept_changes has reached this number. */
     uint64_t change;
-    uint64_t heard_ns; /* when the process was last heard; 0: not since this process started */
+    /* When `process` last reported its disk's number, or 0 if it has not done so since the local
+     * process started. */
+    uint64_t heard_ns;
 };
 
 struct disk_notes {
@@ -91,8 +96,9 @@ size_t disk_notes_encode(const struct disk_notes *notes, uint8_t data[DISK_NOTES
  * undefined: VERSION, CORRUPT. */
 int disk_notes_decode(struct disk_notes *notes, const uint8_t *data, size_t size);
 
-/* These return the disk numbers that this process may report to a neighbour: its own, and the one noted for that
- * neighbour. Each is 0 until it is durable. */
+/* These return the random numbers that identify disks, for a report to the neighbour `process`. The
+ * first returns the number of the local disk, and the second the one that is recorded for the
+ * neighbour's disk. Each returns 0 until the number is stored durably. */
 uint64_t disk_notes_own(const struct disk_notes *notes);
 uint64_t disk_notes_of(const struct disk_notes *notes, decree_node_id process);
 
@@ -104,8 +110,8 @@ void disk_notes_see(struct disk_notes *notes, decree_node_id process, uint64_t d
 /* Records the number that identifies the disk of `process`, as a third process has passed it on. */
 void disk_notes_hear(struct disk_notes *notes, decree_node_id process, uint64_t disk);
 
-/* Returns true if that process has reported its disk to this process directly, and not only through
- * a third one. */
+/* Returns true if `process` has itself sent the number that identifies its disk. It is not enough
+ * that a third process has passed the number on. */
 bool disk_notes_have_met(const struct disk_notes *notes, decree_node_id process);
 
 /* Returns true if this process has had another disk before. `told` is the disk number that a

@@ -3,9 +3,14 @@
  * to. */
 #include "founding.h"
 
-/* Returns true if the peer on this route has confirmed that this founder cannot have lost data of
- * the group. The peer says so in a message, or its census, a Bloom filter of the groups on its
- * disk, lacks the group. This is rule 2 of founding.h. */
+/* Returns true if the peer on this route knows of no data that this founder could have lost. This
+ * is rule 2 of founding.h. There are two ways to learn that:
+ *
+ * The peer has said so in a message about this group, which sets has_cleared.
+ *
+ * Or the peer has sent its census, a Bloom filter of the groups on its disk, and no census has this
+ * group. A peer that lacks the group cannot have shared it with a disk that this process has
+ * lost. */
 static bool route_has_cleared(const struct route *route)
 {
     return route != NULL &&
@@ -34,9 +39,10 @@ struct founding founding_judge(const struct tenant *tenant, const struct roster 
     return founding;
 }
 
-/* A founder that may have lost data (is_unproved) can use a route only under two conditions. It
- * waits for no member's answer, and the peer has durably recorded the number of this process's
- * disk. founding.h gives the reasons. */
+/* A founder that may have lost data (is_unproved) may talk to the peer on `route` only if two
+ * conditions hold. First, the founder is not waiting for any member's answer. Second, the peer has
+ * durably recorded the random number that identifies this process's disk (disk_notes.h). founding.h
+ * gives the reasons. */
 bool founding_admits(struct founding founding, const struct route *route)
 {
     return !founding.is_unproved ||

@@ -423,12 +423,12 @@ static void group_take_roster(struct group *group, const struct reply *reply, ui
 /* Handles a peer's reply to an inquiry, which says what the peer's disk has of this group
  * (group_clerk.h).
  *
- * A peer that does not have this life of the group has no votes that could be lost. Its reply
- * therefore counts as its consent that this founder takes part (founding.h). The exception is a
- * reply with a later roster, which says where the group has moved.
+ * A founder that may have lost its disk must not found the group anew while a peer has votes from
+ * before the loss (founding.h). A peer that lacks this generation (`life`) of the group has no such
+ * votes, so the founder need not wait for it. The exception is a reply with a later list of
+ * members, which says where the group has moved.
  *
- * A new roster or life is handled last, because it changes the routes.
- */
+ * A new list of members or a new generation is handled last, because it changes the routes. */
 static void group_take_reply(struct group *group, struct route *route,
                              const struct section *section, uint64_t now_ns)
 {
@@ -689,9 +689,10 @@ int group_route(struct group *group, const struct route_wish *wishes, uint32_t c
     return error;
 }
 
-/* If the engine has found that this member lost its data, the process assumes that it may have lost
- * its whole disk (disk_notes.h). Peers of release 0.3.0 do not note disks, so with such peers, this
- * is the only way to detect a lost disk. */
+/* Besides detaching the group from the links, this checks why its engine has ended. If the member
+ * has lost its data, the process assumes that it may have lost its whole disk (disk_notes.h). Peers
+ * of release 0.3.0 do not record which disk each process has. So with such peers, this is the only
+ * way to detect a lost disk. */
 void group_leave(struct group *group)
 {
     if (!group->has_entered)

@@ -49,8 +49,9 @@ struct group {
     uint64_t place_ends_ns;
     struct founding founding;
     struct group_lead lead;
-    /* The group asks its silent peers about itself (an inquiry, see group_clerk.h) no earlier than
-     * this. */
+    /* While the member knows no leader, it asks the process of each silent peer what that process
+     * has of the group on its disk (group_clerk.h). A process answers even if the group is not open
+     * there. The next such inquiry is sent no earlier than this. */
     uint64_t inquiry_ns;
     /* This counts the inquiries that the group has sent while it waited for its peers' permission to take part (founding.h). */
     unsigned inquiries;
@@ -91,7 +92,8 @@ bool group_begin_turn(struct group *group, uint64_t now_ns);
  * where 0 means at once. A call of wake_group() asks for an earlier turn. */
 uint64_t group_end_turn(struct group *group, uint64_t now_ns, bool is_busy);
 
-/* Detaches the group from the shared links. Does nothing unless it has entered. */
+/* Undoes group_enter() or group_enter_asking(): detaches the group from the network links that all
+ * groups share. Does nothing if the group is not attached. */
 void group_leave(struct group *group);
 
 /* This is the on_mail hook of struct shared_links. It is called when messages or news of a peer

@@ -69,8 +69,9 @@ int group_clerk_start(struct sharing *sharing, const struct group_folders *folde
             disk_notes_doubt(notes);
         sharing_lock(sharing);
         clerk_keep_notes(sharing, folders);
-        /* If the write has failed, the clerk cannot schedule a retry, because it has no timer yet.
-         * With notes_again_ns at 0, sharing.c wakes the clerk for the retry. */
+        /* If clerk_keep_notes() has failed to write the file, it has set a time for the retry. But
+         * only the result of group_clerk_work() sets a timer, and that function has not run yet.
+         * With notes_again_ns at 0, sharing.c schedules it. */
         sharing->notes_again_ns = 0;
         sharing_unlock(sharing);
     }
@@ -189,7 +190,9 @@ uint64_t group_clerk_work(struct sharing *sharing, const struct group_folders *f
 {
     struct shared_links *links = &sharing->links;
 
-    if (sharing->failure.code != 0) /* the process may have lost the lock of its directory */
+    /* After a failure, no file may be touched. The failure may come from a repeated start, which
+     * has released the lock of the data directory (groups_host_complete_start()). */
+    if (sharing->failure.code != 0)
         return UINT64_MAX;
     if (links->notes.is_in_doubt && !sharing->has_logged_doubt)
         clerk_log_doubt(sharing);

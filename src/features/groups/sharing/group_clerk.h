@@ -19,10 +19,10 @@
 #include "group_folders.h"
 #include "sharing.h"
 
-/* Reads the file of disk notes (disk_notes.h), or creates it. That file has the numbers of this
- * process's disk and of the other processes' disks. Call this at the start, when the data
- * directory is locked. If the file is damaged, the process assumes that it may have lost a disk.
- * Errors: IO, NOMEM, VERSION. */
+/* Reads or creates the file with the random numbers that identify this process's disk and the other
+ * processes' disks (disk_notes.h). Call this at the start, when the data directory is locked. The
+ * file also records whether this process may have lost a disk, so if it is damaged, the process
+ * assumes that it may have. Errors: IO, NOMEM, VERSION. */
 int group_clerk_start(struct sharing *sharing, const struct group_folders *folders,
                       struct store_error *ret_error);
 

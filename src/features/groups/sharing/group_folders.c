@@ -84,8 +84,8 @@ void group_folder_path(const struct group_folders *folders, const char *name, ch
 
 /* ---- lives ---- */
 
-/* Encodes a group's generation for the file "life". Returns the size, which is 0 for generation
- * 0. */
+/* Encodes the contents of the file "life". `life` is the group's generation, which rises each time
+ * that a removed group is made again. Returns the size, which is 0 for generation 0. */
 static size_t life_encode(uint64_t life, uint8_t data[LIFE_BYTES])
 {
     struct writer writer;
@@ -96,7 +96,8 @@ static size_t life_encode(uint64_t life, uint8_t data[LIFE_BYTES])
     return life == 0 ? 0 : LIFE_BYTES;
 }
 
-/* Reads a group's generation from its file. Returns NOT_FOUND if the file is missing. */
+/* Reads a group's generation (its "life", see group_folders.h) from a file. Returns NOT_FOUND if
+ * the file is missing. */
 static int life_read(struct fs *fs, const char *path, uint64_t *ret_life, struct store_error *error)
 {
     uint8_t data[LIFE_BYTES + 1] = {0}, expected[LIFE_BYTES];
@@ -188,7 +189,8 @@ static int folder_delete_files(const struct directory *folder)
     return result == 0 ? 0 : fs_fail(folder->error, result, "empty", folder->path);
 }
 
-/* Reads and decodes a file in the format of "members". Errors: those of members_file_read(); NOT_FOUND. */
+/* Reads and decodes `file`, which has the same format as a data directory's file "members". Returns
+ * NOT_FOUND if it is missing. The other errors are those of members_file_read(). */
 static int standing_read(const struct directory *directory, const char *file,
                          struct standing *standing)
 {
@@ -210,10 +212,12 @@ static const char *members_ending(uint64_t life, char ending[MEMBERS_ENDING_BYTE
     return ending;
 }
 
-/* Keeps the roster of a group that is being removed, if its members have changed. A member that was
- * down while the group moved to other processes can then still find out here where it has gone.
- * This also deletes the roster that was kept for the generation `next` - 1, the previously removed
- * generation. */
+/* Keeps the file "members" of a group that is being removed, if the members have changed since the
+ * founding. A member that was down while the group moved to other processes can then still ask this
+ * process where the group has gone.
+ *
+ * `life` is the generation that is being removed (group_folders.h). If `next` is not 0, then `next`
+ * - 1 is the generation that was removed before, and the file that was kept for it is deleted. */
 static int folder_leave_members(const struct group_folders *folders, const struct directory *folder,
                                 const char *name, uint64_t life, uint64_t next)
 {
@@ -238,8 +242,9 @@ static int folder_leave_members(const struct group_folders *folders, const struc
     return result == 0 ? 0 : fs_fail(folder->error, result, "rename to", to);
 }
 
-/* Records that the group was removed, by renaming its file "life" to NAME.removed. A rename
- * works even on a full disk. Generation 0 has no such file, so an empty one is created first. */
+/* Records that the group was removed, by renaming its file "life" to NAME.removed. A rename works
+ * even on a full disk. The first group with a name has the generation 0, which is not stored in a
+ * file. For such a group, an empty file is created first. */
 static int folder_leave_trace(const struct group_folders *folders, const struct directory *folder,
                               const char *name)
 {

@@ -7,12 +7,13 @@
  *         life                   its life; without the file, 0
  *         removing               the directory is being deleted
  *       groups/NAME.removed      the last life of this name that was removed here
- *       groups/NAME.members-LIFE the file "members" of that life, if its members had changed; from commit abc42960
+ *       groups/NAME.members-LIFE the file "members" of that life, if its members had changed
  *       groups/process           see disk_notes.h
  *
  * In NAME, each byte but a-z, 0-9, - and _ is written as % and two capital hexadecimal digits. A file
  * stores a life as 8 bytes, little-endian, followed by their checksum with seed 0. An empty file stands
- * for 0. Commit b8a7f54d is the first that writes these files.
+ * for 0. The git commit abc42960 is the first that writes NAME.members-LIFE and groups/process. The
+ * other files date from b8a7f54d.
  *
  * LIVES. Removing a group discards its member's promises and votes, so that member must never vote in the
  * same group again. A group that is made again therefore gets the next life of its name, and members of
@@ -49,7 +50,9 @@ struct group_names { /* The caller frees the array `names`. */
 /* Describes the files that this disk has of the group with a given name. */
 struct group_trace {
     enum holding holding;
-    uint64_t life; /* This is the group's generation, or the last generation that was removed. */
+    /* The group's generation (see LIVES above). With HOLDING_REMOVED, it is the last generation
+     * that was removed here. */
+    uint64_t life;
     bool has_standing;
     struct standing standing;
 };
@@ -91,17 +94,16 @@ int group_folders_read_notes(const struct group_folders *folders, size_t bytes_m
 int group_folders_write_notes(const struct group_folders *folders, const uint8_t *data, size_t size,
                               struct store_error *ret_error);
 
-/* Stores the group's generation durably. For a new group, call it before the first start. */
+/* Stores `life` durably. It is the group's generation, which rises each time that a removed group
+ * is made again. For a new group, call this before its member first starts. */
 int group_folder_keep_life(const struct group_folders *folders, const char *name, uint64_t life,
                            struct store_error *ret_error);
 
 /* Deletes the directory of a group whose first start has failed, unless it has data. */
 void group_folder_drop_unused(const struct group_folders *folders, const char *name);
 
-/*
- * Removes a closed group. After a crash the group exists as before, or not at all. This needs no
- * room on the disk. It can also return NOT_FOUND.
- */
+/* Removes a closed group. After a crash the group exists as before, or not at all. This needs no
+ * room on the disk. Errors: IO, NOMEM, CORRUPT; NOT_FOUND if there is no such group. */
 int group_folder_remove(const struct group_folders *folders, const char *name,
                         struct store_error *ret_error);
 

@@ -303,9 +303,9 @@ static void journal_close_files(struct group_journal *journal)
     journal->state = is_whole ? GROUP_JOURNAL_LEAVING : GROUP_JOURNAL_ABANDONED;
 }
 
-/* Takes the group's journal out of the shared log. For that, an entry in the shared journal must
- * cancel the copies of the group's records there. If the shared journal cannot be written, the
- * group's journal becomes ABANDONED. */
+/* Ends the group's use of the journal that all groups share. For that, an entry in the shared
+ * journal must cancel the copies of the group's records there. If the shared journal cannot be
+ * written, the group's journal becomes ABANDONED. */
 static uint64_t journal_leave(struct group_journal *journal)
 {
     struct sharing *sharing = journal->sharing;

@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* group_journal.h -- the journal of one group. The ordinary journal driver writes it in the group's own
- * directory. But most records first become durable as copies in the shared journal (shared_log.h), so the
- * group's own journal is rarely synced. Fetches, checkpoints, cuts and the file "members" do not involve the
- * shared journal.
+/* group_journal.h -- the journal of one group. The ordinary journal driver writes it in the group's
+ * own directory. But most records first become durable as copies in the shared journal
+ * (shared_log.h), so the group's own journal is rarely synced. The shared journal has no part in
+ * reading old commands for peers, in checkpoints, in discarding old records, or in the file
+ * "members".
+ *
+ * When the group closes, an entry in the shared journal makes its copies "void", so that no start
+ * replays them.
  *
  *     OPEN --close--> DRAINING --all is synced--> STOPPING --files closed--> LEAVING --its copies are void--> GONE
  *                         |                          |
@@ -36,7 +40,8 @@ struct group_journal {
     struct journal_ops inner;     /* the driver's own functions */
     struct sharing *sharing;
     struct parked_fs *fs;
-    /* The executor (sharing.h) runs this task for the disk work. The owner sets it. */
+    /* The executor (sharing.h) runs this task for the disk work. The code that creates the group,
+     * such as hosted_group.c, sets it. */
     void *disk_task;
 
     /* Only the group's turns use the following fields. */
@@ -63,8 +68,9 @@ void group_journal_start(struct group_journal *journal, struct sharing *sharing,
                          struct group *group, struct parked_fs *fs, struct disk_journal *disk,
                          const struct journal_thread_options *options);
 
-/* Reports the journal's progress to its sink, in the group's turn. `durable` is share.durable,
- * which the caller has read under the lock. */
+/* Reports the journal's progress to the callbacks that group_journal_start() got in options->sink.
+ * Call it in the group's turn. `durable` is journal->share.durable, which the caller has read while
+ * it held sharing_lock(). */
 void group_journal_poll(struct group_journal *journal, decree_lsn durable);
 
 /* Begins to close the journal. Call this with the lock held, when the engine is closed. */

@@ -39,9 +39,10 @@ void group_lead_begin_turn(struct group_lead *lead, struct engine *engine,
         engine_resign(engine, route->member);
 }
 
-/* Detects a hand-over that the group's engine has begun on its own. The process then declines to
- * lead further groups for a while (rule 4 of lead_spread.h). A hand-over to a member of a higher
- * rank is ignored, because it is no sign of trouble in this process. */
+/* Detects that the group's engine has begun to hand over its leadership on its own. The process
+ * then declines to lead further groups for a while (rule 4 of lead_spread.h). A hand-over to a
+ * member with a higher priority for leading (`rank`) is ignored, because it is no sign of trouble
+ * in this process. */
 void group_lead_on_send(const struct group_lead *lead, struct sharing *sharing,
                         const struct engine *engine, const struct peer_message *message)
 {

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* group_lead.h -- a group's part in the spreading of leaders (lead_spread.h). It does no I/O.
  *
- * A leader may hand over to a voter that has caught up, has the same rank as the leader, and has
- * not given up the lead recently. A leader does not hand over if it was chosen on request, or
- * while the members are changing.
- */
+ * A leader may hand over to a voter that has caught up, has the same priority for leading (`rank`
+ * in preference.h), and has not given up the lead recently. A leader does not hand over while the
+ * members are changing, or if a user has asked for this very member to lead. */
 #ifndef DECREE_GROUPS_GROUP_LEAD_H
 #define DECREE_GROUPS_GROUP_LEAD_H
 
@@ -17,7 +16,8 @@ struct group_lead {
     /* The process has asked the group to hand its leadership to this member. 0 means that it has
      * not asked. */
     decree_node_id successor;
-    /* The group hands over its leadership in this turn because the process has asked for it. */
+    /* In the group's present turn, its member hands over the leadership because the local process
+     * has asked for that (lead_spread.h). */
     bool hands_over;
 };
 
@@ -26,14 +26,12 @@ struct group_lead {
 void group_lead_begin_turn(struct group_lead *lead, struct engine *engine,
                            const struct tenant *tenant);
 
-/* Call this for each message that the engine sends, without holding the lock. */
+/* Call this for each message that the engine sends. The caller must not hold sharing_lock(). */
 void group_lead_on_send(const struct group_lead *lead, struct sharing *sharing,
                         const struct engine *engine, const struct peer_message *message);
 
-/*
- * Reports to the process whether the group leads, and who could take over. Call it at the end of
- * each turn in which the group is awake, without holding the lock.
- */
+/* Reports to the process whether its member is the group's leader, and who could take over. Call it
+ * at the end of each turn in which the group is awake. The caller must not hold sharing_lock(). */
 void group_lead_end_turn(struct group_lead *lead, struct sharing *sharing,
                          const struct engine *engine, struct tenant *tenant, bool falls_asleep,
                          uint64_t now_ns);

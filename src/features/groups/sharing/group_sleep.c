@@ -8,8 +8,8 @@
 #include "engine_members.h"
 #include "engine_rest.h"
 
-/* After a wake, at least this many heartbeats remain until the election timeout. So running
- * members have time to be heard, and are not taken for silent. */
+/* sleep_end() may advance the engine's clock, but it stops this many heartbeat intervals short of
+ * an election timeout. So running members have time to be heard, and are not taken for silent. */
 #define MARGIN_HEARTBEATS 3u
 
 /* Returns true if the engine and the links agree on which members are reachable. *ret_any is set
@@ -60,9 +60,10 @@ static enum sleep_step sleep_judge(const struct engine *engine, const struct ten
                : SLEEP_STAY;
 }
 
-/* A group may sleep after an election timeout without activity, and each activity restarts that
- * wait. The engine has to be calm only at the end of the wait. In between it may briefly have
- * journal records that no request waits for. */
+/* A group may sleep after an election timeout without a command, a read or another request. Each of
+ * these restarts the wait. At the end of the wait, the engine must also be "calm": it has no work
+ * under way, and agrees with the members that it reaches (engine_is_calm()). During the wait it may
+ * briefly have journal records that no request waits for. */
 enum sleep_step sleep_decide(struct group_sleep *sleep, const struct engine *engine,
                              const struct tenant *tenant, const struct shared_links_limits *limits,
                              uint64_t now_ns, bool is_busy, struct sleep_notice *ret_notice)
@@ -118,9 +119,9 @@ void sleep_set_clock(struct engine *engine, const struct shared_links_limits *li
     engine_set_now(engine, now_ns);
 }
 
-/* The engine's clock skips the time of the sleep. But if a neighbour's silence has woken the
- * group, the clock advances by the length of that silence, so that a dead leader is replaced in
- * the usual time. */
+/* The engine's clock does not count the time of the sleep. But if the group wakes because a peer's
+ * process has fallen silent, the clock advances by the length of that silence. So a dead leader is
+ * replaced in the usual time. */
 void sleep_end(struct group_sleep *sleep, struct engine *engine,
                const struct shared_links_limits *limits, uint64_t now_ns, bool after_silence)
 {

@@ -4,14 +4,16 @@
  * A sleeping member sends no heartbeats, and its clock stands still. So when it wakes, it seems to have just
  * heard its leader, and no election is due. Safety depends on no clock, so these rules only concern progress.
  *
- *  1. A leader that has been calm (engine_rest.h) for an election timeout sends SLEEP, and sleeps. It does not
- *     wait for a member whose process is down or does not run the group, once the engine regards that member
- *     as silent too.
+ *  1. A leader sends SLEEP, and sleeps, if it has had no request for an election timeout and is
+ *     calm: it is idle, and the other members have the same log (engine_rest.h). A member whose
+ *     process is down or does not run the group need not have the same log, once the engine regards
+ *     that member as silent too.
  *  2. A follower that gets SLEEP sleeps too, if it is calm at the same ballot and slot. Otherwise it answers WAKE.
  *  3. A member that reaches no other member sleeps by itself, when it has no request.
- *  4. Any request, any message, and any news of a neighbour (shared_links.h) wakes a member. It then sends WAKE
- *     to all. The only exception is heartbeats that were under way when it fell asleep. So if a SLEEP or a WAKE
- *     is lost, the heartbeats of the members that are awake soon wake the others.
+ *  4. Any request, any message, and any news of a peer's process (shared_links.h) wakes a member.
+ *     It then sends WAKE to all. Heartbeats wake it too, except those that were under way when it
+ *     fell asleep. So if a SLEEP or a WAKE is lost, the later heartbeats of the members that are
+ *     awake soon wake the others.
  *  5. If a member wakes because a neighbour has fallen silent, its clock advances by the length of that
  *     silence. So a dead leader is replaced in the usual time.
  *  6. A member begins asleep. To wake for its start or for news, it needs a place in the waking line
@@ -61,7 +63,8 @@ enum sleep_step sleep_decide(struct group_sleep *sleep, const struct engine *eng
                              const struct tenant *tenant, const struct shared_links_limits *limits,
                              uint64_t now_ns, bool is_busy, struct sleep_notice *ret_notice);
 
-/* Puts the group to sleep, and lets its engine rest. */
+/* Puts the group to sleep, and lets its engine release as much memory as possible (engine_rest()).
+ * The engine cannot work again until engine_rise(). */
 void sleep_begin(struct group_sleep *sleep, struct engine *engine, uint64_t now_ns);
 
 /* Returns true if a heartbeat (SECTION_PULSE) that arrives now is ignored, because the group has only just fallen asleep. */
@@ -74,8 +77,9 @@ void sleep_set_clock(struct engine *engine, const struct shared_links_limits *li
                      uint64_t now_ns);
 
 /* Wakes the group, and restarts its engine's clock, which has stood still during the sleep. Set
- * after_silence if a neighbour's silence has woken the group. The clock then advances by that
- * silence. The engine must already have left its rest (engine_rest.h). */
+ * after_silence if the group wakes because a peer's process has stopped sending heartbeats. The
+ * clock then advances by the time that it took to notice this. The caller must first have called
+ * engine_rise(), which gives the engine its memory back. */
 void sleep_end(struct group_sleep *sleep, struct engine *engine,
                const struct shared_links_limits *limits, uint64_t now_ns, bool after_silence);
 

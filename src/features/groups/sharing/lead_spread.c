@@ -23,11 +23,12 @@
 /* Another process that may take over the leadership of groups in this round. */
 struct receiver {
     struct neighbour *neighbour;
-    /* The process leads this many groups, including those that it is getting. */
+    /* The neighbour leads this many groups: those of its last report, and those that were asked in
+     * this round to hand their leadership to it. */
     uint64_t leads;
     uint64_t quota; /* The process may get this many more groups to lead in this round. */
-    /* the next entry in this process's list of routes, whose group may be asked to hand over its
-     * leadership */
+    /* neighbour->routes has an entry for each group with a member at the neighbour. This is the
+     * next entry to try: its group may be asked to hand over its leadership. */
     struct list_link *next;
 };
 

@@ -33,7 +33,8 @@ struct fold {
     uint64_t first_key; /* the checksum of the first group's name */
     uint64_t first_ns, last_ns;
     enum decree_log_level level;
-    uint64_t count; /* the number of further groups with this line */
+    /* This many groups have logged the same line after the first group, whose line was written. */
+    uint64_t count;
     /* A Bloom filter of the groups that were counted, so that a group which repeats its line
      * counts only once. */
     struct census counted;

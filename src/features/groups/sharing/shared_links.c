@@ -7,8 +7,9 @@
 #include "arithmetic.h"
 #include "checksum.h"
 
-/* Urgent bundles stay small. The receiver may not know this process yet, and its transport
- * accepts only small messages from an unknown sender. */
+/* A bundle is one message with the messages of many groups (bundle.h). The receiver may not know
+ * this process yet. Its transport then accepts only urgent bundles, and only small ones, so these
+ * stay below this size. */
 #define URGENT_BYTES_MAX (32u << 10)
 #define ORDINARY_BYTES_MAX (256u << 10)
 #define BUNDLE_FIRST_BYTES 900u
@@ -85,8 +86,9 @@ static void neighbour_close_bundle(struct neighbour *neighbour, struct bundle **
     *open = NULL;
 }
 
-/* Starts an urgent bundle for the neighbour, or returns NULL when out of memory. It must begin with
- * this process's report, or the receiver would take the sender for release 0.3.0. */
+/* Starts a bundle for the small messages that must reach the neighbour ahead of large ones. Returns
+ * NULL when out of memory. Such an "urgent" bundle must begin with a report on this process's disk
+ * and on how many groups it leads, or the receiver would take the sender for release 0.3.0. */
 static struct bundle *neighbour_begin_urgent(const struct shared_links *links,
                                              struct neighbour *neighbour)
 {
@@ -313,9 +315,9 @@ static void neighbour_take_report(struct shared_links *links, struct neighbour *
     }
 }
 
-/* Handles a neighbour's census, a Bloom filter of the groups on its disk (disk_notes.h). A
- * census that was sent for an earlier disk of this process is ignored, because it may lack newer
- * groups. */
+/* Handles a neighbour's census, a Bloom filter of the groups on its disk (disk_notes.h). The census
+ * begins with the number of the disk that this process had when it asked. If that is an earlier
+ * disk, the census is ignored, because it may lack newer groups. */
 static void neighbour_take_census(struct shared_links *links, struct neighbour *neighbour,
                                   const struct section *section)
 {
@@ -652,8 +654,9 @@ bool inbox_next(struct reader *inbox, decree_node_id *ret_sender, struct section
     return section_read(inbox, ret_section);
 }
 
-/* Puts a section into the group's inbox. If the inbox is full, the section is lost. It may have
- * been a notice to sleep or wake, so has_news is then set to alert the group. */
+/* Puts a section, which is one group's message in a bundle (bundle.h), into the group's inbox. If
+ * the inbox is full, the section is lost. It may have been a notice to sleep or wake, so has_news
+ * is then set to alert the group. */
 static void tenant_deliver(const struct shared_links *links, struct tenant *tenant,
                            decree_node_id sender, const uint8_t *section, size_t size)
 {
@@ -662,8 +665,9 @@ static void tenant_deliver(const struct shared_links *links, struct tenant *tena
     links->on_mail(tenant);
 }
 
-/* Returns true if the section is meant for this group's member. The generation (`life`, see
- * group_folders.h) must match too, so that two generations of a group never exchange a message. */
+/* Returns true if the received message `section` is meant for this group's member. A group that is
+ * removed and made again gets a new generation (`life`). That must match too, so that two
+ * generations of a group never exchange a message. */
 static bool tenant_takes(const struct tenant *tenant, const struct section *section)
 {
     if (tenant->self == 0 || section->kind == SECTION_ROSTER)
@@ -673,9 +677,9 @@ static bool tenant_takes(const struct tenant *tenant, const struct section *sect
             section->to == tenant->self);
 }
 
-/* Answers with SECTION_ABSENT, because no group here accepts the section. If the section is for
- * a later generation of a group than this process has, the group here is woken. It then greets
- * its peers, and learns of the later generation. */
+/* Answers with SECTION_ABSENT, because no group here accepts the received message `section`. The
+ * sender may have removed the group and made it again, so that it has a later generation (`life`).
+ * The group here is then woken. It greets its peers, and learns of the later generation. */
 static void links_refuse(const struct shared_links *links, struct neighbour *neighbour,
                          struct tenant *tenant, struct section section)
 {

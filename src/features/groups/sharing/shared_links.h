@@ -5,6 +5,7 @@
  *     neighbour   another process
  *     route       the way from a tenant to one of its members, through the neighbour that runs it
  *     bundle      one message to a neighbour, which carries the messages of many groups (bundle.h)
+ *     section     one message inside a bundle
  *
  * A process has the same name in all its groups. Its id on the network is a checksum of that name.
  *
@@ -34,15 +35,20 @@
 
 /* A transport has at most this many links. */
 #define NEIGHBOURS_MAX (2 * DECREE_MEMBERS_MAX)
-/* A neighbour can have several addresses, because groups may disagree about it while it moves. */
+/* Another process can have this many addresses at once. While it moves to a new address, some
+ * groups may still have the old one. */
 #define NEIGHBOUR_PLACES 3u
 
 struct shared_links_limits {
     uint64_t heartbeat_ns, election_ns;
-    size_t small_bytes;  /* A message up to this size shares a bundle with others. */
+    /* A message up to this size is packed with the messages of all groups to the same process, and
+     * they are sent as one (bundle.h). */
+    size_t small_bytes;
     size_t window_bytes; /* Large messages wait while a link has more than this to deliver. */
-    size_t queue_bytes;  /* This limits the large messages that wait for one neighbour. */
-    size_t inbox_bytes;  /* This limits the inbox of one group. */
+    /* This limits the total size of the large messages that wait to be sent to one other
+     * process. */
+    size_t queue_bytes;
+    size_t inbox_bytes; /* This limits the inbox of one group. */
 };
 
 enum route_news {
@@ -126,9 +132,10 @@ struct route {
     unsigned taken_news;
     bool is_up, is_absent;
     /* A founder that may have lost its disk needs these flags to decide whether it may talk to this
-     * member (founding.h). has_noted_disk says that the peer has recorded this process's disk, and
-     * has_census that it has sent the filter of its groups. has_cleared says that the peer has no
-     * objection to this founder. is_met says that the two processes have been in direct contact. */
+     * member (founding.h). has_noted_disk says that the peer has recorded the number of this
+     * process's disk. has_census says that the peer has sent a Bloom filter of the groups on its
+     * own disk. has_cleared says that the peer knows of no votes that this founder could have lost.
+     * is_met says that the two processes have been in direct contact. */
     bool has_noted_disk, has_census, has_cleared, is_met;
     bool has_taken_link_failure;
 };
@@ -136,10 +143,13 @@ struct route {
 struct tenant {
     struct hash_entry key;
     uint64_t wire_id, life;
-    /* the group's member in this process; 0: the group only asks for a roster */
+    /* The group's member in this process. It is 0 while a joining member does not know its id yet,
+     * and can only ask its peers for the list of members. */
     decree_node_id self;
     struct route *routes;
-    struct byte_buffer inbox; /* Each entry has the sender's id in 4 bytes, and then a section. */
+    /* The group's received messages. Each entry has the sending process's id in 4 bytes, and then
+     * the message as it was in the bundle (a "section" of bundle.h). */
+    struct byte_buffer inbox;
     bool has_news;
     /* A neighbour runs a different group with the same name. Its wire_id differs. */
     bool has_namesake;
@@ -151,8 +161,9 @@ struct tenant {
     uint64_t rests_until_ns; /* The group is not asked to hand over again before this time. */
 
     /* A founder needs these flags to decide whether it may take part in the group (founding.h).
-     * is_in_doubt says that this process may have lost a disk. is_in_census says that a neighbour
-     * may have this group on its disk. waits_for_founders is a copy of the option. Only the group's
+     * is_in_doubt says that this process may have lost a disk. is_in_census says that another
+     * process may have this group on its disk. waits_for_founders is a copy of that field of struct
+     * shared_links: a founder must first meet the processes of all other members. Only the group's
      * turns use these flags. */
     bool is_in_doubt, is_in_census, waits_for_founders;
 };
@@ -179,16 +190,16 @@ struct shared_links {
 
     /* The owner sets these after the init. */
     struct process_address address; /* where the others reach this process */
-    /* If set, a process whose address comes from an inquiry is contacted with TLS, even if the
-     * inquiry names plain HTTP. */
+    /* A process that asks about a group (struct inquiry) sends its own address for the reply. If
+     * this is set, that address is contacted with TLS, even if the inquiry names plain HTTP. */
     bool demands_tls;
     /* A founder takes part in a new group only after its process has met the processes of all other
      * members (rule 3 of founding.h). */
     bool waits_for_founders;
     struct disk_notes notes;
 
-    /* Other processes' questions about groups wait here for group_clerk.h. They are encoded like an
-     * inbox. */
+    /* Other processes' questions about groups wait here for group_clerk.h. Each has the sender's id
+     * in 4 bytes, and then the message; inbox_next() reads them. */
     struct byte_buffer inquiries;
     uint64_t leads; /* the number of groups that this process leads */
     bool takes_leads;
@@ -238,18 +249,18 @@ struct posting {
     size_t size;
 };
 
-/*
- * Both queue a section, which may get lost. The first sends it on a route, and the second to the
- * process with this id.
- */
+/* Both queue the message `posting`, which may get lost. The first sends it to the group's member
+ * that `route` leads to. The second sends it to the process with this id, and names no member
+ * there. */
 void shared_links_post(struct shared_links *links, struct route *route,
                        const struct posting *posting);
 void shared_links_answer(struct shared_links *links, const struct tenant *tenant, decree_node_id id,
                          const struct posting *posting);
 
-/* Collects what has arrived for a group. Swaps the group's inbox with `inbox`, which must be
- * empty, and moves each route's `news` to its taken_news. Returns true if something has happened
- * besides new sections, such as a peer falling silent. */
+/* Collects what has arrived for a group. Swaps the group's inbox of messages with `inbox`, which
+ * must be empty. Each route's `news`, the flags of enum route_news that say what has happened to
+ * the peer's process, moves to its taken_news. Returns true if something has happened besides new
+ * messages, such as a peer falling silent. */
 bool tenant_take(const struct shared_links *links, struct tenant *tenant,
                  struct byte_buffer *inbox);
 
@@ -258,8 +269,9 @@ bool inbox_next(struct reader *inbox, decree_node_id *ret_sender, struct section
 
 /* ---- the clerk ---- */
 
-/* Sends an urgent section to the process with this id. If the process is not a neighbour yet and
- * `address` is not NULL, it becomes a neighbour for a while. */
+/* Sends a message to the process with this id. `section` is its head, and `posting` its body.
+ * posting->is_urgent must be set, so the message overtakes large ones. If there is no link to that
+ * process yet and `address` is not NULL, it gets a link for a while. */
 void shared_links_send(struct shared_links *links, decree_node_id id,
                        const struct process_address *address, const struct section *section,
                        const struct posting *posting);

@@ -77,8 +77,9 @@ static bool batch_add(struct shared_log *log, struct log_share *share,
     return true;
 }
 
-/* Returns the batch that has been filled. The shared journal's beginning can be cut off only if a
- * record exists at cut_lsn. If no group has supplied such a record, an empty batch is returned to
+/* Returns the batch that has been filled. While the shared journal's beginning is being cut off,
+ * log->cut_lsn is the first record that stays. The journal requires that this record is durable
+ * before it discards the earlier ones. If no group has supplied it, an empty batch is returned to
  * serve as that record. */
 struct decree_value *shared_log_take(struct shared_log *log, decree_lsn *ret_sync_lsn)
 {

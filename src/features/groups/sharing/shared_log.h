@@ -42,7 +42,9 @@
 /* The first two fields count bytes on disk, and the others bytes of memory. */
 struct shared_log_limits {
     size_t entry_bytes, batch_bytes;
-    uint64_t spill_bytes; /* A group's own journal writes when this many bytes wait for it. */
+    /* Records stay in memory until their group's own journal writes them. That journal is asked to
+     * write and sync them when they take this many bytes. */
+    uint64_t spill_bytes;
     /* At most this many bytes may wait for one group's journal, and for all groups' journals
      * together. */
     uint64_t backlog_bytes, backlogs_bytes;
@@ -60,15 +62,18 @@ struct log_share {
     /* This is the last record that is durable in one of the two journals, as are all records before
      * it. */
     decree_lsn durable;
-    /* A cut of the shared journal waits until the group's own journal has this record. It is 0 if no cut waits for this group. */
+    /* Before the shared journal's beginning is discarded, this record must be durable in the
+     * group's own journal. It is 0 if the discarding does not wait for this group. */
     decree_lsn cut_needs;
-    /* The records that wait for the group's own journal take at most this much memory. */
+    /* An upper bound of the memory now taken by the records that were copied for the shared
+     * journal, but are not yet durable in the group's own. */
     uint64_t backlog;
     /* The group's own journal was asked to sync up to spill_lsn, which is 0 if no such sync is
      * pending. When the sync is done, spill_bytes is subtracted from `backlog`. */
     decree_lsn spill_lsn;
     uint64_t spill_bytes;
-    bool has_copies; /* The group has copied records into the shared journal in this run. */
+    /* The group has copied records into the shared journal since it was opened. */
+    bool has_copies;
     /* A group that closes cancels its copies in the shared journal. These flags say that the
      * cancelling has begun, and that it is durable. */
     bool is_leaving, has_left;
@@ -86,8 +91,9 @@ struct shared_log_hooks { /* The hooks must not call the functions of this file.
 /* An entry of the shared journal that is not durable yet. */
 struct log_flight {
     struct log_share *share;
-    /* This is the lsn of the group's last record in the entry. It is 0 if the entry cancels the
-     * group's earlier entries. */
+    /* The lsn of the group's last record in this entry of the shared journal. It is 0 for the entry
+     * without records that a closing group writes, which tells a start not to replay the group's
+     * earlier entries. */
     decree_lsn last;
     decree_lsn batch;
 };
@@ -141,14 +147,14 @@ bool shared_log_leave(struct shared_log *log, struct log_share *share);
 
 /* ---- the shared journal ---- */
 
-/*
- * Returns the next batch for the shared journal with one reference, or NULL if there is none. In
- * both cases the caller passes *ret_sync_lsn to append().
- */
+/* Returns the next batch for the shared journal, or NULL if there is none. The caller owns one
+ * reference to the batch. The caller must pass *ret_sync_lsn to the append() of that journal even
+ * if there is no batch, because an earlier batch may need a sync. */
 struct decree_value *shared_log_take(struct shared_log *log, decree_lsn *ret_sync_lsn);
 void shared_log_on_persisted(struct shared_log *log, decree_lsn lsn);
 
-/* Begins to cut off the old part of the shared journal (rule 3). Does nothing while a cut is under way. */
+/* Begins to cut off the old part of the shared journal: asks the groups' own journals to sync the
+ * records that have a copy there. Does nothing while a cut is under way. */
 void shared_log_begin_cut(struct shared_log *log);
 
 /* Returns 0 until the shared journal's beginning can be cut off. Then it returns the first
@@ -173,7 +179,8 @@ void shared_entry_void_all(uint8_t data[SHARED_VOID_BYTES]);
 /* Reads the next entry of a batch, and checks the form of its records. Returns false if it is invalid. */
 bool shared_entry_read(struct reader *batch, struct shared_entry *ret_entry);
 
-/* Reads the next record of an entry that was checked. Its value is a copy. Errors: NOMEM. */
+/* Reads the next record of an entry that shared_entry_read() has accepted. If the record has a
+ * value, it is a copy, which the caller must release with decree_value_unref(). Errors: NOMEM. */
 int shared_entry_next(struct shared_entry *entry, struct decree_record *ret_record);
 
 #endif

@@ -162,7 +162,9 @@ static int replay_read(struct replay *replay)
 
 /* ---- one group ---- */
 
-/* Finds the entries of the group with this key that no later entry has cancelled. */
+/* Finds the range of replay->entries that must be replayed for the group with this key. An entry
+ * without records, which a group writes when it closes, cancels all earlier entries of that group.
+ * So the range begins after the last such entry. */
 static void replay_find(const struct replay *replay, uint64_t key, size_t *ret_first,
                         size_t *ret_end)
 {
@@ -184,7 +186,7 @@ static void replay_find(const struct replay *replay, uint64_t key, size_t *ret_f
 }
 
 /* Adds to the list `pile` those records of a shared journal's entry whose lsn is above `after`.
- * Errors, without a text: NOMEM. */
+ * Returns NOMEM when out of memory. */
 static int pile_add(struct record_pile *pile, struct shared_entry entry, decree_lsn after)
 {
     while (entry.count > 0 && entry.first + entry.count - 1 > after) {
@@ -284,8 +286,10 @@ static int replay_group(struct replay *replay, const char *name)
     return result;
 }
 
-/* Erases a group whose first open was interrupted. Its directory has neither a list of members
- * nor records. The group could therefore be started only with the options of that first open. */
+/* Erases a group whose first open was interrupted. Its directory has neither a list of members nor
+ * records, so nothing is lost. If it stayed, it would be listed as an existing group. But its
+ * members are stored nowhere, so an open that does not repeat the first options would fail, or
+ * found another group. */
 static int replay_drop_unfinished(struct replay *replay, const char *name)
 {
     const struct group_folders *folders = replay->options->folders;

@@ -27,7 +27,8 @@ struct replay_options {
     const char *name, *token;                /* These identify the process. */
     struct disk_journal_options shared, own; /* Only the sizes in these options are used. */
     const struct logger *logger;             /* may be NULL */
-    /* Calls work on several threads at once, so that the syncs of the groups overlap, and waits for them. May be NULL. */
+    /* Runs the function `work` on several threads at once, so that the syncs of the groups overlap.
+     * It returns when all these calls have returned. May be NULL. */
     void (*run_together)(void (*work)(void *context), void *context);
 };
 

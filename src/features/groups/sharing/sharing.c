@@ -187,8 +187,8 @@ static void sharing_send(struct sharing *sharing, struct transport *transport, d
     decree_value_unref(&bundle->value);
 }
 
-/* The loop releases the lock while it sends. The neighbours cannot vanish meanwhile, because
- * only the calling thread ever removes them. */
+/* This releases the lock while it sends. The entries of links->neighbours, the other processes,
+ * cannot vanish meanwhile, because only the calling thread ever removes them. */
 void sharing_flush_links(struct sharing *sharing, struct transport *transport)
 {
     struct shared_links *links = &sharing->links;

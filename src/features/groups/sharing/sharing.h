@@ -46,7 +46,8 @@ struct sharing_limits {
     /* These limits are for the groups' own journals. own.checkpoint_bytes is a lower bound for
      * the default that each group computes. */
     struct schedule_limits own;
-    uint64_t segment_bytes; /* The segments of those journals grow to this size. */
+    /* The segments of each group's own journal grow to this size. */
+    uint64_t segment_bytes;
     /* A group's own journal writes without a sync when this many records wait. */
     uint32_t write_records;
     /* This limits how many sleeping groups may wake at the same time (waking_line.h). Groups that
@@ -78,7 +79,8 @@ struct sharing {
 
     /* Only the centre, which polls the shared journal and the transport, uses the following
      * fields. */
-    struct journal *journal; /* the shared journal; the owner sets it */
+    /* The shared journal. The code that opens it, such as groups_host.c, sets this field. */
+    struct journal *journal;
     bool is_cutting;
     /* While a checkpoint is being written to shorten the shared journal, this is the first record
      * to keep. The records before it are discarded once the checkpoint is complete. */

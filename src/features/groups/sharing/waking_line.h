@@ -29,16 +29,17 @@ struct waking_line {
 void waking_line_init(struct waking_line *line, uint32_t places);
 void waking_ticket_init(struct waking_ticket *ticket);
 
-/* Asks for one of the places that allow a group to wake. Returns true if the ticket has one.
- * Otherwise the ticket waits in the line. */
+/* Only a few groups may be waking at a time, and each of them holds a permit, called a "place".
+ * This asks for a place, and returns true if the ticket has one. Otherwise the ticket waits in the
+ * line. */
 bool waking_line_ask(struct waking_line *line, struct waking_ticket *ticket, bool is_urgent);
 
-/* Removes the ticket from the queue of groups that wait to wake. If the ticket already has a place,
- * it keeps the place. */
+/* Removes the ticket from the queue of groups that wait to wake. If the ticket already has a permit
+ * to wake (has_place), it keeps that permit. */
 void waking_line_step_out(struct waking_ticket *ticket);
 
-/* Removes the ticket from the queue of groups that wait to wake, and frees its place. Returns the
- * ticket that gets this place, or NULL. */
+/* Removes the ticket from the queue of groups that wait to wake, and frees its permit to wake
+ * (has_place). Returns the ticket that gets this permit, or NULL. */
 struct waking_ticket *waking_line_leave(struct waking_line *line, struct waking_ticket *ticket);
 
 #endif

@@ -49,7 +49,8 @@ struct crew_queue {
  * without holding the lock. */
 struct crew_centre {
     void *context;
-    uint64_t (*flush)(void *context, uint64_t now_ns); /* returns when it is due again */
+    /* Returns the time at which it must be called again. */
+    uint64_t (*flush)(void *context, uint64_t now_ns);
     void (*poll)(void *context, uint64_t until_ns); /* If until_ns is 0, the poll does not wait. */
     /* This ends a poll early. Any thread may call it. */
     void (*interrupt)(void *context, bool is_lead);
@@ -58,7 +59,10 @@ struct crew_centre {
 
 struct crew {
     pthread_mutex_t lock;
-    pthread_cond_t changed; /* The owner waits on this condition. */
+    /* Threads that wait for a task, such as one that closes a group, wait on this in crew_wait().
+     * It is signalled after each run of a task with is_watched, and groups_host.c signals it for
+     * its own events. */
+    pthread_cond_t changed;
     pthread_cond_t for_watcher, for_helpers, for_writers;
     struct crew_centre centre;
     /* Timers that are far away are rounded to multiples of this, so that they fire together. */
@@ -67,8 +71,12 @@ struct crew {
     struct crew_queue turns, disks;
     /* the turns of slow groups that are ready, and wait for a helper thread */
     struct list_link slow;
-    const void *lead;      /* identifies the lead thread; NULL: there is none */
-    uint64_t lead_turn_ns; /* when the lead thread began its present turn; 0: it runs none */
+    /* Identifies the "lead": the thread that now polls for I/O and runs the groups' turns. It has
+     * nothing to do with a Paxos leader. NULL means that no thread has this role. */
+    const void *lead;
+    /* When the polling thread (`lead`) began the group's turn that it is running, or 0 if it runs
+     * none. */
+    uint64_t lead_turn_ns;
     uint64_t lead_turns;
     bool is_polling, is_centre_due, owes_interrupt, is_stopping;
     bool has_watcher, watcher_sleeps;
@@ -83,8 +91,8 @@ void crew_init(struct crew *crew, const struct crew_centre *centre, uint64_t gri
  * struct crew_centre itself. */
 int crew_start(struct crew *crew);
 
-/* Stops the threads. The tasks of all groups must have ended. The lead thread calls the close() of
- * struct crew_centre. */
+/* Stops the threads, and waits for them. The tasks of all groups must have ended. Before this
+ * returns, the thread that polls for I/O calls the close() of struct crew_centre. */
 void crew_stop(struct crew *crew);
 void crew_release(struct crew *crew);
 

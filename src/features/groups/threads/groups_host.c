@@ -373,9 +373,10 @@ static struct decree_value *give_no_roster(void *context)
     return NULL;
 }
 
-/* Opens the transport that all groups share. It must accept unknown senders, and a transport
- * does so only if it has a source of rosters. So it gets a source that returns none. The cluster
- * id differs from that of a plain node, so that a plain node cannot connect by mistake. */
+/* Opens the transport that all groups share. It must accept unknown senders. A transport does so
+ * only if it has a callback that supplies the list of members (`roster`), because that tells it
+ * that the members can change. So it gets a callback that returns no list. The cluster id differs
+ * from that of a plain node, so that a plain node cannot connect by mistake. */
 static int host_open_transport(struct groups_host *host, char *sentence)
 {
     static const struct transport_ops nobody_ops = {
@@ -479,8 +480,9 @@ static int host_open_journal(struct groups_host *host, char *sentence)
     return 0;
 }
 
-/* Retries a start that has found the disk full. After an error other than FULL, the process has
- * lost the lock on its directory. All groups then fail, because they must not touch any file. */
+/* Retries a start that has found the disk full. It first closes the shared journal, which holds the
+ * lock on the data directory. Only success or FULL leaves that journal open again. After any other
+ * error, all groups fail, because without the lock they must not touch any file. */
 int groups_host_complete_start(struct groups_host *host, char *sentence)
 {
     struct store_error failure;
@@ -554,7 +556,7 @@ static int host_open_files(struct groups_host *host, char *sentence)
 }
 
 /* Returns the limits for sharing.h. A group's own journal syncs when its waiting records take 2 MiB
- * of memory, when the shared journal is cut, or after half a minute. */
+ * of memory, before the shared journal discards its old records, or after half a minute. */
 static struct sharing_limits host_limits(const struct groups_host_options *options)
 {
     return (struct sharing_limits){.log = {.entry_bytes = 512 * KIB,

@@ -50,12 +50,14 @@ struct groups_host {
     struct crew crew;
     atomic_uint open_files, awake;
 
-    /* A start on a full disk cannot move the records out of the shared journal, and must be
-     * retried. This mutex is held during each retry. Until a retry has succeeded, it is also
-     * held while a group is removed. Take it before crew.lock. */
+    /* A start moves the records that only the shared journal has to their groups' own journals
+     * (shared_replay.h). On a full disk that fails, and must be retried. This mutex is held during
+     * each retry. Until a retry has succeeded, it is also held while a group is removed. Take it
+     * before crew.lock. */
     pthread_mutex_t starting;
-    /* After a start on a full disk, this is the shared journal, which stays open only to keep
-     * the directory locked. It is NULL once the start is complete, or has failed for good. */
+    /* While the start is unfinished because the disk has no room for the groups' records, this is
+     * the shared journal. It stays open only to keep the directory locked. It is NULL once a retry
+     * has succeeded, or has failed for good. */
     struct disk_journal *unreplayed;
 
     pthread_mutex_t folding;
@@ -63,8 +65,8 @@ struct groups_host {
 
     /* The lock guards the following fields. */
     struct hash_table names; /* finds a struct listed_group by its name */
-    /* This lists all groups in `names`, and removed ones whose journal has not left the shared log
-     * yet. */
+    /* This lists all groups in `names`. It also keeps each removed group until the copies of its
+     * records in the shared journal are durably cancelled (group_journal.h). */
     struct list_link groups;
     uint32_t running;
     struct crew_task clerk;
@@ -83,7 +85,8 @@ struct groups_host {
     uv_timer_t timer;
     struct waker waker;
     struct peer_certificates certificates;
-    /* the polling thread's copy of started_journal; NULL until it has seen that set */
+    /* The polling thread's copy of started_journal. It is NULL until that thread has noticed that
+     * the journal has started. */
     struct journal_thread *journal;
     struct transport *transport, nobody;
     struct value_source no_roster;

@@ -40,7 +40,9 @@ struct hosted_group {
     struct group_logger host_logger, journal_logger;
 
     /* Only the group's turns use the following fields. */
-    struct host *host; /* NULL: not open */
+    /* This runs the group's member (host.h). It is NULL before the group is opened, and after it is
+     * closed. */
+    struct host *host;
     const struct host_owner_calls *calls;
     void *context;
     bool erases, counts_awake, shares_log;
@@ -111,12 +113,13 @@ static int carrier_start(struct host_carrier *carrier, const struct host_carried
     options.logger = &group->journal_logger.logger;
     group_journal_start(&group->journal, &group->shared->sharing, &group->group, &group->fs,
                         carried->disk, &options);
-    /* Close the journal's files now, because the writer threads may not get to this group soon. */
+    /* Close the journal's files now, to save file descriptors (parked_fs.h). A writer thread would
+     * do that too, but may not get to this group soon. */
     parked_fs_park(&group->fs, true);
     crew_lock(crew_of(group));
     group->has_journal = true;
-    /* Returning the struct's unused memory pages to the system is safe here, because no other
-     * thread writes to the group now. */
+    /* This returns the struct's all-zero pages to the system, so a concurrent write to one of them
+     * could be lost. It is safe here, because no other thread writes to the group now. */
     pages_trim(pages_system(), group, sizeof(*group));
     crew_let_run(crew_of(group), &group->listed.disk);
     crew_unlock(crew_of(group));
@@ -192,8 +195,9 @@ static void group_close_host(struct hosted_group *group)
     crew_unlock(crew_of(group));
 }
 
-/* Runs one turn of the group's host. Once the host has ended, the group leaves the shared links,
- * which tells its peers that it is absent. Later turns then only fail its requests. */
+/* Runs one turn of the group's member (group->host). Once the member has ended, for example after a
+ * failure or its removal, the group leaves the shared links. That tells its peers that it is
+ * absent. Later turns then only fail the user's requests to this group. */
 static uint64_t group_turn_host(struct hosted_group *group, uint64_t now_ns, bool is_called,
                                 const struct store_error *failure)
 {
@@ -285,8 +289,9 @@ static bool group_is_done(const struct hosted_group *group)
 }
 
 /* Reserves the name of a group that is still in the host's table. That fails if another caller has
- * reserved it. Otherwise the group is closed, but its journal still waits for the disk. Only a
- * removal may claim such a group, and the journal then stops waiting. */
+ * reserved it. If none has, the group is already closed, and is in the table only because its
+ * journal still waits for the disk. The reservation then succeeds only with for_removal, which
+ * makes the journal stop waiting. */
 static int group_claim_closed(struct hosted_group *group, bool for_removal, char *sentence)
 {
     if (group->is_claimed)
@@ -428,8 +433,8 @@ static void admission_take(void *context, const struct section *section)
                            (roster_find(answer, admission->id)->flags & ROSTER_STARTED) == 0;
 }
 
-/* Asks the listed members for the group's roster. It repeats that for some seconds, because they
- * may not know of this member yet. */
+/* Asks the members in options->cluster for the group's current list of members. It repeats that for
+ * some seconds, because they may not know of this member yet. */
 static int group_ask_peers(struct hosted_group *group, const struct host_options *options,
                            struct admission *admission)
 {
@@ -460,10 +465,12 @@ static int group_ask_peers(struct hosted_group *group, const struct host_options
     return error;
 }
 
-/* Finds out whether the group exists here, and chooses its generation (group_folders.h). A
- * member that joins takes the generation that its peers report. With a new id, any generation is
- * safe. But a founder is refused a generation that was removed here, because its id may have
- * voted in it. */
+/* Finds out whether the group exists here, and chooses its generation (group_folders.h). A member
+ * that joins takes the generation that its peers report.
+ *
+ * A member that was added after the founding has a new id, which has never voted. So any generation
+ * is safe for it. But a founder's join fails if this process has already removed that generation of
+ * the group. The founder's id may have voted in it, and the removal has discarded those votes. */
 static int group_prepare(struct hosted_group *group, const struct host_options *options,
                          struct admission *admission, bool *ret_exists, char *sentence)
 {
@@ -595,8 +602,9 @@ static void group_begin_close(struct hosted_group *group)
 }
 
 /* If the member has turned out to have lost its data, closing also erases the directory that this
- * start has made, because its next start must find no directory. That is safe, because the member
- * has not voted with this directory. */
+ * start has made. Otherwise the next start would take the old id from that directory, instead of
+ * joining as the member's replacement. Erasing is safe, because the member has not voted with this
+ * directory. */
 void hosted_group_close(struct hosted_group *group)
 {
     struct crew *crew = crew_of(group);

@@ -40,7 +40,8 @@ int hosted_group_open(struct hosted_group *group, struct host_options *options,
 void hosted_group_run(struct hosted_group *group, const struct host_owner_calls *calls,
                       void *context);
 
-/* Deletes the files of a claimed group. Errors: as group_folder_remove(). */
+/* Deletes the files of a group whose name the caller has reserved with hosted_group_claim().
+ * Errors: as group_folder_remove(). */
 int hosted_group_remove(struct hosted_group *group, char *sentence);
 
 /* Closes the group. Waits until its struct host is closed, and its journal is either synced or
