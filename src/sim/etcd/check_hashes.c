@@ -13,7 +13,9 @@
 #include "kv_digest.h"
 #include "kv_mend.h"
 
-/* The hash and the digest of the store after one step. Each is 0 until a member has shown it. */
+/* The results of kv_hash() and kv_digest() after one step of the model, that is, after one command.
+ * Clients can ask for the hash, and members exchange the digest. Each is 0 until a member has shown
+ * it. */
 struct store_sums {
     uint64_t hash, digest;
 };
@@ -107,7 +109,8 @@ void check_store(struct etcd_checks *checks, unsigned node, size_t step, const s
         return;
     part = difference(&checks->model, step, kv);
     (void)kv_hash(kv, 0, &hash);
-    /* Skip the check if a damaged value was read, because no client gets such an answer. */
+    /* Skip the check if the reads above have met a damaged value. A member notices that too, and
+     * never passes such a value to a client. */
     if (kv_spoiled_reads(kv) != spoiled)
         return;
     if (part != NULL)

@@ -4,17 +4,19 @@
  *
  * NOT EARLY. An answer that gives a lease some seconds is a promise. The seconds count from the
  * moment at which the client sent its request, and are measured by the fastest clock. The lease
- * must not expire before they have passed. A lease checkpoint must not record less time than was
- * promised either, because a new leader could take over at any moment and would rely on it.
+ * must not expire before they have passed. A lease checkpoint is a command that records the
+ * remaining time of leases. It must not record less time than was promised either, because a new
+ * leader could take over at any moment and would rely on it.
  *
  * A later renewal could hide a broken promise. So two rules for a change of leader are checked
- * directly. First, a new leader gives each lease its time plus a grace period. Second, any other
- * member may renew a lease without the log only during that grace period.
+ * directly. First, a new leader gives each lease its time plus a grace period. Second, a deposed
+ * leader, which may still believe that it leads, may renew a lease without the log only during that
+ * grace period.
  *
- * NOT LATE. While the cluster is steady, a lease must end once its time has passed on the
- * slowest clock. That time counts from the last renewal, or from the start of the leader if that
- * is later. A lease of CHECKPOINTED_SECONDS or more must get a lease checkpoint after half of
- * its time.
+ * NOT LATE. While the cluster is steady (healthy, with one leader), a lease must end once its time
+ * has passed on the slowest clock. That time counts from the last renewal, or from the start of the
+ * leader if that is later. A lease of CHECKPOINTED_SECONDS or more must get a lease checkpoint
+ * after half of its time.
  */
 #include "etcd_checks.h"
 
@@ -183,10 +185,8 @@ void check_lease_touched(struct etcd_checks *checks, int64_t id)
     checks->renewed_ids[checks->renewed_count++] = id;
 }
 
-/*
- * Returns the latest moment from which the leader may count the lease's time. The cluster must be
- * steady.
- */
+/* Returns the latest moment from which the leader may count the lease's time. The cluster must be
+ * healthy and have one leader, so that checks->steady_ns is a real time. */
 static uint64_t counted_since_ns(const struct etcd_checks *checks, const struct model_lease *lease)
 {
     const struct model *model = &checks->model;
@@ -232,10 +232,13 @@ static void check_overdue(struct etcd_checks *checks, const struct model_lease *
                          lease->id, seconds, noted_ns / MS);
 }
 
-/* Checks that the leader answers a COMMAND_LEASE_QUESTION in time with a lease checkpoint,
- * because another member waits for that. The check is skipped if a member has had no room for a
- * command since the question. The leader then tries again, but other commands may keep coming
- * first. */
+/* Checks that the leader answers a COMMAND_LEASE_QUESTION in time, because the member that has
+ * asked waits for that. The answer is a COMMAND_LEASE_CHECKPOINT, which records the lease's
+ * remaining time.
+ *
+ * The check is skipped if any member has failed to propose a command since the question, for lack
+ * of room (crowded_ns). A leader in that state proposes its answer again, but other commands may
+ * keep taking the room first. */
 static void check_question(struct etcd_checks *checks, const struct model_lease *lease)
 {
     const struct model_step *asked = &checks->model.steps[lease->question_step];

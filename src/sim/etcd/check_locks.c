@@ -96,8 +96,9 @@ void check_proclaimed(struct etcd_checks *checks, const struct check_call *call,
                          call->node, wanted->key, revision, wanted->create);
 }
 
-/* Returns true if the store was compacted beyond the last pair that the election's observer has
- * got. The observer may then begin again, with the leader's present value. */
+/* Returns true if the store was compacted beyond the last value that the observer has received. The
+ * values in between may be lost then. So the observer's stream may skip them, and go on with the
+ * present value of the election's winner. */
 static bool may_begin_again(const struct model *model, const struct check_observer *observer)
 {
     return model_now(model)->compacted > observer->last.mod;

@@ -9,7 +9,8 @@
 
 #include "kv_auth.h"
 
-/* The checker compares this many of the revisions before the last one. */
+/* The checker compares a restored store with the model at its last revision, and at this many
+ * earlier ones. These are spread evenly over the history that is not compacted. */
 #define HISTORY_SAMPLES 4
 
 static bool has_history(struct model *model, const struct kv *kv)

@@ -39,9 +39,9 @@ struct follower {
     /* The list of the received frames. If last_whole is NULL, the next stream begins a new
      * backup. */
     struct kept_frame *first, *last, *last_whole;
-    Decree__V1__BackupRequest position; /* the position of last_whole */
+    Decree__V1__BackupRequest position; /* the request that resumes the stream after last_whole */
     int64_t first_revision;
-    struct sim_backup *folder; /* NULL before the first action */
+    struct sim_backup *folder; /* NULL until follower_act() first runs */
     bool is_deaf;
     bool is_foreign; /* The request has a wrong digest, as if the backup had another history. */
     uint64_t due_ns;
@@ -77,8 +77,8 @@ static struct kv *snapshot_restore(struct etcd_client *client, struct saved_snap
     return is_read ? kv : NULL;
 }
 
-/* Makes the client stop or resume reading, at random. A client that does not read keeps the
- * member's store pinned, while writes and compactions go on. */
+/* Makes the client stop or resume reading, at random. While it does not read, the member must keep
+ * the state that it has yet to send, although writes and compactions go on. */
 static void operator_listen(struct etcd_client *client, bool *is_deaf)
 {
     bool was_deaf = *is_deaf;
@@ -128,8 +128,8 @@ static uint64_t archivist_act(struct etcd_client *client)
     return client_pause(client, 2 * options->heartbeat);
 }
 
-/* Receives a piece of the snapshot. The first piece has the size of the file, and the SHA-256
- * follows the last one. */
+/* Receives a piece of the snapshot. The size of the file is that of the first piece plus its
+ * remaining_bytes. The file's SHA-256 follows the last piece. */
 static bool archivist_receive(struct etcd_client *client, const uint8_t *message, size_t size)
 {
     struct archivist *archivist = (struct archivist *)client;
@@ -192,9 +192,12 @@ const struct etcd_role etcd_archivist = {.size = sizeof(struct archivist),
 
 /* ---- the follower ---- */
 
-/* Returns true if the backup knows the exact users and leases at this revision. A frame with
- * is_late lacks the changes of users and the ends of leases. So users and leases are unknown for
- * all revisions from the end of the previous frame to the end of that frame. */
+/* Returns true if the backup knows the exact users and leases at this revision.
+ *
+ * A frame is one message of the stream of changes. It has is_late if its changes were made before
+ * the stream was opened. It then lacks the changes of users and the ends of leases. So users and
+ * leases are unknown for all revisions from the end of the previous frame to the end of that
+ * frame. */
 static bool follower_has_seen(const struct follower *follower, int64_t revision)
 {
     int64_t before = follower->first_revision;

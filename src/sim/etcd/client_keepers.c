@@ -21,8 +21,8 @@ struct keeper {
     } renewals[RENEWALS_MAX];
     /* The next renewal comes after this percentage of the lease's time. */
     uint64_t percent;
-    /* If chance_node is not 0, the client renews chance_lease at that node when it acts next. The
-     * lease 0 stands for a recent one. */
+    /* If chance_node is not 0, the client renews chance_lease at that node when it acts next. If
+     * chance_lease is 0, the client picks its session's lease or another recently granted one. */
     unsigned chance_node;
     int64_t chance_lease;
     int64_t permitted; /* the last lease that its stream has renewed; 0: none */
@@ -107,8 +107,9 @@ static void keeper_sees(struct etcd_client *client)
     }
 }
 
-/* Tries to renew leases that the user may not renew. It also tries the newest lease, which may be
- * permitted only because it has no key yet. */
+/* Tries to renew leases that the user may not renew. A renewal needs the right to write all keys of
+ * the lease, so any user may renew a lease without keys. This function also tries the newest lease,
+ * which perhaps has no key yet, and can become forbidden when it gets one. */
 static void keeper_try_forbidden(struct keeper *keeper)
 {
     struct etcd_client *client = &keeper->client;
@@ -141,8 +142,10 @@ static void keeper_tempt(struct etcd_client *client, unsigned node, int64_t leas
                                                2 * options->heartbeat));
 }
 
-/* Renews a lease at the moment that keeper_tempt() has noted, when a race is likely. The keeper
- * then usually lets the lease expire, which tests that it lasts for the promised time. */
+/* Renews a lease at the moment that keeper_tempt() has noted. The renewal is then likely to race
+ * with the lease's expiry, with a command that records its remaining time, or with a change of
+ * leader. Afterwards the client usually lets the lease expire, which tests that it lasts for the
+ * promised time. */
 static void keeper_take_chance(struct keeper *keeper)
 {
     struct etcd_client *client = &keeper->client;
@@ -300,7 +303,8 @@ static bool keeper_receive(struct etcd_client *client, const uint8_t *message, s
     keeper->permitted = response->ttl > 0 ? response->id : 0;
     if (keeper_has_users(client) && client_one_in(client, 2))
         keeper_try_forbidden(keeper);
-    /* Depose the leader while its last proof of leadership is still fresh. */
+    /* A leader proves by a linearizable read that it still leads, and relies on that proof for the
+     * renewals of the next 50 ms (lessor.h). Depose it now, to test that those are safe. */
     if (member->status.leading && client_one_in(client, 12))
         etcd_member_depose(member);
     client->clients->answers++;

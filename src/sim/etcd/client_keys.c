@@ -128,8 +128,8 @@ static void draw_whole_txn(struct etcd_client *client, bool writes, struct model
     draw_txn(client, &plan, op);
 }
 
-/* Draws a txn that puts many keys. That leads to deletions and revisions that take several
- * slices. */
+/* Draws a txn that puts many keys. Its revision has many changes, and a later deletion of a range
+ * finds many keys. So members need several slices of work (turns of their loop) for each. */
 static void draw_fill(struct etcd_client *client, struct model_op *op)
 {
     uint64_t keys = client->clients->options->keys, first = prng_below(&client->prng, keys);
@@ -182,9 +182,10 @@ static void draw_single_put(struct etcd_client *client, struct model_op *op)
             client, (size_t)random_between(&client->prng, 0, options->value_bytes - PUT_BYTES));
 }
 
-/* Draws a txn that deletes all keys but the last, and puts the last key. The watches treat such
- * a revision as a large one even if it has few keys, because the deletion runs in slices and a
- * put follows it. */
+/* Draws a txn that deletes all keys but the last, and puts the last key. This makes a revision that
+ * kv_next_large() reports, and that watches therefore get in slices, even if it has few keys. The
+ * reason is that a deletion which runs in slices gets a slab of its own, and the put begins
+ * another. A revision with which two slabs begin counts as large. */
 static void draw_sweep(struct etcd_client *client, struct model_op *op)
 {
     const char *last = client_key(client, client->clients->options->keys - 1);

@@ -19,8 +19,9 @@ void session_drop_lease(struct session *session)
 }
 
 /* Asks for a lease, sometimes with the id of the session's previous lease. That id is not reused
- * after a lock call that did not win, because the member that served the call may still delete
- * the call's key later. */
+ * after a lock call that did not win. The member that served the call may still delete the call's
+ * key later. The key is named after the lease's id, so that could delete the key of a new lock
+ * call. */
 static void session_grant(struct session *session)
 {
     struct etcd_client *client = &session->client;
@@ -86,7 +87,8 @@ static void session_unlock(struct session *session)
     client_perform(client, op, false);
 }
 
-/* Sends a Proclaim. At times it names a key of another revision, which must be refused. */
+/* Sends a Proclaim. At times the request has a wrong create revision for the session's key, and
+ * must be refused. */
 static void session_proclaim(struct session *session)
 {
     struct etcd_client *client = &session->client;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* client_observer.c -- a simulated client that observes the sessions' election; see etcd_client.h.
- * At times it stops reading, or moves to another member. */
+/* client_observer.c -- a simulated client that calls Observe of etcd's Election service; see
+ * etcd_client.h. It observes the election in which the clients of client_leases.c campaign. At
+ * times it stops reading, or moves to another member. */
 #include "etcd_client.h"
 
 #include <inttypes.h>

@@ -38,16 +38,17 @@ struct watching {
     struct etcd_client client;
     struct client_watch watches[WATCHES_MAX];
     unsigned usual_count; /* the number of watches, without the two reserved ones */
-    /* The watcher acts now so that its request arrives while its member is sending a large
-     * revision. */
+    /* If this is set, the watcher's next action is watcher_meet_large(). That action is timed so
+     * that its request arrives while the member is sending the events of one revision in slices. */
     bool meets_large;
-    size_t first_step; /* the step of the model that its member had reached when the stream began */
+    /* The number of commands that the watcher's member had applied when the stream began. */
+    size_t first_step;
     uint64_t requests;
     /* The watcher reads this many more messages, and then stops reading. */
     uint64_t reads_left;
     /* The watcher has refused to read a message. */
     bool is_blocked;
-    int64_t rested; /* the revision at which its watches were last found complete */
+    int64_t rested; /* the revision up to which the watches were last checked for missing events */
 };
 
 static bool is_open(const struct client_watch *watch)
@@ -352,7 +353,9 @@ static void on_events(struct etcd_client *client, struct client_watch *watch,
     }
     check_watch_events(client->clients->checks, &watch->check, response->header->revision, events,
                        response->n_events, response->fragment);
-    /* A member that delivers new events is in no busy loop, however many tiny slices it needs. */
+    /* The simulator reports a busy loop if a node runs too many turns without a pause. A member may
+     * need that many to send its events, because it does very little work in each. New events show
+     * that it makes progress, so the count begins again. */
     if (response->n_events > 0)
         client_stream_member(client)->node->restless_turns = 0;
 }
@@ -446,7 +449,7 @@ static bool watcher_may_end(const struct etcd_client *client)
 
 /* Returns true while a watch is being created or cancelled, or is still expected to report the
  * store's last revision. A watch with progress_notify is always expected to report it. The other
- * watches are expected to only in ETCD_PHASE_PROGRESS, when the client asks for progress. */
+ * watches must report it only in ETCD_PHASE_PROGRESS, when the client asks for progress. */
 static bool watcher_waits(const struct etcd_client *client)
 {
     const struct watching *watching = (const struct watching *)client;

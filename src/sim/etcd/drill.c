@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* drill.c -- begins a run's drill, and lets its time pass; see drill.h. */
+/* drill.c -- starts the drill, a scripted scenario at the end of a run, and advances the virtual
+ * time while the drill waits; see drill.h. */
 #include "drill.h"
 
 #include <stdarg.h>
@@ -129,10 +130,14 @@ bool drill_settle(struct drill *drill)
     return drill_goes_on(drill);
 }
 
-/* The options are raised for these reasons. value_bytes has a margin, because a node may draw half
- * of it as its limit. slab_rot lets a store wait for its repair; it damages nothing after the
- * faults have ended. log_slots_max must not be tiny, because a lagging member can vote only within
- * its window of slots. */
+/* Restarts all nodes with options that suit large values and slab files. Three need a reason:
+ *
+ *     value_bytes    has a margin, because a node may accept only values of half that size.
+ *     slab_rot       must not be 0, because only then does the simulator let a store delay
+ *                    commands until its repair. It damages nothing after the faults have ended.
+ *     log_slots_max  must not be tiny, because a lagging member can vote only within its window
+ *                    of slots.
+ */
 bool drill_upgrade(struct drill *drill)
 {
     struct sim_options *options = &drill->etcd->run.options;

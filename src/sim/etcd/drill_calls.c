@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* drill_calls.c -- makes the operator's calls in a drill; see drill.h. */
+/* drill_calls.c -- sends gRPC calls to the members, and checks their answers, for the scripted
+ * scenarios ("drills") that end a run; see drill.h. */
 #include "drill.h"
 
 #include "method_table.h"
@@ -116,8 +117,9 @@ void drill_await(struct drill_call *call)
     drill_cancel(call);
 }
 
-/* Locks and elections report all errors with the status UNKNOWN, so the error's text is checked
- * too. */
+/* Returns true if the call has ended without showing whether it took effect. The status is not
+ * enough to tell, because locks and elections report all errors with the status UNKNOWN. So this
+ * also looks for such errors in the text. */
 bool drill_is_unknown(const struct drill_call *call)
 {
     return call->status == GRPC_UNAVAILABLE || call->status == GRPC_DEADLINE_EXCEEDED ||

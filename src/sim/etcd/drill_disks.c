@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* drill_disks.c -- one member's disk runs out of room (the checker "disks"); see drill.h.
+/* drill_disks.c -- a drill in which one member's disk runs out of room; see drill.h. Its failures
+ * are reported under the name "disks".
  *
  * The shipped disk_guard.h judges the disk, and shortage.h decides how the member treats its peers'
  * commands. This file stands in for the server's disk_watch.c. The small disk has only the slab
  * files, as if the journal had a large disk of its own.
  *
- * The member must refuse puts, and drop the large commands of its peers, but still vote if the
- * peers need its vote. When they have deleted enough keys, the member must catch up without getting
- * any more room.
+ * The member must refuse puts. It must also drop the large commands of its peers, unless they need
+ * its vote for a quorum. When enough keys have been deleted through the peers, the member must
+ * catch up without getting any more room.
  */
 #include "drill.h"
 
@@ -28,11 +29,13 @@
 struct small_disk {
     struct drill *drill;
     unsigned node;
-    uint64_t bytes; /* the size of the disk, as the guard sees it */
+    uint64_t bytes; /* the size of the disk as disk_guard.h sees it, that is, times SCALE */
     /* Another program has filled the disk, except for the room for the journal's next segment and a
      * checkpoint. */
     bool is_squeezed;
-    bool has_given_up; /* The member has deleted its store, and so has made room. */
+    /* The member has deleted its slab files, to make room on the disk for a peer's state (step 3 in
+     * shortage.h). */
+    bool has_given_up;
     struct disk_guard guard;
 };
 

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* drill_elections.c -- passes a lock and an election from one holder to the next, by Unlock and by
- * Resign; see drill.h. The contenders bring no lease, so the members grant one for each.
+/* drill_elections.c -- a scripted scenario (drill.h) that passes a lock or an election from one
+ * holder to the next, by Unlock or by Resign. The contenders bring no lease, so the members grant
+ * one for each call.
  *
- * A contender cannot repeat its call, so the drill ends at a call with an unknown outcome.
+ * A contender cannot repeat its call, because it would get a second lease and a second key. So the
+ * scenario ends at a call with an unknown outcome.
  */
 #include "drill.h"
 
@@ -41,7 +43,8 @@ static struct drill_call *contest_enter(const struct contest *contest)
     return call;
 }
 
-/* Waits until the call has won. Returns false if the drill must end. */
+/* Waits until this call of Lock or Campaign has got the lock or won the election, and notes its key
+ * in contest->holder. Returns false if the drill must end. */
 static bool contest_win(struct contest *contest, struct drill_call *call)
 {
     struct drill *drill = contest->drill;
@@ -93,8 +96,9 @@ static void contest_resign(const struct contest *contest, int64_t made)
                      &v3electionpb__resign_response__descriptor);
 }
 
-/* Ends the holder's turn. Before that, a former holder of the same key resigns, which must have no
- * effect. Returns false if the drill must end. */
+/* Gives up the lock or the election that contest->holder has won. Before that, it sends a Resign
+ * with the same key but an older create revision, as an earlier owner of that name would. That must
+ * have no effect. Returns false if the drill must end. */
 static bool contest_leave(const struct contest *contest)
 {
     struct drill *drill = contest->drill;

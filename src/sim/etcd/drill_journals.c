@@ -3,8 +3,9 @@
  * checker "journals"); see drill.h.
  *
  * A folder that still opens must have all its contents. Otherwise its journal is set aside, and the
- * intact records are read. As in `decree recover`, this happens first on fs_trial.h, which must
- * change no file, and must foretell the result of the real repair.
+ * intact records are read. As in `decree recover`, the whole repair first runs as a trial, on a
+ * file system that keeps all changes in memory (fs_trial.h). The trial must change no file, and
+ * must foretell the result of the real repair.
  */
 #include "drill.h"
 

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* drill_members.c -- the operator replaces a member through gRPC (the checker "members"); see
- * drill.h.
+/* drill_members.c -- a drill that replaces a member through gRPC; see drill.h. Its failures are
+ * reported under the name "members".
  *
- * All answers are checked against the roster in the log. An accepted change must show in the
- * roster, an invalid change must be refused with its reason, and lists and reports must agree with
- * the roster. Finally the members get ranks, as with --lead, and the member with the first rank
- * must become the leader.
+ * All answers are checked against the roster, which is the list of members in the log. An accepted
+ * change must show in the roster, and an invalid change must be refused with its reason. The
+ * answers of MemberList and of Members/Observe must agree with the roster. Finally, in some runs,
+ * node 1 becomes the preferred leader, as with --lead, and must then take the lead.
  */
 #include "drill.h"
 
@@ -16,8 +16,8 @@
 
 struct exchange {
     struct drill *drill;
-    unsigned node;   /* the node whose member is exchanged */
-    uint64_t former; /* the public id of the member that is replaced */
+    unsigned node;   /* the node whose member is replaced by a new one */
+    uint64_t former; /* the old member's id as clients see it (roster_member.public_id) */
 };
 
 /* Returns the roster's member at this node that is not removed, replaced or leaving, or NULL. */
@@ -73,7 +73,8 @@ static void exchange_write_id(const struct exchange *exchange)
               (int64_t)(member != NULL ? member->public_id : exchange->former));
 }
 
-/* Asks for a change until the roster shows it. A member may refuse it for a while. */
+/* Repeats the call `path`, which changes the members, until is_done() finds the change in the
+ * cluster's list of members. A member may refuse the call for a while. */
 static void exchange_change(const struct exchange *exchange, const char *path,
                             bool (*is_done)(const struct exchange *, const struct roster_member *))
 {

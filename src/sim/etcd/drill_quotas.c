@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* drill_quotas.c -- a store reaches its quota (the checker "quotas"); see drill.h.
  *
- * One member has a small quota, and must raise the alarm. The model says what an alarm forbids. The
- * alarm must outlast a power failure and a restore, and the manual's remedy must end it.
+ * One member has a small quota, and must raise the alarm. The model of the store (model_store.h)
+ * says what an alarm forbids. The alarm must outlast a power failure and a restore. Writes must
+ * work again after the steps that the manual gives: delete keys, compact, and disarm the alarm.
  */
 #include "drill.h"
 
@@ -75,8 +76,8 @@ static void quotas_try_writes(struct drill *drill)
 
 void drill_quotas(struct drill *drill)
 {
-    /* No simulated member ever has this id. The alarms of a former member would end when the leader
-     * removes it from the store, which can happen during the drill. */
+    /* The alarm names an id that no simulated member ever has. The id of a removed member would not
+     * do, because the leader clears the alarms of such members, and may do so during the drill. */
     const struct kv_alarm corrupt = {DECREE_MEMBERS_MAX, ALARM_CORRUPT};
     unsigned node = drill_node(drill, 0);
 

@@ -98,7 +98,8 @@ static void requests_cut_short(struct drill *drill, const char *path)
 
 /* ---- reflection ---- */
 
-/* Returns the part of the answer that has this field number. */
+/* Sends a request of gRPC reflection, with `name` in the field number `question`. Returns the bytes
+ * of the field number `field` in the response. */
 static struct kv_bytes requests_reflect(struct drill *drill, unsigned question, const char *name,
                                         uint32_t field)
 {
@@ -118,7 +119,8 @@ static bool bytes_contain(struct kv_bytes bytes, const char *text)
     return false;
 }
 
-/* Returns the first file of an answer, which is the one that was asked for. */
+/* Asks gRPC reflection for the descriptor of a .proto file, and returns it. The response may have
+ * several descriptors, of which the first is the one that was asked for. */
 static struct kv_bytes requests_get_file(struct drill *drill, unsigned question, const char *name)
 {
     struct kv_bytes part = requests_reflect(drill, question, name, 4);

@@ -6,9 +6,10 @@
  * its slab files rot. It is loaded as --accept-damaged-values does, in a start or in a restore, and
  * applies the remaining commands as its journal.
  *
- * No loss may be silent: a key that differs from the model must be named, or its last write must be
- * among the revisions that are reported as lost. The report of a damaged record may have a wrong key
- * and revision, as its text says. So each such report excuses one wrong key, which may be any key.
+ * No loss may be silent: if a key differs from the model, the salvage must report that key to the
+ * operator, or report the revision of its last write as lost. The damage may also have hit a
+ * record's key or revision, so the report of that record may be garbled. Each garbled report
+ * therefore allows any one key to differ without a report.
  */
 #include "drill.h"
 
@@ -31,8 +32,9 @@ struct salvage {
     /* For each key of the model, this is true if the operator was told that the key may be
      * wrong. */
     bool *is_named;
-    /* The number of reports with a wrong key or revision that have not yet been used to excuse a
-     * wrong key. */
+    /* The number of reports of lost writes whose key and revision match no write of the model. Each
+     * allows one key to differ from the model without a report, and salvage_check() then counts it
+     * down. */
     unsigned garbled;
     struct logger logger;
     struct kv_stores stores;
@@ -93,7 +95,8 @@ static struct kv_bytes salvage_checkpoint(struct salvage *salvage, bool is_list)
     return (struct kv_bytes){out->data, out->size};
 }
 
-/* Fills the disk, and returns the saved state. */
+/* Builds a store on the emptied disk, from the commands up to saved_step. Returns the bytes of its
+ * checkpoint, or with is_snapshot those of its snapshot. Its slab files stay on the disk. */
 static struct kv_bytes salvage_prepare(struct salvage *salvage, bool is_list, bool is_snapshot)
 {
     struct drill *drill = salvage->drill;
@@ -301,8 +304,9 @@ static void salvage_round(struct salvage *salvage, size_t last_step)
                   (unsigned)drill->model->steps[salvage->saved_step].slot);
     if (spoils_saved)
         saved = drill_spoil(drill, saved);
-    /* If the saved state is intact, the slab files are damaged instead. If it is damaged, no slab
-     * file is deleted, because only its list of files could reveal that one is missing. */
+    /* If `saved` is intact, folder_damage_slabs() damages or deletes a slab file. Otherwise a slab
+     * file may get a flipped bit too, but none is deleted. Only the list of files in `saved` could
+     * reveal that one is missing, and that list may be damaged. */
     if (!spoils_saved)
         (void)folder_damage_slabs(salvage->disk, &drill->prng);
     else if (drill_one_in(drill, 2))

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* drill_snapshots.c -- restores what a snapshot has beside its keys: registers and alarms; see
- * drill.h. It also loads snapshots as `decree snapshot restore` does, and offers damaged ones.
+ * drill.h. It also loads snapshots as `decree snapshot restore` does, and checks that damaged ones
+ * are refused.
  *
- * The registers are saved at a member that was down while they changed.
+ * The snapshot of the registers is taken at a member that was down while they changed. It must have
+ * their latest versions all the same.
  */
 #include "drill.h"
 
@@ -106,7 +108,9 @@ void drill_check_snapshots(struct drill *drill)
 
 struct known_register {
     const char *key, *value; /* The value is NULL while the key is absent. */
-    uint64_t version;        /* the version in the service's numbering, which begins at 0 */
+    /* The version as the gRPC service Register counts it, from 0. The register core counts from
+     * 1. */
+    uint64_t version;
 };
 
 /* Sets, compacts or deletes the register. Returns false if the outcome is unknown. */
@@ -154,8 +158,9 @@ static int annex_take(void *seeding, enum annex_stream stream, struct kv_bytes b
     return register_seeding_add(seeding, bytes.data, bytes.size);
 }
 
-/* Starts the node, and saves its registers at once, in the snapshot of an empty store. Returns no
- * bytes if the node stops meanwhile. */
+/* Starts the node, and begins a backup of its registers at once, before it can catch up. Returns a
+ * snapshot file that has the keys of the store `empty`, and that backup as an extra section.
+ * Returns no bytes if the node stops meanwhile. */
 static struct kv_bytes registers_save(struct drill *drill, struct sim_node *node,
                                       const struct kv *empty)
 {

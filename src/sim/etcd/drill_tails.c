@@ -38,7 +38,8 @@ static bool step_has_effect(const struct model *model, size_t at)
                model_lease_at(model, step->op->lease, at - 1);
 }
 
-/* Returns true if the database alone cannot show whether this request was refused. */
+/* Returns true if etcd's database file alone cannot show whether etcd refused this request. The
+ * search of etcd_tail.h may then count it as a missing write although it had no effect. */
 static bool step_is_unclear(const struct model_step *step)
 {
     return step->rights->is_enabled || step->op->kind == COMMAND_AUTH ||
@@ -166,9 +167,10 @@ static int log_read_payload(void *context, const struct etcd_wal_entry *entry,
     return 0;
 }
 
-/* Checks which write the search reports as the first missing one. etcd 3.4 does not update its
- * recorded position when it changes leases. So the search may skip a grant or a revocation that a
- * later one undoes, and only the other writes are checked. */
+/* Checks which write etcd_tail_count() reports as the first that is in etcd's log but not in its
+ * database. The database records the index of the last entry that it has applied. But etcd 3.4 does
+ * not update that index when it changes leases. So with 3.4 the search may skip a grant or a
+ * revocation that a later one undoes, and only the other writes are checked. */
 static void tails_judge(struct drill *drill, const struct etcd_tail_options *options, size_t last)
 {
     struct etcd_tail tail = {0};

@@ -41,7 +41,8 @@ struct check_call {
     unsigned node;
     /* the step of the model that the called node had reached when the call began */
     size_t own_step;
-    uint64_t awake_ms; /* that node's check_lessor.awake_ms at the same time */
+    /* The called node's clock without its pauses (check_lessor.awake_ms), when the call began. */
+    uint64_t awake_ms;
 };
 
 struct check_lessor {
@@ -83,10 +84,8 @@ struct etcd_checks {
 void etcd_checks_init(struct etcd_checks *checks, struct world *world, struct verdict *verdict);
 void etcd_checks_release(struct etcd_checks *checks);
 
-/*
- * Call this when the first member applies a command that `node` has proposed. The model makes a
- * step, and all checkers inspect it.
- */
+/* Call this once for each command, when the earliest member applies it. `node` has proposed the
+ * command. The model applies it too, and all checkers inspect the result. */
 void etcd_checks_step(struct etcd_checks *checks, uint64_t slot, unsigned node, const uint8_t *data,
                       size_t size);
 
@@ -112,10 +111,8 @@ bool check_write_offered(struct etcd_checks *checks, const struct check_call *ca
 /* Checks a call's answer against the model. `result` is in the text form of model_op.h. */
 void check_answered(struct etcd_checks *checks, const struct check_call *call, const char *result);
 
-/*
- * Call this when a member says that the call has no effect. is_denied means that the user lacks a
- * permission.
- */
+/* Call this when a member refuses the call. A refused write must never take effect. is_denied means
+ * that the reason is a missing permission, and the user must then really lack it. */
 void check_refused(struct etcd_checks *checks, const struct check_call *call, bool is_denied);
 
 void check_txns_step(struct etcd_checks *checks);
@@ -130,11 +127,11 @@ struct check_watch {
     int64_t next;
     /* This counts the events of the next revision that have already arrived in fragments. */
     size_t part;
-    /* The watch's member has been idle at this revision, so the watch must have all events up to
-     * it. */
+    /* At this revision the watch's member had no work left, and the client was reading. So the
+     * member has sent all events up to it, and the watch must have them. */
     int64_t offered;
-    /* This is the call that has created the watch. Its `floor` is the step of the model that its
-     * member had reached then. */
+    /* The call that has created the watch. call.floor is the number of commands that the called
+     * member had applied when the call began. */
     struct check_call call;
 };
 
@@ -151,14 +148,12 @@ void check_watch_progress(struct etcd_checks *checks, struct check_watch *watch,
 void check_watch_compacted(struct etcd_checks *checks, const struct check_watch *watch,
                            int64_t compacted);
 
-/* Checks a watch that was refused for lack of a permission. `floor` is the step of the model that
- * its member had reached when the stream began. */
+/* Checks a watch that was refused for lack of a permission. `floor` is the number of commands that
+ * the watch's member had applied when the stream began. */
 void check_watch_denied(struct etcd_checks *checks, const struct check_watch *watch, size_t floor);
 
-/*
- * Checks that no event is missing. The client must be reading, and its member must be idle at this
- * revision.
- */
+/* Checks that no event is missing. The client must be reading, and its member must have no work
+ * left at this revision. */
 void check_watch_complete(struct etcd_checks *checks, const struct check_watch *watch,
                           int64_t revision);
 
@@ -223,8 +218,8 @@ int64_t check_lessor_find_due(const struct etcd_checks *checks, unsigned node);
 
 /* ---- check_locks.c ---- */
 
-/* Checks that `key` may hold the lock. call->op names the range of the lock's keys. `revision` is 0
- * if the answer does not say when the call has won. */
+/* Checks that `key` may hold the lock. call->op names the range of the lock's keys. `revision` is
+ * the revision at which the call has won the lock, or 0 if the answer does not give it. */
 void check_lock_won(struct etcd_checks *checks, const struct check_call *call, const char *key,
                     int64_t revision);
 void check_lock_released(struct etcd_checks *checks, const char *key);
@@ -273,7 +268,7 @@ bool check_has_leases(const struct model *model, size_t step, const struct kv *k
 
 /* ---- check_restores.c ---- */
 
-/* Checks a store that was restored from a snapshot which this call has saved. */
+/* Checks `kv`, which was restored from the snapshot that `call` has fetched. */
 void check_snapshot_restored(struct etcd_checks *checks, const struct check_call *call,
                              const struct kv *kv);
 

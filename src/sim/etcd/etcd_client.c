@@ -75,8 +75,9 @@ struct kv_bytes client_make_value(struct etcd_client *client, size_t padding)
         size};
 }
 
-/* Returns a new value of random size. With the option odd_values, every third one is long, because
- * only a value of more than 128 bytes can leave a hole in a slab file. */
+/* Returns a new value of random size. With the option odd_values, every third one is long. That
+ * tests how the store frees the space of compacted values, by punching holes in its slab files. It
+ * does so only for values of more than 128 bytes. */
 struct kv_bytes client_draw_value(struct etcd_client *client)
 {
     const struct sim_options *options = client->clients->options;
@@ -205,8 +206,13 @@ static void client_judge(struct etcd_client *client, const char *result)
     check_answered(checks, &client->call, result);
 }
 
-/* Checks the error of a call. A refusal is checked as such, and an error that leaves the outcome
- * unknown is accepted. Any other error must be the result that the model has for the call. */
+/* Checks the error of a call. There are three kinds:
+ *
+ *     - The member has refused the call, for example for lack of a right or of a leader.
+ *       check_refused() then checks that the call has no effect.
+ *     - The error leaves the outcome unknown. That is accepted.
+ *     - Any other error must be the result that the model has for the call.
+ */
 static void client_judge_error(struct etcd_client *client, enum grpc_status status,
                                const char *text)
 {
@@ -301,7 +307,8 @@ static int client_on_chunk(void *context, struct grpc_call *call, const struct g
     return 0;
 }
 
-/* Sends the request. If the client's next turn comes before the answer, it gives up the call. */
+/* Sends the request, and schedules the client's next action as a timeout. If that action comes
+ * before the answer, client_give_up() decides whether to cancel the call. */
 static void client_begin(struct etcd_client *client, const char *path)
 {
     struct etcd_member *member = member_of(client, client->node);

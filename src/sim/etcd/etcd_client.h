@@ -48,8 +48,9 @@ struct etcd_clients {
     /* These are buffers for the next request, and for the text of a result. */
     struct byte_buffer out, text;
     struct model_heap scratch; /* holds the response that is being read */
-    uint64_t values;           /* the number of values made so far */
-    int64_t leases;            /* the id of the last lease */
+    /* Counts the values that client_make_value() has made for writes, so that each is unique. */
+    uint64_t values;
+    int64_t leases; /* the id of the last lease */
     uint64_t calls, answers;
 };
 
@@ -79,8 +80,9 @@ struct etcd_role {
      * end is right.
      */
     bool (*may_end)(const struct etcd_client *client);
-    /* This tells the client that renewing this lease at this node now is likely to cause a race;
-     * see etcd_members.on_chance. It must not call a member. */
+    /* This invites the client to renew `lease` at `node` now. The renewal is then likely to race
+     * with an expiry, a record of the lease's remaining time, or a change of leader. The test wants
+     * these races; see etcd_members.on_chance. It must not call a member. */
     void (*tempt)(struct etcd_client *client, unsigned node, int64_t lease);
     /* Returns true if the client still waits for something on its stream. The run's last phases ask
      * this. */
@@ -94,7 +96,7 @@ struct etcd_client {
     const struct etcd_role *role;
     unsigned id, node;
     struct prng prng;
-    struct channel_peer peer; /* the client's address; every third client has the same host */
+    struct channel_peer peer; /* the client's address; clients i and i + 3 have the same host */
     struct model_caller caller;
     char token[ETCD_TOKEN_BYTES];
     bool needs_login, lies; /* `lies` is set if the client's login has a wrong password. */

@@ -30,8 +30,9 @@ static void members_elect(void *context, uint64_t id, void *memory)
         sim_node_campaign(members->all[id].node);
 }
 
-/* A random other member campaigns at once. If it waited for an election timeout, the old leader
- * would have time to notice that it is cut off. */
+/* Cuts all links of `member`, which usually leads, for up to a second. A random other member
+ * campaigns at once, so that `member` still believes that it leads when it has a successor. If the
+ * other waited for an election timeout, `member` would have time to notice the cut. */
 void etcd_member_depose(struct etcd_member *member)
 {
     struct etcd_members *members = member->members;
@@ -73,8 +74,9 @@ static void member_reload(struct etcd_member *member)
                          member->node->id);
 }
 
-/* This fault aims at the moments when watches lag, or are in the middle of a large revision.
- * Without it, a member would almost never load a checkpoint at such a moment. */
+/* Sometimes makes a running member save its store and load it again, as if a peer had sent a
+ * checkpoint. It prefers moments when watches lag, or have got only a part of one revision's
+ * events. Without this fault, a member would almost never load a checkpoint at such a moment. */
 void etcd_member_try_reload(struct etcd_member *member)
 {
     struct watch_stats stats;

@@ -191,8 +191,9 @@ static struct kv_options port_store_options(void *context)
     return options;
 }
 
-/* Returns the node's engine, or NULL if the member has ended. It schedules no turn, because within
- * a turn the node itself asks for the next one. */
+/* Returns the node's engine, or NULL if the member has ended. The caller may give the engine work,
+ * which needs another turn. This function need not schedule that with sim_node_turn_soon(), because
+ * within a turn the node itself asks for the next one. */
 static struct engine *port_engine(void *context)
 {
     struct etcd_member *member = context;
@@ -429,9 +430,10 @@ static struct etcd_member *member_of(struct sim_node *node)
     return &((struct etcd_members *)node->cluster->options->guest->context)->all[node->id];
 }
 
-/* Ends a load of the simulator's own state, and checks the store. If the store has been delaying
- * commands, the node may already know decisions beyond the loaded state. The load drops those
- * decisions, so this function adds them again. */
+/* Ends a load of the simulator's own state, which is the list of all decisions, and checks the
+ * store. A damaged store delays commands until its repair (EXCHANGE_HELD), but the node goes on
+ * recording their decisions. So the node's list may be longer than the loaded one. The load drops
+ * the further decisions, and this function adds them again. */
 static int own_load_end(void *context, void *load, bool accept)
 {
     struct etcd_member *member = member_of(context);
@@ -477,7 +479,8 @@ static bool store_take_spare(void *context, void *take, const uint8_t *command, 
                                                 size - SIM_MACHINE_COMMAND_BYTES);
 }
 
-/* Sends the store's stream in small portions, so that commands and faults come between them. */
+/* Writes the next portion of the store's state for a peer. The portions are small, so that commands
+ * and faults come between them. */
 static int store_give_next(void *context, void *give, uint8_t *data, size_t size, size_t *ret_size)
 {
     struct etcd_member *member = list_owner(context, struct etcd_member, backend);

@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: MIT */
 /* etcd_members.h -- runs the real store and etcd's services on the simulated nodes (sim_guest.h).
+ * An arrow means "calls":
  *
  *     clients -> etcd.h -> kv_backend.h -> engine -> sim_state.h and the log's checkers
- *                  \-> etcd_fakes.h                \-> the store, the model and etcd_checks.h
+ *                  |                         \-> the store, the model and etcd_checks.h
+ *                  \-> etcd_fakes.h
  *
- * A checkpoint has three parts: the size of the simulator's own state (8 bytes), that state, and the
- * image of the store.
+ * A checkpoint has three parts: the size of the simulator's own state (8 bytes), that state, and
+ * the image of the store.
  *
- * Each start of a member draws small limits at random. So even a few keys lead to work in slices,
- * to spooled answers and to full streams.
+ * Each start of a member draws small limits at random. So even with a few keys, work takes several
+ * turns, answers wait in buffers for their readers (spool.h), and streams reach their limit of
+ * unsent bytes.
  */
 #ifndef DECREE_SIM_ETCD_MEMBERS_H
 #define DECREE_SIM_ETCD_MEMBERS_H
@@ -55,14 +58,20 @@ struct etcd_member {
     struct member_memory memory;
     struct decree_status status;
     uint64_t leader_changes;
-    uint64_t epoch; /* the epoch of the roster that the backend has followed */
+    /* The number (epoch) of the list of members for which kv_backend_follow_roster() was last
+     * called. */
+    uint64_t epoch;
     struct list_link jobs;
     uint64_t job_ms; /* when the first of `jobs` ends */
     /* This is the longest time between two slices of work. Commands may arrive in between. */
     uint64_t turn_ns;
-    size_t step;           /* the step of the model that its store has reached */
-    size_t turn_step;      /* the step that its store had reached in its last turn */
-    decree_done *on_proof; /* the callback of the lessor's linearizable read */
+    /* The number of commands that the member's store has applied. It is an index into
+     * model.steps. */
+    size_t step;
+    size_t turn_step; /* the value of `step` in the member's last turn */
+    /* The lessor (lessor.h), which keeps the time of leases, proves by a linearizable read that its
+     * member still leads. This is the callback of that read. */
+    decree_done *on_proof;
     size_t fragment_bytes; /* 0: the default */
     bool is_busy;          /* Its last turn has left work undone. */
     /* The member is to reload its store, at a moment when its watches are busy; see
@@ -77,17 +86,21 @@ struct etcd_members {
     struct sim_cluster *cluster;
     const struct sim_options *options;
     struct etcd_checks *checks;
-    const struct admin *admin; /* knows which losses the cluster survives; NULL before the faults */
+    /* Knows whether the cluster would survive the loss of a member's data. It is NULL until
+     * etcd_members_disturb() starts the faults. */
+    const struct admin *admin;
     struct prng prng;
     struct etcd_member all[SIM_NODES_MAX + 1]; /* by node */
     uint64_t commands;                         /* the number of commands proposed so far */
     bool has_jwts, are_healed;
-    /* If this is set, members that start do their work in slices of normal size. With a thousand
-     * keys, tiny slices would look like a busy loop. */
+    /* Members usually draw tiny limits for their work in one turn. If this is set, those that start
+     * get normal limits. Drills set it, because they may use a thousand keys. Tiny limits would
+     * then need so many turns in a row that the simulator would report a busy loop. */
     bool has_usual_turns;
     /* If this is not NULL, a member that starts gives root this password hash. */
     const char *root_hash;
-    /* This is called when a member has finished its work for all revisions up to this one. */
+    /* This is called when a member's services have no work left after a turn, such as events to
+     * send to watchers. `revision` is that of the member's store. */
     void (*on_rest)(void *context, unsigned node, int64_t revision);
     /* This is called when a member has applied commands, and its services have not seen them
      * yet. */

@@ -15,7 +15,8 @@
 #include "judgement.h"
 
 #define SETTLE_ELECTIONS 6u
-/* A stopped cluster is offered writes for this many election timeouts. */
+/* If the diagnosis says that the cluster cannot decide, the running nodes are offered writes for
+ * this many election timeouts. None may succeed. */
 #define REFUSAL_ELECTIONS 2u
 
 struct outage {
@@ -48,7 +49,7 @@ static bool truth_can_decide(const struct sim_cluster *cluster, unsigned set)
     return false;
 }
 
-/* Returns the least number of further failures that stop these nodes. */
+/* Returns the least number of nodes in `running` whose failure leaves the rest unable to decide. */
 static uint32_t truth_fatal_failures(const struct sim_cluster *cluster, unsigned running)
 {
     uint32_t least = membership_size(running);
@@ -159,13 +160,12 @@ static void outage_check_margin(struct outage *outage)
             judgement->text, fatal);
 }
 
-/* Tries the diagnosis out. If it says that the cluster works, this stops as many further nodes
- * as it allows, and expects a write to succeed. If it says that the cluster has stopped, this
- * expects writes to fail.
+/* Tests the diagnosis by experiment. If it says that the cluster survives N more failures, N more
+ * nodes are stopped, and a write must succeed. If it says that the cluster has stopped, writes must
+ * fail.
  *
- * In one case the diagnosis promises neither, and is not tried: the present leader may go on,
- * although no election could succeed.
- */
+ * There is a third case: no election could succeed, but the present leader may still have its
+ * quorum. The diagnosis then promises neither outcome, so nothing is tested. */
 static void outage_try_verdict(struct outage *outage)
 {
     struct etcd_run *etcd = outage->etcd;

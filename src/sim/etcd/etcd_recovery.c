@@ -9,7 +9,8 @@
  */
 #include "etcd_run.h"
 
-/* The old members are offered writes for this many election timeouts. */
+/* After the recovery, the other members of the old cluster start again, and are offered writes for
+ * this many election timeouts. They must accept none. */
 #define REFUSAL_ELECTIONS 3u
 
 /* Draws the node that survives. It must have no damaged slab file, because it could not repair that

@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_replicas.c -- simulates nodes that lose their volumes, and join again through
- * --auto-join; see etcd_run.h.
+/* etcd_replicas.c -- simulates nodes that lose their volumes, and join again through --auto-join;
+ * see etcd_run.h.
  *
- * Replica i is node i + 1. A node without data asks the other replicas in rounds, as
- * replica_plan.h describes. If it asks the leader, the leader plans its admission. Each question
- * is answered at once, or fails. The nodes with data are down for a while, which tests that a
- * silent replica is not taken for an empty one.
+ * A replica is one of the numbered servers of --auto-join, such as a pod of a StatefulSet. Replica
+ * i is node i + 1. A node without data asks the other replicas in rounds, as replica_plan.h
+ * describes. If it asks the leader, the leader plans its admission. Each question is answered at
+ * once, or fails. The nodes with data are down for a while, which tests that a silent replica is
+ * not taken for an empty one.
  *
- * The checker "replicas" fails if a second cluster is founded, or if a replica never joins. It
- * also fails if a recovered replica would start while others still have the data of its former
- * cluster.
+ * The checker "replicas" fails if a second cluster is founded, or if a replica never joins. It also
+ * fails if --auto-join would start the survivor of `decree recover` while other replicas still have
+ * the data of its former cluster.
  */
 #include "etcd_run.h"
 
@@ -17,10 +18,8 @@
 
 #include "replica_plan.h"
 
-/*
- * The nodes with data stay down for up to this many election timeouts, and the other replicas must
- * wait for them.
- */
+/* The nodes with data stay down for up to this many election timeouts. Meanwhile the nodes without
+ * data must wait for them, and must not found a new cluster. */
 #define WAIT_ELECTIONS 3u
 
 struct rejoining {
@@ -100,8 +99,8 @@ static void rejoining_ask(struct rejoining *rejoining, struct replica_round *rou
         rejoining_admit(rejoining, other, round->self);
 }
 
-/* Starts the node as the newest member at its address, which is the one that the leader has
- * admitted. */
+/* Starts the node as the member that the leader has admitted for it. `roster` may still list the
+ * node's earlier member at the same address, so this takes the highest id with that address. */
 static void rejoining_start(struct sim_node *node, const struct roster *roster)
 {
     decree_node_id id = 0;
@@ -175,8 +174,10 @@ void etcd_run_rejoin(struct etcd_run *etcd)
     free(rejoining);
 }
 
-/* This simulates the riskiest case: the configured number of replicas has been lowered, and the
- * recovered replica has already waited for REPLICA_PATIENCE_MS. */
+/* The risk is that `survivor` starts its recovered cluster while other nodes still have the old
+ * one. This function sets up the case in which that is most likely. The configured number of
+ * replicas has been lowered so that `survivor` is the last. And `survivor` has already waited for
+ * REPLICA_PATIENCE_MS, after which an ordinary start ignores replicas that do not answer. */
 void etcd_run_check_recovered_replica(struct etcd_run *etcd, unsigned survivor)
 {
     struct sim_cluster *cluster = &etcd->run.cluster;

@@ -33,8 +33,8 @@ struct etcd_run {
 /* Returns the time in which each phase must end. */
 uint64_t etcd_run_limit_ns(const struct etcd_run *etcd);
 
-/* Offers a command without an effect to all members of the set, again and again. Returns true as soon as one is decided, and
- * false after this time. */
+/* Offers a command without an effect to each node in the bit mask `nodes`, again and again. Returns
+ * true as soon as one is decided, and false if none is decided in within_ns. */
 bool etcd_run_takes_writes(struct etcd_run *etcd, unsigned nodes, uint64_t within_ns);
 
 /* Returns true if the member's store is damaged, or still waits for a repair. */
@@ -49,10 +49,12 @@ void etcd_run_lose_volumes(struct etcd_run *etcd);
 void etcd_run_recovery(struct etcd_run *etcd);
 void etcd_run_drill(struct etcd_run *etcd);
 
-/* The nodes that run no member join the cluster of the others, as with --auto-join. */
+/* Makes the nodes without data join the cluster of the others, as with --auto-join. Here a node is
+ * a simulated machine, and one without data runs no member until the cluster admits it. */
 void etcd_run_rejoin(struct etcd_run *etcd);
 
-/* Checks that --auto-join would start the recovered node now if, and only if, all other nodes are empty. */
+/* `survivor` is the node on which `decree recover` has run. This checks that --auto-join would
+ * start it now if, and only if, the disks of all other nodes have been wiped. */
 void etcd_run_check_recovered_replica(struct etcd_run *etcd, unsigned survivor);
 
 #endif

@@ -7,7 +7,8 @@
 #include "random_range.h"
 
 #define JOB_MS_MAX 40u
-/* A job makes about this many changes of the disk. */
+/* A job of the slab files' workers (struct slab_job) makes about this many calls that change the
+ * disk. A crash lets a random number of them succeed, below this one. */
 #define JOB_CHANGES 6u
 
 static bool others_are_a_quorum(const struct roster *roster)
@@ -18,14 +19,14 @@ static bool others_are_a_quorum(const struct roster *roster)
 }
 
 /* Returns true if a fault may damage a slab file of this member now. That is allowed only if a
- * repair is sure to be possible, in one of two ways. Either an undamaged member has durably
- * stored all records, or a later state. Or all other members are undamaged, and can get the last
- * slots from this member's journal or from their own votes (abstention.h).
+ * repair is sure to be possible, in one of two ways. In the first, another member is undamaged, has
+ * applied all commands, and has made its journal durable. It then has all records of the damaged
+ * file, or a later state of the store. In the second, all other members are undamaged. They can
+ * then get the last slots from this member's journal or from their own votes (abstention.h).
  *
- * Runs with even seeds never damage the first node, so that all other nodes can often be damaged
- * at once. If there are other faults of the data, or a change of members, the damage counts as
- * the loss of a member, and the quorums must tolerate that loss.
- */
+ * Runs with even seeds never damage the first node, so that all other nodes can often be damaged at
+ * once. If there are other faults of the data, or a change of members, the damage counts as the
+ * loss of a member, and the quorums must tolerate that loss. */
 static bool slabs_may_rot(const struct etcd_member *member)
 {
     const struct etcd_members *members = member->members;
@@ -98,8 +99,10 @@ struct slab_folder *etcd_slabs_open(struct etcd_member *member)
 
     if (bytes == 0)
         return NULL;
+    /* member->rotten outlasts a restart, but its files are gone if the node has got another data
+     * directory. A new member has has_rot cleared, and a wiped disk is SIM_FOLDER_EMPTIED. */
     if (!member->node->member.has_rot || member->node->member.folder == SIM_FOLDER_EMPTIED)
-        member->rotten.count = 0; /* The node may have got another data folder. */
+        member->rotten.count = 0;
     slabs_rot(member);
     member->began_rotten = member->node->member.has_rot = member->rotten.count > 0;
     limits.most = prng_below(prng, 4) == 0 ? 2 * bytes : 0;
@@ -136,7 +139,8 @@ uint64_t etcd_slabs_turn(struct etcd_member *member, uint64_t now_ms)
 
     if (member->backend.stores.port.folder == NULL)
         return next_ms;
-    /* A failed write excuses a refusal only within the same turn. */
+    /* A store may refuse a peer's state if it has failed to write the slab file for that state's
+     * damaged values; see guest_explains_refusal(). Such a failure counts only within its turn. */
     member->slabs.has_failed_to_inherit = false;
     if (prng_below(&member->prng, 16) == 0)
         rot = kv_scrub(member->backend.stores.kv, 4096).rot;

@@ -4,13 +4,14 @@
 
 #define NESTED_TXNS_MAX 64u
 
-/* The state of one evaluation of an op in the model. An op that writes also reads at the
- * revision of its writes, so that it sees them. */
+/* The state of one evaluation of an op in the model. If a txn writes, its reads use the new
+ * revision that its writes get, so that they see those writes. */
 struct evaluation {
     struct model *model;
-    size_t step;                 /* the step that the op follows */
-    int64_t revision, compacted; /* the store's revisions after that step */
-    int64_t visible;             /* the revision of its reads */
+    /* The op runs on the state after this many commands, which is model->steps[step]. */
+    size_t step;
+    int64_t revision, compacted; /* the store's revision and compacted revision before the op */
+    int64_t visible;             /* the revision at which the op reads and writes */
     bool branches[NESTED_TXNS_MAX];
     size_t branch_count, branches_taken;
     enum kv_error put_error, range_error;
@@ -545,7 +546,9 @@ static enum kv_error perform_step(struct model *model, struct model_step *step,
         step->stamp = command->u.checkpoint.stamp;
         note_remaining(model, &command->u.checkpoint);
         break;
-    /* Only a new leader proposes this command, and it renews all leases at once. */
+    /* Only a new leader proposes this command, which counts as a renewal of all leases. The new
+     * begun_stamp makes all expiries and lease checkpoints with an older stamp void; see
+     * is_void(). */
     case COMMAND_LEASE_RENEW:
         model->begun_stamp = ++model->stamp;
         model->begun_step = model->step + 1;

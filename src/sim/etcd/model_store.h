@@ -42,15 +42,21 @@ struct model_lease {
     int64_t remaining;
     uint64_t stamp;
     size_t first_step, end_step; /* end_step is 0 while the lease exists. */
-    /* The steps of the lease's last renewal and of its last lease checkpoint. */
+    /* The indexes in model.steps of the last command that granted or renewed the lease, and of the
+     * last that recorded its remaining time (a lease checkpoint). */
     size_t renewed_step, checkpoint_step;
     /* This is the step of the first COMMAND_LEASE_QUESTION about the lease after its last renewal
      * and checkpoint. */
     size_t question_step;
     bool is_expired;
-    /* check_leases.c keeps these times. In this order: until when a client was promised the
-     * lease, when that promise was made, when a renewal was last sent or answered, and until
-     * when the latest new leader must keep the lease. */
+    /* check_leases.c keeps these times:
+     *
+     *     promised_ns      a client was promised that the lease lasts until then
+     *     promise_made_ns  when that promise was made
+     *     touched_ns       when a renewal was last sent or answered
+     *     inherited_ns     the present leader must keep the lease until then, because a new
+     *                      leader gives each lease its remaining time and a grace period
+     */
     uint64_t promised_ns, promise_made_ns, touched_ns, inherited_ns;
     /* The node that times the lease, for check_lessors.c. It was the first to apply the lease's
      * last grant or renewal. */
@@ -62,7 +68,7 @@ struct model {
     struct model_heap heap;
     struct byte_buffer text;
     struct model_step *steps;
-    size_t step;                  /* the last step */
+    size_t step; /* the number of applied commands, and so the last index of `steps` */
     struct model_change *changes; /* oldest first, from index 1 */
     size_t change_count;
     size_t *keys; /* the index of the last change of each key, in the order of keys */
@@ -74,7 +80,7 @@ struct model {
     /* `stamp` grows with each grant and renewal in the log; see kv_lease_stamp(). begun_stamp is
      * its value when the last leader began. */
     uint64_t stamp, begun_stamp;
-    size_t begun_step; /* the step at which the last leader began */
+    size_t begun_step; /* the index in `steps` of the last new leader's COMMAND_LEASE_RENEW */
 };
 
 void model_init(struct model *model);
@@ -85,7 +91,7 @@ void model_release(struct model *model);
 bool model_apply(struct model *model, uint64_t slot, uint64_t now_ns, const uint8_t *data,
                  size_t size);
 
-/* Returns the last step whose slot is not above this one. */
+/* Returns the index in model->steps of the last command in `slot` or an earlier slot. */
 size_t model_step_at(const struct model *model, uint64_t slot);
 
 static inline const struct model_step *model_now(const struct model *model)
@@ -110,10 +116,10 @@ const struct model_pair *model_pair_at(const struct model *model, size_t key, in
 /* Works like model_pair_at(), but finds the key by its name. */
 const struct model_pair *model_find(const struct model *model, const char *name, int64_t revision);
 
-/* Returns the lease that has this id after a step, or NULL. */
+/* Returns the lease that has this id just after the first `step` commands, or NULL. */
 struct model_lease *model_lease_at(const struct model *model, int64_t id, size_t step);
 
-/* Returns the seconds that a new leader has to give the lease. */
+/* Returns the seconds for which a new leader must keep the lease. */
 static inline int64_t model_seconds_of(const struct model_lease *lease)
 {
     return lease->remaining > 0 ? lease->remaining : lease->granted;

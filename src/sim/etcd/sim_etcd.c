@@ -7,7 +7,8 @@
 #include "etcd_run.h"
 #include "kv_propose.h"
 
-/* Each phase must end within this many election timeouts, plus the time of leases. */
+/* Each phase of the run must end within this many election timeouts, plus further terms such as
+ * twice the longest TTL of a lease; see etcd_run_limit_ns(). */
 #define LIMIT_ELECTIONS 80u
 #define LIMIT_NS (20 * SIM_SECOND)
 #define STEADY_NS SIM_SECOND
@@ -97,8 +98,8 @@ bool etcd_run_is_damaged(const struct etcd_member *member)
 }
 
 /* Returns true if all nodes that clients use are undamaged, and have applied the test command of
- * run_probe(). The run waits for this, because a node that lags until it gets a checkpoint soon
- * runs out of room for votes. */
+ * run_probe(). Only then does the cluster count as steady. A node can vote only within a window of
+ * slots, so one that lags while it waits for a checkpoint is soon unable to vote. */
 static bool run_has_caught_up(struct etcd_run *etcd)
 {
     for (unsigned id = 1; id <= etcd->run.cluster.node_count; id++) {

@@ -35,8 +35,8 @@ struct sim_slabs {
      * inherited_count. */
     uint64_t inherited[SIM_SLABS_INHERITED_MAX];
     unsigned inherited_count;
-    /* The disk has failed to write such a file, so the store must refuse the saved state. The owner
-     * resets this. */
+    /* The disk has failed to write a file with damaged values from a peer's saved state, so the
+     * store must refuse that state. The code that uses this struct resets the flag. */
     bool has_failed_to_inherit;
     unsigned events[SLAB_MENDED + 1]; /* counts the events so far, by kind */
 };
@@ -44,7 +44,8 @@ struct sim_slabs {
 /* fs and folder are borrowed. slabs must not move. */
 void sim_slabs_init(struct sim_slabs *slabs, struct fs *fs, const char *folder);
 
-/* Runs the first job of a worker. Returns false if it has none. */
+/* Runs the first job in the queue of urgent jobs, or in that of the others, as is_urgent says.
+ * Returns false if that queue is empty. */
 bool sim_slabs_run(struct sim_slabs *slabs, bool is_urgent);
 
 /* Writes the path of a file into path[FS_PATH_MAX]. */
